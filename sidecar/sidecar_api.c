@@ -302,8 +302,8 @@ static void fill_postgres(struct sidecar *sidecar, struct api_snapshot *shot)
 static bool is_upkeep(enum action action)
 {
     return action == ACT_SYNC_GROW || action == ACT_SYNC_SHRINK || action == ACT_SYNC_OFF ||
-           action == ACT_SETTLE || action == ACT_RELOAD || action == ACT_FOLLOW ||
-           action == ACT_FINISH_BOOTSTRAP || action == ACT_CLEAR_FAILOVER;
+           action == ACT_SYNC_WAKE || action == ACT_SETTLE || action == ACT_RELOAD ||
+           action == ACT_FOLLOW || action == ACT_FINISH_BOOTSTRAP || action == ACT_CLEAR_FAILOVER;
 }
 
 static void fill_plan(const struct sidecar *sidecar, struct api_state *state)

@@ -69,6 +69,7 @@ static const struct field walsender_fields[] = {
     AT(struct walsender, FIELD_BOOL, sync),
     AT(struct walsender, FIELD_INT, sync_priority),
     AT(struct walsender, FIELD_LSN, flush),
+    AT(struct walsender, FIELD_LSN, replay),
     END,
 };
 
@@ -98,6 +99,7 @@ static const struct field pg_fields[] = {
     WORD_AT(struct pg_view, ssn_disk, ssn_kinds),
     AT(struct pg_view, FIELD_NAMES, ssn_disk_names),
     AT(struct pg_view, FIELD_UNSIGNED, waiters),
+    AT(struct pg_view, FIELD_I64, stalled_ms),
     LIST_AT(struct pg_view, walsenders, n_walsenders, walsender_fields),
     AT(struct pg_view, FIELD_BOOL, checkpointed),
     AT(struct pg_view, FIELD_BOOL, pending_reload),

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "sidecar/core/sync.h"
+
 static enum await when(bool condition)
 {
     return condition ? AWAIT_YES : AWAIT_NOT_YET;
@@ -116,6 +118,8 @@ enum await step_await(const struct view *view, const struct step *step,
         return ssn_shown(view, step);
     case STEP_AWAIT_SYNC:
         return sync_reached(view, step, memory);
+    case STEP_WAKE_WAITERS:
+        return when(!sync_overlooked(view));
     case STEP_AWAIT_RECEIVED:
         return received(view, step);
     case STEP_CREATE_INITIALIZE:
@@ -152,7 +156,6 @@ enum await step_await(const struct view *view, const struct step *step,
     case STEP_READ_FLUSH:
     case STEP_WRITE_CONF:
     case STEP_RELOAD:
-    case STEP_WAKE_WAITERS:
     case STEP_MAX:
         return AWAIT_YES;
     }

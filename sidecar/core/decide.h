@@ -33,7 +33,8 @@
     X(RECLONE, "clone again")     /* wipe what the configuration allows, clone */                  \
     X(SYNC_SHRINK, "shrink sync") /* or align: /sync first, then the names (S2) */                 \
     X(SYNC_GROW, "grow sync")                                                                      \
-    X(SYNC_OFF, "end sync") /* synchronous_mode went off: delete /sync */                          \
+    X(SYNC_WAKE, "ask for a new answer") /* of standbys that have what commits wait for (S5) */    \
+    X(SYNC_OFF, "end sync")              /* synchronous_mode went off: delete /sync */             \
     X(CLEAR_FAILOVER, "clear failover request")                                                    \
     X(RESTART, "restart") /* a person asked */                                                     \
     X(RELOAD, "reload")                                                                            \

@@ -348,6 +348,8 @@ static void plan_sync(struct plan *plan, const struct view *view, const struct d
         plan_sync_shrink(plan, view, decision);
     else if (decision->action == ACT_SYNC_GROW)
         plan_sync_grow(plan, view, decision);
+    else if (decision->action == ACT_SYNC_WAKE)
+        add_names(plan, STEP_WAKE_WAITERS, PROBE_MS, &decision->names);
     else
         plan_sync_off(plan, view);
 }
@@ -448,6 +450,7 @@ struct plan plan_make(const struct view *view, const struct decision *decision)
         break;
     case ACT_SYNC_SHRINK:
     case ACT_SYNC_GROW:
+    case ACT_SYNC_WAKE:
     case ACT_SYNC_OFF:
         plan_sync(&plan, view, decision);
         break;

@@ -74,5 +74,6 @@ rule_fn rule_switchover;
 rule_fn rule_failover_request_done;
 rule_fn rule_sync_off;
 rule_fn rule_sync_shrink;
+rule_fn rule_sync_wake;
 rule_fn rule_sync_grow;
 rule_fn rule_settle;

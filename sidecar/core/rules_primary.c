@@ -130,6 +130,18 @@ bool rule_sync_shrink(const struct view *view, struct decision *decision)
     return say(decision, ACT_SYNC_SHRINK, "synchronous_standby_names does not agree with /sync");
 }
 
+/* S5: PostgreSQL lets no commit go on for an answer that comes while the walsender catches up. A standby that
+ * returns with all WAL has nothing to add to that answer, until a keepalive asks it, ttl/2 later. */
+bool rule_sync_wake(const struct view *view, struct decision *decision)
+{
+    if (!leading(view) || !sync_overlooked(view))
+        return false;
+    decision->names = view->store.sync.standbys;
+    char list[LIMIT_REASON / 2];
+    return say(decision, ACT_SYNC_WAKE, "commits wait for WAL that is on %s already",
+               names_join(&decision->names, list, sizeof(list)));
+}
+
 /* S2: "grow SSN first, then /sync", by way of the name that nobody has. */
 bool rule_sync_grow(const struct view *view, struct decision *decision)
 {

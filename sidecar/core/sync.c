@@ -251,3 +251,14 @@ lsn_t sync_confirmed(const struct view *view)
     }
     return lowest;
 }
+
+bool sync_overlooked(const struct view *view)
+{
+    const struct names *standbys = &view->store.sync.standbys;
+    for (size_t i = 0; i < standbys->n; i++) {
+        const struct walsender *sender = view_walsender(view, standbys->name[i]);
+        if (sender == NULL || !sender->sync || sender->replay < view->pg.position)
+            return false;
+    }
+    return standbys->n > 0 && view->pg.stalled_ms >= SYNC_OVERLOOKED_MS;
+}

@@ -8,6 +8,7 @@
 
 enum {
     SYNC_RETURN_MS = 500,           /* S5: a closed walsender may return within this */
+    SYNC_OVERLOOKED_MS = 80,        /* several looks: one alone is not of one instant */
     SYNC_GROW_RETRY_MS = 2000,      /* after a growth that failed; with a member that did not */
     SYNC_LATE_MAX_MS = 300000,      /* confirm in time it doubles up to this */
     SYNC_CATCH_UP_BYTES = 16 << 20, /* a member further behind would stall commits while it joins */
@@ -37,3 +38,6 @@ enum ssn_kind sync_ssn_for(const struct view *view, const struct names *standbys
 /* S7: the lowest flush position that /sync's standbys have confirmed; LSN_NONE when /sync names none,
  * or not all of them are connected. */
 lsn_t sync_confirmed(const struct view *view);
+
+/* S5: do commits wait although each standby of /sync has replayed all that there is? */
+bool sync_overlooked(const struct view *view);

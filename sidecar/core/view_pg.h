@@ -35,6 +35,7 @@ struct walsender {
     bool sync;       /* sync_state is "sync" (or "quorum") */
     int sync_priority;
     lsn_t flush;
+    lsn_t replay;
 };
 
 struct pg_view {
@@ -68,7 +69,8 @@ struct pg_view {
     struct names ssn_names; /* with SSN_NAMES */
     enum ssn_kind ssn_disk; /* as written: in force at the next start */
     struct names ssn_disk_names;
-    unsigned waiters; /* backends that wait for SyncRep */
+    unsigned waiters;   /* backends that wait for SyncRep */
+    int64_t stalled_ms; /* for so long each look has found waiters and the same position */
     size_t n_walsenders;
     struct walsender walsenders[LIMIT_MEMBERS];
 

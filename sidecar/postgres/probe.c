@@ -229,6 +229,14 @@ static void fail_round(struct probe *probe, const struct session_answer *answer)
     end_round(probe);
 }
 
+static int64_t stalled_ms(const struct probe_state *last, const struct probe_state *next)
+{
+    if (last->view.waiters == 0 || next->view.waiters == 0 ||
+        next->view.position != last->view.position)
+        return 0;
+    return last->view.stalled_ms + mono_diff(next->viewed_at, last->viewed_at);
+}
+
 static void take_over(struct probe *probe)
 {
     struct probe_state *next = &probe->round.next;
@@ -237,6 +245,7 @@ static void take_over(struct probe *probe)
     next->answered_at = next->viewed_at = loop_now(probe->loop);
     next->trouble[0] = '\0';
     next->view.position = probe->round.position;
+    next->view.stalled_ms = stalled_ms(&probe->state, next);
     next->facts.queryable = true;
     next->facts.answered_at = next->answered_at;
     next->facts.timeline = probe->round.timeline;

@@ -71,7 +71,8 @@ const char *const probe_main_sql =
     " (SELECT timeline_id FROM pg_control_checkpoint()),"
     " (SELECT min_recovery_end_timeline FROM pg_control_recovery()),"
     " (SELECT json_agg(json_build_array(pid, pg_get_userbyid(usesysid), application_name,"
-    "   host(client_addr), sender.state, sync_state, sync_priority, flush_lsn) ORDER BY EXISTS"
+    "   host(client_addr), sender.state, sync_state, sync_priority, flush_lsn, replay_lsn)"
+    "   ORDER BY EXISTS"
     "   (SELECT FROM pg_get_replication_slots() WHERE active_pid = pid AND slot_type = 'physical')"
     "   DESC) FROM pg_stat_get_wal_senders() AS sender JOIN pg_stat_get_activity(NULL) USING (pid)"
     "   WHERE application_name NOT IN ('pgvigil', 'pgvigil_steps', 'pgvigil_probe',"
@@ -138,7 +139,7 @@ void probe_read_pending(const PGresult *result, struct probe_state *ret)
     json_decref(list);
 }
 
-static void read_sender(const json_t *row, struct pg_walsender_fact *fact, lsn_t *ret_flush)
+static void read_sender(const json_t *row, struct pg_walsender_fact *fact)
 {
     *fact = (struct pg_walsender_fact){
         .pid = (int)json_integer_value(json_array_get(row, 0)),
@@ -149,7 +150,6 @@ static void read_sender(const json_t *row, struct pg_walsender_fact *fact, lsn_t
     text_copy(fact->client_addr, sizeof(fact->client_addr), string_at(row, 3));
     text_copy(fact->state, sizeof(fact->state), string_at(row, 4));
     text_copy(fact->sync_state, sizeof(fact->sync_state), string_at(row, 5));
-    *ret_flush = to_lsn(string_at(row, 7));
 }
 
 static bool holds_slot(const struct pg_facts *facts, const struct pg_walsender_fact *sender)
@@ -164,7 +164,7 @@ static bool holds_slot(const struct pg_facts *facts, const struct pg_walsender_f
 
 /* One row for each name; PostgreSQL compares names of synchronous standbys without regard to case. */
 static void add_sender(struct pg_view *view, const struct pg_facts *facts,
-                       const struct pg_walsender_fact *fact, lsn_t flush)
+                       const struct pg_walsender_fact *fact, const json_t *row)
 {
     struct walsender sender = {
         .streaming = strcmp(fact->state, "streaming") == 0,
@@ -172,7 +172,8 @@ static void add_sender(struct pg_view *view, const struct pg_facts *facts,
         .holds_slot = holds_slot(facts, fact),
         .sync = strcmp(fact->sync_state, "sync") == 0 || strcmp(fact->sync_state, "quorum") == 0,
         .sync_priority = fact->sync_priority,
-        .flush = flush,
+        .flush = to_lsn(string_at(row, 7)),
+        .replay = to_lsn(string_at(row, 8)),
     };
     text_copy(sender.name, sizeof(sender.name), fact->application_name);
     for (size_t i = 0; i < view->n_walsenders; i++) {
@@ -220,9 +221,8 @@ static void read_senders(const char *text, struct pg_facts *facts, struct pg_vie
     view->n_walsenders = 0;
     json_array_foreach (list, index, row) {
         struct pg_walsender_fact fact;
-        lsn_t flush;
-        read_sender(row, &fact, &flush);
-        add_sender(view, facts, &fact, flush);
+        read_sender(row, &fact);
+        add_sender(view, facts, &fact, row);
         if (facts->n_walsenders < PG_SENDERS_MAX)
             facts->walsenders[facts->n_walsenders++] = fact;
     }

@@ -18,6 +18,11 @@ def standby_of(cluster):
     return primary, next(n for n in cluster.data if n.name in cluster.sync_standbys() and n is not primary)
 
 
+def wait_until_all_wait(primary, writer):
+    waiting = "select count(*) from pg_stat_activity where wait_event = 'SyncRep' and application_name like 'load-%'"
+    wait_for("the clients' commits wait", lambda: primary.sql(waiting)[0][0] == writer.lanes, 10)
+
+
 @case("standby-stopped", short=True)
 def standby_stopped(context):
     """Sync standby stopped in order: it leaves /sync first; writes stall for at most a second."""
@@ -47,6 +52,37 @@ def standby_killed(context):
     gap = writer.gap(began - 1)
     context.settle()
     return within("stall", gap, 1.0)
+
+
+def lose_answer(primary, standby, writer):
+    """The connection ends after the standby has got every commit that waits, and before the primary has read its answer."""
+    assert standby.signal(r"postgres: .*walreceiver", signal.SIGSTOP) == 1
+    wait_until_all_wait(primary, writer)
+    sent = wait_for("everything is sent", lambda: primary.sql(
+        "select sent_lsn from pg_stat_replication where sent_lsn = pg_current_wal_flush_lsn()"), 3)[0][0]
+    walsender, = primary.pids(r"postgres: .*walsender")
+    os.kill(walsender, signal.SIGSTOP)
+    standby.signal(r"postgres: .*walreceiver", signal.SIGCONT)
+    wait_for("the standby has it", lambda: standby.sql("select pg_last_wal_replay_lsn() >= %s", sent)[0][0], 3)
+    os.kill(walsender, signal.SIGTERM)
+    os.kill(walsender, signal.SIGCONT)
+
+
+@case("standby-returns-with-everything")
+def returns_with_everything(context):
+    """A standby that returns at once and has every commit that waits has nothing new to say: they go on all the same."""
+    cluster = context.up()
+    writer = context.load()
+    primary, standby = standby_of(cluster)
+    stalls = []
+    for _ in range(30):
+        # It is sent its segment from the beginning; about one time in ten its only answer comes before the end of that.
+        primary.sql("select pg_switch_wal(), pg_logical_emit_message(true, 'load', repeat('x', 600000))")
+        lose_answer(primary, standby, writer)
+        stalls.append(writer.wait_writes(20))
+        cluster.wait_sync(30)
+    context.settle()
+    return within("longest stall", max(stalls), 1.0)
 
 
 @case("ready-under-load")
@@ -128,8 +164,7 @@ def takeover_strict(context):
     old, new = standby_of(cluster)
     old.kill()
     assert cluster.wait_leader(30, other_than=old) is new
-    waiting = "select count(*) from pg_stat_activity where wait_event = 'SyncRep' and application_name like 'load-%'"
-    wait_for("the clients' commits wait", lambda: new.sql(waiting)[0][0] == writer.lanes, 10)
+    wait_until_all_wait(new, writer)
     began = now()
     wait_for("a ttl passed", lambda: now() - began > cluster.ttl, 20, 0.2)
     alone = [ack for ack in writer.acks if ack.node == new.name]

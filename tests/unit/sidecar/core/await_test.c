@@ -21,7 +21,7 @@ static bool only_operates(enum step_kind kind)
         STEP_INITDB,     STEP_ADOPT_NEW,       STEP_BASE_BACKUP,    STEP_GUARD_DEADLINE,
         STEP_STOP_FAST,  STEP_KILL_TREE,       STEP_AWAIT_OUT,      STEP_AWAIT_PRIMARY,
         STEP_AWAIT_SYNC, STEP_AWAIT_SSN_SHOWN, STEP_AWAIT_RECEIVED, STEP_SLOTS,
-        STEP_GUARD_LIFT, STEP_READ_WAL,        STEP_REACH_LEADER,
+        STEP_GUARD_LIFT, STEP_READ_WAL,        STEP_REACH_LEADER,   STEP_WAKE_WAITERS,
     };
     for (size_t i = 0; i < sizeof(waiting) / sizeof(waiting[0]); i++)
         if (waiting[i] == kind)
@@ -273,6 +273,19 @@ START_TEST(sync_cannot_come)
 }
 END_TEST
 
+/* Until the view shows it: an older one would have them woken again. */
+START_TEST(woken)
+{
+    struct view view;
+    view_of_leader(&view);
+    view.pg.stalled_ms = 100;
+    view_edit_walsender(&view, "b")->replay = view.pg.position;
+    ck_assert_int_eq(ask(&view, STEP_WAKE_WAITERS), AWAIT_NOT_YET);
+    view.pg.stalled_ms = 0;
+    ck_assert_int_eq(ask(&view, STEP_WAKE_WAITERS), AWAIT_YES);
+}
+END_TEST
+
 /* ---- part 6: the standby has the shutdown record ------------------------------------------ */
 
 static enum await received(const struct view *view, const char *name, const char *a, const char *b)
@@ -343,6 +356,7 @@ int main(void)
     tcase_add_test(tests, names_shown);
     tcase_add_loop_test(tests, sync_reached, 0, 6);
     tcase_add_test(tests, sync_cannot_come);
+    tcase_add_test(tests, woken);
     tcase_add_test(tests, shutdown_record);
     tcase_add_test(tests, no_shutdown_record);
     suite_add_tcase(suite, tests);

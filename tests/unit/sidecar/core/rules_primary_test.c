@@ -9,13 +9,10 @@
 /* None of these rules is for anybody but the leader: not up, a standby, another's key. */
 START_TEST(only_for_the_leader)
 {
-    static rule_fn *const rules[] = { rule_finish_bootstrap,
-                                      rule_failover_request_done,
-                                      rule_switchover,
-                                      rule_sync_off,
-                                      rule_sync_shrink,
-                                      rule_sync_grow,
-                                      rule_settle };
+    static rule_fn *const rules[] = { rule_finish_bootstrap, rule_failover_request_done,
+                                      rule_switchover,       rule_sync_off,
+                                      rule_sync_shrink,      rule_sync_wake,
+                                      rule_sync_grow,        rule_settle };
     struct view view;
     struct decision decision = { .action = ACT_WAIT };
     view_of_leader(&view);
@@ -335,6 +332,32 @@ START_TEST(strict_shrinks_to_one)
 }
 END_TEST
 
+/* S5: only commits that have nothing to wait for; with remote_apply they wait for replay. */
+START_TEST(wakes_what_was_overlooked)
+{
+    struct view view;
+    view_of_leader(&view);
+    struct walsender *b = view_edit_walsender(&view, "b");
+    b->replay = view.pg.position;
+    view.pg.waiters = 2;
+    view.pg.stalled_ms = 79;
+    DECIDES(&view, "idle", ACT_WAIT);
+    view.pg.stalled_ms = 80;
+    struct decision decision = DECIDES(&view, "sync-wake", ACT_SYNC_WAKE);
+    SAYS(decision, "on b already");
+    PLANS(&view, ACT_SYNC_WAKE, "wake waiters {b}");
+    b->replay--;
+    ck_assert(!rule_sync_wake(&view, &decision));
+    b->replay++;
+    b->sync = false;
+    ck_assert(!rule_sync_wake(&view, &decision));
+    view.pg.n_walsenders = 0;
+    ck_assert(!rule_sync_wake(&view, &decision));
+    view.store.sync.standbys.n = 0; /* strict mode: they wait on purpose */
+    ck_assert(!rule_sync_wake(&view, &decision));
+}
+END_TEST
+
 /* S2: whoever has caught up joins. */
 START_TEST(grows)
 {
@@ -397,7 +420,7 @@ END_TEST
 static TCase *requests(void)
 {
     TCase *tests = tcase_create("requests");
-    tcase_add_loop_test(tests, only_for_the_leader, 0, 7);
+    tcase_add_loop_test(tests, only_for_the_leader, 0, 8);
     tcase_add_test(tests, finishes_bootstrap);
     tcase_add_test(tests, clears_old_requests);
     tcase_add_test(tests, switches_over);
@@ -413,6 +436,7 @@ static TCase *requests(void)
 static TCase *sync_set(void)
 {
     TCase *tests = tcase_create("sync");
+    tcase_add_test(tests, wakes_what_was_overlooked);
     tcase_add_test(tests, ends_sync);
     tcase_add_test(tests, leaves_a_users_names);
     tcase_add_test(tests, sync_names_the_leader);
