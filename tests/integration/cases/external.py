@@ -124,6 +124,7 @@ def external(context):
     etcd.set_password("other")
     wait_for("the refusal in a log", lambda: any("etcd refuses us" in n.logs() for n in cluster.data), 20, 0.2)
     etcd.set_password("lab-demo")
+    writer.wait_writes(30, after=now() + cluster.ttl)  # an earlier commit may be of a lease that is running out (L2)
     context.settle()
     return within("write gap", gap, 3.0)  # the bound itself is the business of postmaster-killed
 
