@@ -2,9 +2,9 @@
 
 bool plan_gives_way(enum action running, enum step_kind at, enum action wanted)
 {
-    /* S5: commits must not wait for a standby that is gone until a checkpoint has ended, minutes later.
+    /* S5: commits must not wait for a standby, gone or overlooked, until a checkpoint has ended, minutes later.
      * Nothing has happened yet that could not begin anew. */
-    if (at == STEP_CHECKPOINT && wanted == ACT_SYNC_SHRINK)
+    if (at == STEP_CHECKPOINT && (wanted == ACT_SYNC_SHRINK || wanted == ACT_SYNC_WAKE))
         return true;
     /* Cut short it leaves data that can only be replaced: a stop waits, while the guard lets it (G2). */
     if (at == STEP_REWIND && wanted == ACT_STOPPED)

@@ -131,11 +131,14 @@ bool rule_sync_shrink(const struct view *view, struct decision *decision)
 }
 
 /* S5: PostgreSQL lets no commit go on for an answer that comes while the walsender catches up. A standby that
- * returns with all WAL has nothing to add to that answer, until a keepalive asks it, ttl/2 later. */
+ * returns with all WAL has nothing to add to that answer, until a keepalive asks it, ttl/2 later.
+ * It takes no word of etcd: what cut the standby off has often cut that off, too. */
 bool rule_sync_wake(const struct view *view, struct decision *decision)
 {
     if (!leading(view) || !sync_overlooked(view))
         return false;
+    if (!names_match(view->pg.ssn, &view->pg.ssn_names, SSN_NAMES, &view->store.sync.standbys))
+        return false; /* they wait for somebody else: rule_sync_shrink */
     decision->names = view->store.sync.standbys;
     char list[LIMIT_REASON / 2];
     return say(decision, ACT_SYNC_WAKE, "commits wait for WAL that is on %s already",

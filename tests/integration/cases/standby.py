@@ -11,6 +11,7 @@ from psycopg2.extras import PhysicalReplicationConnection
 from lab.cluster import PASSWORDS, wait_for
 
 from . import case, now, within
+from .failsafe import freeze_etcd, thaw_etcd, wait_failsafe
 
 
 def standby_of(cluster):
@@ -68,6 +69,17 @@ def lose_answer(primary, standby, writer):
     os.kill(walsender, signal.SIGCONT)
 
 
+def stall_of_a_return(primary, standby, writer):
+    # It is sent its segment from the beginning; often its only answer comes before the end of that.
+    primary.sql("select pg_switch_wal(), pg_logical_emit_message(true, 'load', repeat('x', 600000))")
+    lose_answer(primary, standby, writer)
+    return writer.wait_writes(20)
+
+
+def judge_returns(primary, stalls):
+    return f"{within('longest stall', max(stalls), 1.0)}; asked again {primary.logs().count('sync-wake:')} times in {len(stalls)}"
+
+
 @case("standby-returns-with-everything")
 def returns_with_everything(context):
     """A standby that returns at once and has every commit that waits has nothing new to say: they go on all the same."""
@@ -76,13 +88,25 @@ def returns_with_everything(context):
     primary, standby = standby_of(cluster)
     stalls = []
     for _ in range(30):
-        # It is sent its segment from the beginning; about one time in ten its only answer comes before the end of that.
-        primary.sql("select pg_switch_wal(), pg_logical_emit_message(true, 'load', repeat('x', 600000))")
-        lose_answer(primary, standby, writer)
-        stalls.append(writer.wait_writes(20))
+        stalls.append(stall_of_a_return(primary, standby, writer))
         cluster.wait_sync(30)
     context.settle()
-    return within("longest stall", max(stalls), 1.0)
+    return judge_returns(primary, stalls)
+
+
+@case("standby-returns-without-etcd")
+def returns_without_etcd(context):
+    """The same while etcd stands still everywhere, and the primary goes on by failsafe_mode."""
+    cluster = context.up(dcs={"failsafe_mode": True})
+    writer = context.load()
+    primary, standby = standby_of(cluster)
+    wait_failsafe(cluster)
+    freeze_etcd(cluster)
+    wait_for("the primary misses etcd", lambda: "store-away:" in primary.logs(), 20, 0.2)
+    stalls = [stall_of_a_return(primary, standby, writer) for _ in range(30)]
+    thaw_etcd(cluster)
+    context.settle()
+    return judge_returns(primary, stalls)
 
 
 @case("ready-under-load")

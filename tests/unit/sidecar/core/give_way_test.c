@@ -6,10 +6,12 @@
 #include <stdlib.h>
 
 /* S5: the checkpoint before a switchover or a restart may take minutes, and its standby may die meanwhile. */
-START_TEST(checkpoint_gives_way_to_a_shrink)
+START_TEST(checkpoint_gives_way_to_commits)
 {
     ck_assert(plan_gives_way(ACT_HANDOVER, STEP_CHECKPOINT, ACT_SYNC_SHRINK));
     ck_assert(plan_gives_way(ACT_RESTART, STEP_CHECKPOINT, ACT_SYNC_SHRINK));
+    ck_assert(plan_gives_way(ACT_HANDOVER, STEP_CHECKPOINT, ACT_SYNC_WAKE));
+    ck_assert(!plan_gives_way(ACT_HANDOVER, STEP_STOP_FAST, ACT_SYNC_WAKE));
     ck_assert(!plan_gives_way(ACT_HANDOVER, STEP_STOP_FAST, ACT_SYNC_SHRINK));
     ck_assert(!plan_gives_way(ACT_RESTART, STEP_STOP_FAST, ACT_SYNC_SHRINK));
     ck_assert(!plan_gives_way(ACT_HANDOVER, STEP_CHECKPOINT, ACT_SYNC_GROW));
@@ -30,7 +32,7 @@ int main(void)
 {
     Suite *suite = suite_create("core/give_way");
     TCase *tests = tcase_create("give_way");
-    tcase_add_test(tests, checkpoint_gives_way_to_a_shrink);
+    tcase_add_test(tests, checkpoint_gives_way_to_commits);
     tcase_add_test(tests, stop_waits_for_a_rewind);
     suite_add_tcase(suite, tests);
     return suite_run(suite);

@@ -358,6 +358,31 @@ START_TEST(wakes_what_was_overlooked)
 }
 END_TEST
 
+START_TEST(wakes_without_etcd)
+{
+    struct view view;
+    view_of_leader(&view);
+    view_edit_walsender(&view, "b")->replay = view.pg.position;
+    view.pg.stalled_ms = 80;
+    view.store.reachable = false;
+    DECIDES(&view, "sync-wake", ACT_SYNC_WAKE);
+    view.store.loaded = false;
+    DECIDES(&view, "sync-wake", ACT_SYNC_WAKE);
+}
+END_TEST
+
+/* A growth was cut short: no answer of b lets commits go that wait for c, too. */
+START_TEST(no_wake_instead_of_a_shrink)
+{
+    struct view view;
+    view_of_leader(&view);
+    view_edit_walsender(&view, "b")->replay = view.pg.position;
+    view.pg.stalled_ms = 80;
+    names_add(&view.pg.ssn_names, "c");
+    DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
+}
+END_TEST
+
 /* S2: whoever has caught up joins. */
 START_TEST(grows)
 {
@@ -437,6 +462,8 @@ static TCase *sync_set(void)
 {
     TCase *tests = tcase_create("sync");
     tcase_add_test(tests, wakes_what_was_overlooked);
+    tcase_add_test(tests, wakes_without_etcd);
+    tcase_add_test(tests, no_wake_instead_of_a_shrink);
     tcase_add_test(tests, ends_sync);
     tcase_add_test(tests, leaves_a_users_names);
     tcase_add_test(tests, sync_names_the_leader);
