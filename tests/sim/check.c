@@ -297,6 +297,35 @@ static void check_stall(struct sim *sim)
     }
 }
 
+static bool waits_in_vain(const struct sim *sim, const struct pg *pg)
+{
+    node_set standbys = store_now(sim)->sync.standbys;
+    for (int i = 0; i < sim->n; i++)
+        if ((standbys >> i & 1) && (!pg->sender[i].overlooked || pg->sender[i].flush < pg->flush))
+            return false;
+    return pg->n_waiters > 0 && pg->ssn.kind == SSN_NAMES && pg->ssn.names == standbys;
+}
+
+/* A sidecar that has the key. It does one thing at a time, and only a checkpoint gives way. */
+static bool may_wake(const struct sim *sim, int i)
+{
+    const struct node *node = &sim->node[i];
+    const struct runner *runner = &node->runner;
+    bool busy = runner->running && runner->plan.steps[runner->at].kind != STEP_CHECKPOINT;
+    return node->alive && sim_lives(sim, i, PROC_SIDECAR) && node->lease.owns_key && !busy;
+}
+
+/* S5: a standby that returns and "has every waiting commit already is asked for a new answer". The
+ * asking must begin; how long a step takes is up to the dice. */
+static void check_woken(struct sim *sim)
+{
+    int i = leading_primary(sim);
+    if (i == NODE_NONE || !may_wake(sim, i) || !waits_in_vain(sim, &sim->pg[i]))
+        sim->overlooked_us = sim->now_us;
+    else if (sim->now_us - sim->overlooked_us > SECONDS(1))
+        check_broken(sim, "S5", "writes on %s wait for a standby that has them", node_name(i));
+}
+
 static void check_healed(struct sim *sim)
 {
     int64_t since = sim->now_us - sim->healed_us;
@@ -316,6 +345,7 @@ static void check_healed(struct sim *sim)
 void check_tick(struct sim *sim)
 {
     check_stall(sim);
+    check_woken(sim);
     if (sim->healed_us != 0)
         check_healed(sim);
 }

@@ -68,6 +68,9 @@ void mutate_view(const struct sim *sim, struct view *view)
         if (view->pg.dir == DATA_DIR_EMPTY)
             names_remove(&view->store.sync.standbys, view->self);
         break;
+    case MUT_NEVER_WAKE:
+        view->pg.stalled_ms = 0;
+        break;
     case MUT_NO_CONFIRMED:
         view->store.confirmed_exists = false;
         break;

@@ -61,6 +61,7 @@
     X(SYNC_NO_COMPARE, "S3", "S1", "/sync is written without comparing")                           \
     X(NO_S4, "S4", "S4", "promote without S4's transaction")                                       \
     X(NEVER_SHRINK, "S5", "S5", "the set does not shrink when the standby is gone")                \
+    X(NEVER_WAKE, "S5", "S5", "a standby whose answer was overlooked is not asked again")          \
     X(ANY_STORE, "S6", "lost", "a store that was set back is taken for the same")                  \
     X(NO_CONFIRMED, "S7", "S7", "what is confirmed is not looked at")                              \
     X(LEADER_UNASKED, "part 6", "kept", "data are removed on the word of the leader's keys")       \

@@ -105,6 +105,7 @@ struct node {
     struct guard_view guard_seen;
     struct pg seen; /* Postgres as last probed */
     int64_t seen_us;
+    struct mono moving_at; /* the last probe that did not find commits stalled */
     struct mono progress_at[DATA_MAX];
     lsn_t progress_lsn[DATA_MAX];
     struct mono walsender_gone[DATA_MAX];

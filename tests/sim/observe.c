@@ -303,7 +303,7 @@ static void fill_senders(struct sim *sim, int i, struct pg_view *view)
         row->holds_slot = true;
         row->sync_priority = repl_priority(sender, s);
         row->sync = chosen >> s & 1;
-        row->flush = sender->flush;
+        row->flush = row->replay = sender->flush;
     }
 }
 
@@ -332,18 +332,26 @@ static void see_the_volume(struct pg *seen)
     seen->torn = false;
 }
 
+static void probe(struct sim *sim, int i)
+{
+    struct node *node = &sim->node[i];
+    const struct pg *pg = &sim->pg[i];
+    if (node->seen.n_waiters == 0 || pg->n_waiters == 0 || pg->flush != node->seen.flush)
+        node->moving_at = node->view.now;
+    node->view.pg.stalled_ms = mono_diff(node->view.now, node->moving_at);
+    node->seen = *pg;
+    node->seen_us = sim->now_us;
+    if (sim->guard[i].blind)
+        see_the_volume(&node->seen);
+}
+
 static void fill_pg(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
     struct pg_view *view = &node->view.pg;
     /* A probe takes its time: now and then the view is a little behind. */
-    if (node->seen_us == 0 || sim->now_us - node->seen_us > MS(150) ||
-        !rng_chance(&sim->rng, 150)) {
-        node->seen = sim->pg[i];
-        node->seen_us = sim->now_us;
-        if (sim->guard[i].blind)
-            see_the_volume(&node->seen);
-    }
+    if (node->seen_us == 0 || sim->now_us - node->seen_us > MS(150) || !rng_chance(&sim->rng, 150))
+        probe(sim, i);
     const struct pg *pg = &node->seen;
     bool up = pg->state == PG_UP;
     view->state = pg->state;

@@ -34,6 +34,7 @@ struct sender {
     bool inflight;
     lsn_t flush;
     int64_t heard_us;  /* its last answer */
+    bool overlooked;   /* that answer came too early to count */
     struct ssn ssn;    /* as this process has read it */
     int64_t broken_us; /* since when the network does not carry it; 0: it does */
 };

@@ -87,8 +87,10 @@ static void on_ack(struct sim *sim, const struct event *event)
         return;
     sender->inflight = false;
     sender->heard_us = sim->now_us;
+    /* On every other connection the first answer finds the walsender catching up, when it releases nobody. */
+    sender->overlooked = sender->flush == LSN_NONE && sender->conn % 2 == 0;
     sender->flush = (lsn_t)event->arg[2];
-    if (pg_tree_alive(pg))
+    if (pg_tree_alive(pg) && !sender->overlooked)
         repl_release(sim, primary, standby);
     if (sender->flush < pg->flush)
         repl_send(sim, primary, standby);

@@ -159,6 +159,7 @@ static void reset(struct sim *sim)
     memset(sim->pg, 0, sizeof(sim->pg));
     memset(sim->guard, 0, sizeof(sim->guard));
     memset(sim->stalled_us, 0, sizeof(sim->stalled_us));
+    sim->overlooked_us = 0;
     sim->now_us = 0;
     sim->n_stash = 0;
     sim->loss_permille = 0;
