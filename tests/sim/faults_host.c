@@ -265,6 +265,8 @@ bool fault_guard_killed(struct sim *sim, struct fault *fault)
     bool apart = sim->seed % 2 != 0;
     sim->guard[i].apart = apart;
     sim->guard[i].stop.requested = false;
+    if (sim->guard[i].etcd_exited) /* for a stop that is off now */
+        fault_etcd_begins(sim, i);
     sim_kill_proc(sim, i, PROC_GUARD);
     if (apart)
         pg_kill_tree(sim, i);

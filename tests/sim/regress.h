@@ -48,6 +48,7 @@ static const struct {
     { 11260, MUT_NONE,
       "a walsender that read the names after the last answer, and asked for none" },
     { 16590, MUT_NONE, "a word of a member that had not looked at its disk" },
+    { 99668, MUT_NONE, "a guard killed in a stop left the etcd of its node down for good" },
 };
 
 enum { REGRESSIONS = sizeof(regressions) / sizeof(regressions[0]) };
