@@ -47,7 +47,8 @@ static void run_reload(void *arg, const struct api_order *order, struct api_pend
 {
     struct node *node = arg;
     (void)order;
-    ck_assert_uint_lt(node->n_pendings, sizeof(node->pendings) / sizeof(node->pendings[0]));
+    if (node->n_pendings == sizeof(node->pendings) / sizeof(node->pendings[0]))
+        _exit(1); /* api_process_stop() finds it */
     node->pendings[node->n_pendings++] = pending;
     source_arm_in(node->timer, 20);
 }

@@ -46,9 +46,10 @@ bool pg_node_become_postgres(void)
 static void start_guard(struct pg_node *node)
 {
     node->guard_pid = fork();
-    ck_assert_int_ge(node->guard_pid, 0);
-    if (node->guard_pid != 0)
+    if (node->guard_pid != 0) {
+        ck_assert_int_gt(node->guard_pid, 0); /* not in the child: Check's file bears one writer */
         return;
+    }
     const struct guard_options options = { .socket_path = node->socket,
                                            .lock_path = node->lock,
                                            .grace_ms = 2000 };

@@ -49,9 +49,10 @@ static struct guard the_guard;
 static void start_guard(void)
 {
     world.guard = fork();
-    ck_assert_int_ge(world.guard, 0);
-    if (world.guard != 0)
+    if (world.guard != 0) {
+        ck_assert_int_gt(world.guard, 0); /* not in the child: Check's file bears one writer */
         return;
+    }
     const struct guard_options options = { .socket_path = world.socket,
                                            .lock_path = world.lock,
                                            .grace_ms = 4000 };
