@@ -445,6 +445,12 @@ class Cluster:
         text = self.wait_leader(10).rest("/metrics")[1]
         return float(re.search(r"^pgvigil_lease_left_seconds\{.*\} (\S+)$", text, re.M).group(1))
 
+    def pin_raft_leader(self, primary):
+        """Raft leadership to the primary's member of a new cluster, to stay: its sidecar moves it away only once a minute."""
+        self.move_raft_leader(primary, settle=False)
+        wait_for(f"{primary} has moved raft leadership away", lambda: "move raft leadership -> done" in primary.logs(), 20, 0.2)
+        self.move_raft_leader(primary, settle=False)
+
     def move_raft_leader(self, node, settle=True):
         """Raft leadership to this node's member. settle: and a renewal of the leader's lease under it, for a new raft
         leader extends all leases by an election timeout, and the next renewal takes that back."""

@@ -194,7 +194,7 @@ def node_killed(context, ttl, raft_leader_there):
     old = cluster.leader()
     bound = ttl + 1
     if raft_leader_there:
-        cluster.move_raft_leader(old, settle=False)  # before the sidecar moves it away again
+        cluster.pin_raft_leader(old)
         election = 0.5 if ttl < 6 else 1.0
         bound = ttl + 2 + 2 * election
     else:

@@ -15,7 +15,7 @@ def partition(context, cut, ttl=3, moves=True, bound=None, raft_leader_there=Fal
     standby = next(n for n in cluster.data if n is not old)
     both = SideBySide(context, old, standby) if moves else None
     if raft_leader_there:
-        cluster.move_raft_leader(old, settle=False)  # before the sidecar moves it away again
+        cluster.pin_raft_leader(old)
     else:
         cluster.move_raft_leader(cluster.witness)
     began = now()
