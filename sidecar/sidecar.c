@@ -136,19 +136,6 @@ static void learn_from_clone(struct sidecar *sidecar)
 
 /* --- decide --- */
 
-/* A countdown or a position is no news. */
-static bool same_but_for_numbers(const char *a, const char *b)
-{
-    static const char digits[] = "0123456789";
-    do {
-        a += strspn(a, digits);
-        b += strspn(b, digits);
-        if (*a != *b)
-            return false;
-    } while (*a++ != '\0' && *b++ != '\0');
-    return true;
-}
-
 /* A plan runs, and what was decided is no reason to drop it. */
 static bool must_wait(const struct sidecar *sidecar)
 {
@@ -170,7 +157,7 @@ static void note_decision(struct sidecar *sidecar)
     if (same_rule && strcmp(sidecar->last_reason, decision->reason) == 0 && !due)
         return;
     bool same_words =
-        same_rule && !due && same_but_for_numbers(sidecar->last_reason, decision->reason);
+        same_rule && !due && text_equal_ignoring_numbers(sidecar->last_reason, decision->reason);
     (void)text_copy(sidecar->last_reason, sizeof(sidecar->last_reason), decision->reason);
     sidecar->last_said = !waits;
     if (waits || (same_words && decision->action == ACT_WAIT))

@@ -20,7 +20,6 @@ struct api_snapshot {
     struct api_key members[LIMIT_MEMBERS];
     struct api_key witnesses[WITNESS_MAX];
     char pending[LIMIT_SSN * 2];
-    char alarm[ERR_TEXT_MAX];
     lsn_t noted_optime; /* settled SETTLED_MS after it was noted */
     struct mono noted_at;
 };
@@ -294,8 +293,7 @@ static void fill_postgres(struct sidecar *sidecar, struct api_snapshot *shot)
         .n_walsenders = facts->n_walsenders,
         .walsenders = shot->walsenders,
     };
-    (void)text_copy(shot->alarm, sizeof(shot->alarm), facts->trouble);
-    shot->state.alarm = known(shot->alarm);
+    shot->state.alarms = sidecar->alarms;
 }
 
 /* What a running server needs now and then and ends in moments: a person's order waits for it, unseen. */

@@ -12,6 +12,7 @@
 #include "sidecar/api/server.h"
 #include "sidecar/cluster.h"
 #include "sidecar/control.h"
+#include "sidecar/core/alarm_news.h"
 #include "sidecar/core/decide.h"
 #include "sidecar/etcd_member/etcd_member.h"
 #include "sidecar/file_watch.h"
@@ -108,6 +109,8 @@ struct sidecar {
     bool primary_said, one_copy_said, refused_said; /* as the log has it: sidecar_publish.c */
     char former_leader[LIMIT_NAME]; /* the last other member seen to lead since we did; "": none */
     char collations_said[LIMIT_REASON];
+    struct alarms alarms;
+    struct alarm_history alarm_history;
     struct api_snapshot *snapshot; /* sidecar_api.c */
 };
 

@@ -206,6 +206,29 @@ static void say_collations(struct sidecar *sidecar)
     publish_event(sidecar->publish, "collation-version", text_str(&text));
 }
 
+static void collect_alarms(struct sidecar *sidecar)
+{
+    const char *trouble = postgres_facts(sidecar->postgres)->trouble;
+    sidecar->alarms = *postgres_alarms(sidecar->postgres);
+    alarm_raise(&sidecar->alarms, ALARM_OPERATION_FAILED, "%s", trouble);
+}
+
+static void announce_alarms(struct sidecar *sidecar)
+{
+    for (enum alarm_code code = 0; code < ALARM_MAX; code++) {
+        enum alarm_news news =
+            alarm_news(&sidecar->alarm_history, &sidecar->alarms, code, sidecar->view->now);
+        if (news == ALARM_NEWS_CLEARED)
+            log_info("alarm %s: cleared", alarm_name(code));
+        if (news != ALARM_NEWS_RAISED)
+            continue;
+        auto_text struct text text = text_new(LIMIT_LOG_LINE);
+        text_addf(&text, "%s: %s", alarm_name(code), sidecar->alarms.message[code]);
+        log_warn("alarm %s", text_str(&text));
+        publish_event(sidecar->publish, "alarm", text_str(&text));
+    }
+}
+
 static void publish_witness_key(struct sidecar *sidecar)
 {
     char url[LIMIT_URL];
@@ -236,4 +259,6 @@ void sidecar_publish(struct sidecar *sidecar)
     say_one_copy(sidecar, leads);
     say_refused(sidecar);
     say_collations(sidecar);
+    collect_alarms(sidecar);
+    announce_alarms(sidecar);
 }

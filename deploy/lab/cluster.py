@@ -233,6 +233,10 @@ class Node:
         except ValueError:
             return status, text
 
+    def alarms(self):
+        """The active alarms as {code: message}."""
+        return {a["code"]: a["message"] for a in self.rest("/patroni")[1]["pgvigil"].get("alarms", [])}
+
     def etcd_metric(self, name):
         """What its etcd member says of itself."""
         with urllib.request.urlopen(f"http://{self.ip}:2379/metrics", timeout=2) as answer:

@@ -35,6 +35,10 @@ char *text_take(struct text *text);
 bool text_copy(char *to, size_t size, const char *from);
 /* Two that are absent are equal. */
 bool text_equal(const char *a, const char *b);
+/* Equal when counters, WAL positions and WAL file names are disregarded. */
+bool text_equal_ignoring_numbers(const char *a, const char *b);
+/* Replaces control characters with spaces, and bytes that are not valid UTF-8 with '?'. */
+void text_make_printable(char *text);
 bool text_starts_with(const char *string, const char *prefix);
 /* An IPv4 or IPv6 address, no name. */
 bool text_is_address(const char *text);

@@ -115,3 +115,45 @@ bool text_is_address(const char *text)
     unsigned char bytes[sizeof(struct in6_addr)];
     return inet_pton(AF_INET, text, bytes) == 1 || inet_pton(AF_INET6, text, bytes) == 1;
 }
+
+static const char *skip_number(const char *text)
+{
+    return *text >= '0' && *text <= '9' ? text + strspn(text, "0123456789ABCDEF/") : text;
+}
+
+bool text_equal_ignoring_numbers(const char *a, const char *b)
+{
+    do {
+        a = skip_number(a);
+        b = skip_number(b);
+        if (*a != *b)
+            return false;
+    } while (*a++ != '\0' && *b++ != '\0');
+    return true;
+}
+
+/* Length of the multibyte character at `at`, or 0 if it is malformed (RFC 3629, section 4). */
+static size_t multibyte_length(const unsigned char *at)
+{
+    size_t len = at[0] >= 0xF0 ? 4 : at[0] >= 0xE0 ? 3 : 2;
+    int low = at[0] == 0xE0 ? 0xA0 : at[0] == 0xF0 ? 0x90 : 0x80;
+    int high = at[0] == 0xED ? 0x9F : at[0] == 0xF4 ? 0x8F : 0xBF;
+    if (at[0] < 0xC2 || at[0] > 0xF4 || at[1] < low || at[1] > high)
+        return 0;
+    for (size_t i = 2; i < len; i++)
+        if ((at[i] & 0xC0) != 0x80)
+            return 0;
+    return len;
+}
+
+void text_make_printable(char *text)
+{
+    for (unsigned char *at = (unsigned char *)text; *at != '\0';) {
+        size_t len = *at < 0x80 ? 1 : multibyte_length(at);
+        if (len == 0)
+            *at = '?';
+        else if (*at < ' ' || *at == 0x7F)
+            *at = ' ';
+        at += len;
+    }
+}

@@ -173,6 +173,24 @@ static void add_rules(struct metrics *to, const struct api_state *state)
     }
 }
 
+static void labelled(struct metrics *to, const char *name, const char *label, const char *text,
+                     uint64_t value)
+{
+    text_addf(&to->text, "%s{%s,%s=\"", name, to->labels, label);
+    add_escaped(&to->text, text);
+    text_addf(&to->text, "\"} %" PRIu64 "\n", value);
+}
+
+static void add_alarms(struct metrics *to, const struct alarms *alarms)
+{
+    gauge(to, "pgvigil_alarm", "Value is 1 if any alarm is active on this member, 0 otherwise.",
+          alarm_first(alarms) != NULL);
+    head(to, "pgvigil_alarm_active", "gauge",
+         "Value is 1 if the alarm is active, 0 otherwise. GET /patroni has its message.");
+    for (enum alarm_code code = 0; code < ALARM_MAX; code++)
+        labelled(to, "pgvigil_alarm_active", "code", alarm_name(code), alarm_active(alarms, code));
+}
+
 static void add_ours(struct metrics *to, const struct api_state *state, struct mono now)
 {
     const struct view *view = state->view;
@@ -197,8 +215,7 @@ static void add_ours(struct metrics *to, const struct api_state *state, struct m
     gauge(to, "pgvigil_etcd_trouble",
           "Value is 1 if etcd needs a person, see /patroni, 0 otherwise.",
           state->etcd.trouble != NULL);
-    gauge(to, "pgvigil_alarm", "Value is 1 if this node needs a person, see /patroni, 0 otherwise.",
-          state->alarm != NULL);
+    add_alarms(to, &state->alarms);
     number(to, "pgvigil_log_lines_dropped_total", "counter",
            "Log lines dropped because nobody read them.", state->log_lines_lost);
     add_rules(to, state);

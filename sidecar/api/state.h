@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "base/limits.h"
+#include "cluster/alarm.h"
 #include "cluster/lease.h"
 #include "cluster/member.h"
 #include "sidecar/core/decide.h"
@@ -95,7 +96,7 @@ struct api_state {
     bool failsafe_active;
     const char *running; /* the action under way that no order may join: "restart"; NULL: none */
     const char *running_step; /* its step, in words */
-    const char *alarm;        /* wrong passwords, data directory broken …, in words; NULL: none */
+    struct alarms alarms;
 
     size_t n_rules;
     const uint64_t *rule_counts;   /* how often decide_rule_name(i) has won */

@@ -183,6 +183,19 @@ static void add_text(json_t *object, const char *key, const char *text)
         json_object_set_new(object, key, json_string(text));
 }
 
+static void add_alarms(json_t *object, const struct alarms *alarms)
+{
+    if (alarm_first(alarms) == NULL)
+        return;
+    json_t *list = json_array();
+    for (enum alarm_code code = 0; code < ALARM_MAX; code++)
+        if (alarm_active(alarms, code))
+            json_array_append_new(list, json_pack("{s:s,s:s}", "code", alarm_name(code), "message",
+                                                  alarms->message[code]));
+    add_text(object, "alarm", alarm_first(alarms));
+    json_object_set_new(object, "alarms", list);
+}
+
 static void add_lease(json_t *object, const struct api_state *state, struct mono now)
 {
     if (state->lease == NULL || !state->lease->owns_key)
@@ -223,7 +236,7 @@ json_t *status_pgvigil(const struct api_state *state, struct mono now)
     add_text(object, "running", state->running);
     add_text(object, "step", state->running_step);
     add_text(object, "progress", state->postgres.progress);
-    add_text(object, "alarm", state->alarm);
+    add_alarms(object, &state->alarms);
     add_text(object, "other_collations", state->postgres.collations);
     add_text(object, "etcd", state->etcd.trouble);
     if (state->etcd.managed)

@@ -88,6 +88,7 @@ struct postgres {
     char trouble[512]; /* of the last step that failed, until something works again */
     char progress[LIMIT_REASON];
     int clone_percent;
+    struct alarms alarms;
 };
 
 /* ---- for the steps ---- */

@@ -456,3 +456,8 @@ const struct pg_facts *postgres_facts(const struct postgres *postgres)
     facts_fill((struct postgres *)(uintptr_t)postgres);
     return &postgres->facts;
 }
+
+const struct alarms *postgres_alarms(const struct postgres *postgres)
+{
+    return &postgres->alarms;
+}

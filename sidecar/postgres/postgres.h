@@ -8,6 +8,7 @@
 #include <stdbool.h>
 
 #include "base/instant.h"
+#include "cluster/alarm.h"
 #include "loop/loop.h"
 #include "settings/config.h"
 #include "settings/settings.h"
@@ -47,6 +48,8 @@ void postgres_fill(struct postgres *postgres, struct view *view);
 /* What REST, metrics and the member key need beside the view. Borrowed, valid until the next turn of
  * the loop. */
 const struct pg_facts *postgres_facts(const struct postgres *postgres);
+
+const struct alarms *postgres_alarms(const struct postgres *postgres);
 
 /* The store's `config` as the data directory keeps it (patroni-compat 1.1); NULL: it does not. Borrowed until the
  * next turn of the loop. */

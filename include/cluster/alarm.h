@@ -1,0 +1,40 @@
+#pragma once
+/* Conditions of a member that an administrator should know about. Codes are stable: REST, metrics,
+ * alerts and the runbook use them. Messages appear in anonymous replies, so they must not contain
+ * secrets. */
+#include <stdbool.h>
+
+/* Most urgent first. */
+#define ALARM_CODES(X)                                                                             \
+    X(START_FAILED, "start-failed")                                                                \
+    X(CONFIG_REJECTED, "config-rejected")                                                          \
+    X(HBA_REJECTED, "hba-rejected")                                                                \
+    X(PROBE_FAILING, "probe-failing")                                                              \
+    X(BOOTSTRAP_FAILED, "bootstrap-failed")                                                        \
+    X(REINIT_REQUIRED, "reinit-required")                                                          \
+    X(OPERATION_FAILED, "operation-failed")                                                        \
+    X(SYNC_STALLED, "sync-stalled")                                                                \
+    X(DISK_LOW, "disk-low")                                                                        \
+    X(SLOT_RETENTION, "slot-retention")                                                            \
+    X(ARCHIVE_GAP, "archive-gap")                                                                  \
+    X(ARCHIVE_FAILING, "archive-failing")                                                          \
+    X(DATA_SET_ASIDE, "data-set-aside")
+
+#define ALARM_ENUM(name, text) ALARM_##name,
+enum alarm_code { ALARM_CODES(ALARM_ENUM) ALARM_MAX };
+#undef ALARM_ENUM
+
+enum { ALARM_TEXT_MAX = 768 };
+
+struct alarms {
+    char message[ALARM_MAX][ALARM_TEXT_MAX]; /* "": not active */
+};
+
+/* Replaces the message of an active alarm. The result is one line of valid UTF-8. */
+void alarm_raise(struct alarms *alarms, enum alarm_code code, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+void alarm_clear(struct alarms *alarms, enum alarm_code code);
+bool alarm_active(const struct alarms *alarms, enum alarm_code code);
+const char *alarm_name(enum alarm_code code);
+/* The message of the most urgent active alarm, or NULL. */
+const char *alarm_first(const struct alarms *alarms);

@@ -1,0 +1,17 @@
+#pragma once
+/* Decides when an alarm is logged and recorded as an event, so that a retry loop or a changing
+ * counter does not flood either. */
+#include "base/instant.h"
+#include "cluster/alarm.h"
+
+struct alarm_history {
+    struct alarms announced;
+    bool active[ALARM_MAX];
+    struct mono changed_at[ALARM_MAX];
+};
+
+enum alarm_news { ALARM_NEWS_NONE, ALARM_NEWS_RAISED, ALARM_NEWS_CLEARED };
+
+/* Call once per cycle and code. */
+enum alarm_news alarm_news(struct alarm_history *history, const struct alarms *alarms,
+                           enum alarm_code code, struct mono now);
