@@ -57,6 +57,7 @@ struct http_result {
     const char *body; /* 0-terminated; borrowed during the callback, even if that frees the call */
     size_t body_len;
     const char *content_type; /* "" when none was given */
+    int64_t retry_after_ms;   /* Retry-After (seconds or a date), at most one hour; 0: none */
 };
 
 /* From the loop, exactly once, never from inside http_start; the owner still frees the handle. */

@@ -23,6 +23,7 @@ enum {
     KEPT_CONNECTIONS = 16, /* idle ones, all endpoints together */
     NAME_CACHE_S = 5,      /* a pod that comes back has a new address */
     CONTENT_TYPE_MAX = 128,
+    RETRY_AFTER_MAX_S = 3600,
     RECEIVE_BUFFER = 4096, /* curl allocates it per transfer; our answers are small */
 };
 
@@ -93,6 +94,16 @@ static const char *content_type(const struct http_call *call)
     return type == NULL ? "" : type;
 }
 
+static int64_t retry_after_ms(const struct http_call *call)
+{
+    curl_off_t seconds = 0;
+    if (call->easy != NULL)
+        curl_easy_getinfo(call->easy, CURLINFO_RETRY_AFTER, &seconds);
+    if (seconds < 0)
+        return 0;
+    return (seconds < RETRY_AFTER_MAX_S ? seconds : RETRY_AFTER_MAX_S) * 1000;
+}
+
 /* One line at a time: each callback may free the call. */
 static void deliver_lines(struct http *http, struct http_call *call)
 {
@@ -131,6 +142,7 @@ static void deliver_result(struct http_call *call)
         .body = text_str(&response),
         .body_len = response.len,
         .content_type = type,
+        .retry_after_ms = retry_after_ms(call),
     };
     call->done(call->arg, &result);
     text_done(&response);
