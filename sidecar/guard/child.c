@@ -77,13 +77,14 @@ enum proto_code child_lock(struct child *child, const char *path, char *text, si
     return PROTO_OK;
 }
 
-enum proto_code child_start(struct child *child, const struct child_program *program, char *text,
-                            size_t size)
+enum proto_code child_start(struct child *child, const struct child_program *program, int log_fd,
+                            char *text, size_t size)
 {
     const struct spawn spawn = { .argv = program->argv,
                                  .env = program->env,
                                  .cwd = program->cwd,
-                                 .output = -1,
+                                 .output = log_fd,
+                                 .stderr_only = true,
                                  .die_with_parent = true,
                                  .own_session = true };
     pid_t pid = spawn_start(&spawn, &child->verdict_fd);

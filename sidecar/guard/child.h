@@ -34,9 +34,9 @@ struct child_program {
     char **env;
     const char *cwd;
 };
-/* Only in state NONE. Answers later, by verdict_fd. */
-enum proto_code child_start(struct child *child, const struct child_program *program, char *text,
-                            size_t size);
+/* Only in state NONE. Answers later, by verdict_fd. `log_fd` becomes its stderr; -1: ours. */
+enum proto_code child_start(struct child *child, const struct child_program *program, int log_fd,
+                            char *text, size_t size);
 
 /* Kills everything; the state is DYING until child_all_gone. A tool that runs goes with it. */
 void child_kill(struct child *child, struct mono now);

@@ -18,7 +18,7 @@
 /* Requests that are taken in one turn, each after a look at the clock. */
 enum { GUARD_TURN_REQUESTS = 16 };
 
-enum { ETCD_END_MS = 5000 };
+enum { ETCD_END_MS = 5000, LOG_FLUSH_MS = 100 };
 
 enum wake {
     WAKE_SIGNAL,
@@ -29,6 +29,7 @@ enum wake {
     WAKE_CHILD,
     WAKE_TOOL,
     WAKE_OUTPUT,
+    WAKE_LOG,
     WAKE_MAX
 };
 
@@ -81,6 +82,16 @@ bool guard_signal_child(struct guard *guard, int signum)
     return true;
 }
 
+/* Lets the logging collector write the postmaster's last message before it is killed. Never for a
+ * server that may be primary: a takeover waits for its processes to be gone (G1). */
+static void guard_allow_log_flush(struct guard *guard, int status, struct mono now)
+{
+    const struct deadline *deadline = &guard->deadline;
+    bool standby = guard->relay.running && !deadline->has && !deadline->lifted && !deadline->passed;
+    if (standby && WIFEXITED(status) && WEXITSTATUS(status) == 1)
+        guard->child.sweep_at = mono_add(now, LOG_FLUSH_MS);
+}
+
 /* Pid 1 of a container or not: what loses its parent comes to us, and nobody else reaps it. */
 static void guard_reap(struct guard *guard, struct mono now)
 {
@@ -105,6 +116,7 @@ static void guard_reap(struct guard *guard, struct mono now)
         tool_reaped(&guard->tool, (int)info.si_pid, status, now);
         if (!child_reaped(&guard->child, (int)info.si_pid, status, now))
             continue;
+        guard_allow_log_flush(guard, status, now);
         tool_kill(&guard->tool, PROTO_END_CANCELLED, now);
         say("child %d ended by %s %d -> kill what it left behind", (int)info.si_pid,
             WIFSIGNALED(status) ? "signal" : "itself, exit status",
@@ -221,6 +233,7 @@ static void guard_wait(struct guard *guard, struct pollfd wakes[WAKE_MAX])
         (struct pollfd){ .fd = answer ? guard->child.verdict_fd : -1, .events = POLLIN };
     wakes[WAKE_TOOL] = (struct pollfd){ .fd = answer ? tool->verdict_fd : -1, .events = POLLIN };
     wakes[WAKE_OUTPUT] = (struct pollfd){ .fd = chunk ? tool->output_fd : -1, .events = POLLIN };
+    wakes[WAKE_LOG] = (struct pollfd){ .fd = log_relay_fd(&guard->relay), .events = POLLIN };
     guard_set_timer(guard);
     if (poll(wakes, WAKE_MAX, -1) < 0)
         memset(wakes, 0, sizeof(*wakes) * WAKE_MAX);
@@ -299,11 +312,23 @@ static void guard_sidecar_changed(struct guard *guard)
     tool_kill(&guard->tool, PROTO_END_CANCELLED, os_now());
 }
 
+/* After a clean exit or a kill, the last FATAL message in the log is not the cause. */
+static bool guard_knows_failure(const struct guard *guard)
+{
+    const struct child *child = &guard->child;
+    int status = child->exit_status;
+    bool failed = WIFEXITED(status) ? WEXITSTATUS(status) != 0 : WTERMSIG(status) == SIGABRT;
+    return failed && child->state == PROTO_CHILD_NONE &&
+           guard->relay.last.child == child->children && guard->relay.last.text[0] != 0;
+}
+
 static void guard_tell(struct guard *guard)
 {
     bool had = guard->server.sidecar_fd >= 0;
     const struct proto_status status = guard_status_now(guard);
     server_flush(&guard->server, &status, os_now());
+    if (guard_knows_failure(guard))
+        server_send_failure(&guard->server, &guard->relay.last, os_now());
     if (had && guard->server.sidecar_fd < 0)
         guard_sidecar_changed(guard);
 }
@@ -333,6 +358,8 @@ static void guard_turn(struct guard *guard)
     guard_enforce(guard);
     if (wakes[WAKE_SIGNAL].revents != 0)
         guard_take_signals(guard);
+    if (wakes[WAKE_LOG].revents != 0)
+        log_relay_collect(&guard->relay);
     if (wakes[WAKE_DOOR].revents != 0)
         server_accept(server, os_now());
     const struct proto_status status = guard_status_now(guard);
@@ -370,10 +397,13 @@ int guard_main(struct guard *guard, const struct guard_options *options)
         say("cannot listen on %s: %s -> end", options->socket_path, strerror(errno));
         return 1;
     }
+    if (!options->no_deadline)
+        log_relay_start(&guard->relay);
     say("listening on %s -> waiting for the sidecar", options->socket_path);
     while (!guard->done)
         guard_turn(guard);
     server_close(&guard->server);
+    log_relay_drain(&guard->relay);
     say("stopped, nothing is left to guard -> end");
     return 0;
 }

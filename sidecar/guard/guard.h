@@ -1,12 +1,13 @@
 #pragma once
 /* The guard: owns one child and everything that it forks, and kills it at the deadline with no help
- * from anyone (L3). One thread, one poll; on every wake-up the clock is compared before any message
+ * from anyone (L3). One poll loop; on every wake-up the clock is compared before any message
  * is read. No policy but G1, G2 and G3. Allocates nothing. */
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "sidecar/guard/child.h"
 #include "sidecar/guard/deadline.h"
+#include "sidecar/guard/log_relay.h"
 #include "sidecar/guard/server.h"
 #include "sidecar/guard/stop.h"
 #include "sidecar/guard/tool.h"
@@ -25,6 +26,7 @@ struct guard {
     struct child child;
     struct tool tool;
     struct server server;
+    struct log_relay relay;
     int signal_fd;
     int timer_fd;
     bool fast_stop_sent; /* G2, to the child of now */

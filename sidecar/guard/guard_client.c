@@ -184,6 +184,8 @@ static bool take_status(struct guard_client *client, struct frame *frame)
                                                  [PROTO_CHILD_RUNNING] = GUARD_CHILD_RUNNING,
                                                  [PROTO_CHILD_DYING] = GUARD_CHILD_DYING };
     struct guard_status *status = &client->status;
+    if (!status->connected || status->children != told.children)
+        status->failure[0] = '\0';
     status->connected = true;
     status->gone = false;
     status->guard_since = client->guard_since;
@@ -201,6 +203,17 @@ static bool take_status(struct guard_client *client, struct frame *frame)
     status->lifted = (told.flags & PROTO_LIFTED) != 0;
     client_changed(client);
     client_arm_timeout(client);
+    return true;
+}
+
+static bool take_failure(struct guard_client *client, struct frame *frame)
+{
+    struct proto_failure failure;
+    if (!frame_take(frame, &failure, sizeof(failure)))
+        return false;
+    (void)snprintf(client->status.failure, GUARD_FAILURE_MAX, "%.*s", PROTO_FAILURE_MAX - 1,
+                   failure.text);
+    client_changed(client);
     return true;
 }
 
@@ -259,6 +272,8 @@ static bool client_take(struct guard_client *client, struct frame *frame)
         return take_status(client, frame);
     case PROTO_REPLY:
         return take_reply(client, frame);
+    case PROTO_FAILURE:
+        return take_failure(client, frame);
     case PROTO_EXIT:
         return take_exit(client, frame);
     case PROTO_FENCED:

@@ -17,6 +17,8 @@
 
 struct guard_client;
 
+enum { GUARD_FAILURE_MAX = 384 };
+
 enum guard_child {
     GUARD_CHILD_NONE,    /* nothing of the tree runs (G1: everything killed and reaped) */
     GUARD_CHILD_RUNNING, /* the child itself is alive */
@@ -46,6 +48,9 @@ struct guard_status {
                                  to kill (guard_client_spawn.h). Never known with guard_pid 0 */
     bool fenced;             /* L7: another sidecar has taken the guard over. Final: the client
                                  connects no more, this process must end */
+    /* The FATAL or PANIC message of the last child, or "". May follow GUARD_CHILD_NONE by a moment;
+     * cleared by the next start. */
+    char failure[GUARD_FAILURE_MAX];
 };
 
 typedef void guard_changed_fn(void *arg);

@@ -18,7 +18,8 @@ enum {
     PROTO_FRAME_MAX = LIMIT_FRAME, /* bytes of a frame */
     PROTO_ARGV_MAX = LIMIT_ARGV,
     PROTO_ENV_MAX = 256,
-    PROTO_TEXT_MAX = 256,   /* bytes of a reply's text with terminator */
+    PROTO_TEXT_MAX = 256, /* bytes of a reply's text with terminator */
+    PROTO_FAILURE_MAX = 384,
     PROTO_CHUNK_MAX = 8192, /* bytes of a tool's output in one frame */
 };
 
@@ -43,6 +44,7 @@ enum proto_type {
     PROTO_EXIT,        /* G: proto_exit */
     PROTO_FENCED,      /* G: another sidecar has taken over; the last frame (L7) */
     PROTO_LOCK,        /* S: since version 2: G3, without starting anything */
+    PROTO_FAILURE,     /* G: proto_failure, after the status; older sidecars ignore it */
     PROTO_TYPE_MAX,
 };
 
@@ -124,6 +126,11 @@ struct proto_reply {
 struct proto_exit {
     int32_t wait_status;
     int32_t end; /* enum proto_end */
+};
+
+struct proto_failure {
+    uint64_t child; /* proto_status.children when it was started */
+    char text[PROTO_FAILURE_MAX];
 };
 
 /* The version that both ends speak, 0 if none: the older one, if it is at most one behind. */

@@ -2,6 +2,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "sidecar/guard/guard.h"
 #include "sidecar/guard/os.h"
@@ -112,7 +113,10 @@ static void request_start(struct guard *guard, struct frame *request, struct ans
     guard->end_by = MONO_NEVER;
     guard->stop.handed_over = false;
     guard->child.start_id = request->header.id;
-    answer->code = child_start(&guard->child, &program, answer->text, sizeof(answer->text));
+    int log_fd = log_relay_open(&guard->relay, guard->child.children + 1, words.argv);
+    answer->code = child_start(&guard->child, &program, log_fd, answer->text, sizeof(answer->text));
+    if (log_fd >= 0)
+        close(log_fd);
     answer->later = answer->code == PROTO_OK;
     if (!answer->later)
         deadline_child_gone(&guard->deadline);

@@ -140,6 +140,7 @@ static bool server_welcome(struct server *server, uint16_t version)
     server->version = version;
     server->full = false;
     server->status_sent = false;
+    server->failure_sent = 0;
     server->reply_len = 0;
     server->chunk_len = 0;
     server->exit_waits = false;
@@ -288,6 +289,18 @@ void server_flush(struct server *server, const struct proto_status *status, stru
     bool last = server->exit_waits && server->chunk_len == 0;
     if (last && server_send(server, server->exit, sizeof(server->exit), now))
         server->exit_waits = false;
+}
+
+void server_send_failure(struct server *server, const struct proto_failure *failure,
+                         struct mono now)
+{
+    if (server->failure_sent == failure->child)
+        return;
+    char frame[sizeof(struct proto_header) + sizeof(*failure)];
+    size_t len = server_build(frame, sizeof(frame), server->version, PROTO_FAILURE, failure,
+                              sizeof(*failure));
+    if (server_send(server, frame, len, now))
+        server->failure_sent = failure->child;
 }
 
 bool server_wants_room(const struct server *server)

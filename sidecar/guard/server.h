@@ -24,6 +24,7 @@ struct server {
     size_t reply_len;           /* 0: none waits */
     size_t chunk_len;
     bool exit_waits;
+    uint64_t failure_sent; /* the child whose failure this sidecar has received */
     char reply[sizeof(struct proto_header) + sizeof(struct proto_reply) + PROTO_TEXT_MAX];
     char chunk[sizeof(struct proto_header) + PROTO_CHUNK_MAX];
     char exit[sizeof(struct proto_header) + sizeof(struct proto_exit)];
@@ -55,5 +56,8 @@ void server_put_exit(struct server *server, uint32_t id, const struct proto_exit
 /* Sends what waits, the status first if it is not the one that was sent last: a reply is never
  * ahead of what it tells. */
 void server_flush(struct server *server, const struct proto_status *status, struct mono now);
+/* After server_flush. Sends each failure once per connection. */
+void server_send_failure(struct server *server, const struct proto_failure *failure,
+                         struct mono now);
 /* Something waits for room in the socket. */
 bool server_wants_room(const struct server *server);

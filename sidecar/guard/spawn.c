@@ -27,7 +27,8 @@ static bool spawn_files(const struct spawn *spawn)
         return false;
     if (spawn->output < 0)
         return true;
-    return dup2(spawn->output, STDOUT_FILENO) >= 0 && dup2(spawn->output, STDERR_FILENO) >= 0;
+    return (spawn->stderr_only || dup2(spawn->output, STDOUT_FILENO) >= 0) &&
+           dup2(spawn->output, STDERR_FILENO) >= 0;
 }
 
 /* Only what is safe between fork and exec. */

@@ -10,6 +10,7 @@ struct spawn {
     char *const *env;
     const char *cwd;      /* NULL: ours */
     int output;           /* becomes standard output and error; -1: ours */
+    bool stderr_only;     /* `output` does not replace standard output */
     bool die_with_parent; /* PR_SET_PDEATHSIG: a dead guard is a dead postmaster */
     bool own_session;
 };

@@ -57,9 +57,10 @@ static void look_at(const struct child_program *program)
     FUZZ_HOLDS(bytes < PROTO_FRAME_MAX && program->argv[0][0] == '/');
 }
 
-enum proto_code child_start(struct child *child, const struct child_program *program, char *text,
-                            size_t size)
+enum proto_code child_start(struct child *child, const struct child_program *program, int log_fd,
+                            char *text, size_t size)
 {
+    (void)log_fd;
     (void)text;
     (void)size;
     FUZZ_HOLDS(child->state == PROTO_CHILD_NONE);

@@ -8,7 +8,7 @@ import time
 
 MAGIC, VERSION = 0x70766764, 2
 (NONE, HELLO, OBSERVE, WELCOME, STATUS, REPLY, DEADLINE, LIFT, START, SIGNAL, KILL, HANDED_OVER, STOP,
- RUN, RUN_CANCEL, OUTPUT, EXIT, FENCED, LOCK) = range(19)
+ RUN, RUN_CANCEL, OUTPUT, EXIT, FENCED, LOCK, FAILURE) = range(20)
 OK, REFUSED, INVALID, SYSTEM = range(4)
 CHILD_NONE, CHILD_RUNNING, CHILD_DYING = range(3)
 END_EXITED, END_DEADLINE, END_CANCELLED = range(3)
@@ -54,7 +54,7 @@ class Sidecar:
         self.sock = connect(path)
         self.next_id, self.replies, self.output, self.exits = 1, {}, b'', []
         self.status, self.fenced, self.closed, self.version = None, False, False, version
-        self.gone_at = self.deadline_was = None
+        self.gone_at = self.deadline_was = self.failure = None
         self.send(hello, b'', 0)
 
     def send(self, kind, body=b'', request_id=None):
@@ -92,6 +92,8 @@ class Sidecar:
             self.output += body
         elif kind == EXIT:
             self.exits.append(struct.unpack_from('<ii', body))
+        elif kind == FAILURE:
+            self.failure = body[8:].split(b'\0')[0].decode()
         elif kind == FENCED:
             self.fenced = True
         return True
