@@ -1,6 +1,7 @@
 # pgvigil's images. The stages, in the order in which they are built:
 #
 #   base        Debian 13 and what all images agree on
+#   etcd-build  etcd, etcdctl and etcdutl in the version that deploy/etcd pins (3.5; ETCD=3.6)
 #   dev         toolchain and everything that the tests need; `make` runs itself in it
 #   postgres    PostgreSQL 17, nothing of ours
 #   etcd        etcd and etcdctl, nothing of ours
@@ -15,6 +16,9 @@
 # it. Such an engine builds all stages before the wanted one, hence the order:
 # the sources come in last, after everything that only changes with a package list.
 
+# deploy/setup/images.sh passes an image that already holds etcd when the host has built it.
+ARG ETCD_FROM=base
+
 FROM debian:trixie-slim AS base
 ENV LANG=C.UTF-8 DEBIAN_FRONTEND=noninteractive
 RUN printf 'APT::Install-Recommends "false";\nAPT::Install-Suggests "false";\nAcquire::Retries "3";\n' \
@@ -23,6 +27,19 @@ RUN printf 'APT::Install-Recommends "false";\nAPT::Install-Suggests "false";\nAc
     && useradd --system --uid 999 --gid 999 --home-dir /var/lib/postgresql --shell /bin/bash postgres \
     && mkdir -p /etc/postgresql-common \
     && echo 'create_main_cluster = false' >/etc/postgresql-common/createcluster.conf
+
+# Debian's etcd 3.5.16 leaves promoted learners marked as learners on disk, which breaks an upgrade to 3.6.
+FROM ${ETCD_FROM} AS etcd-build
+ARG ETCD=3.5
+COPY deploy/etcd /src/deploy/etcd
+COPY deploy/setup/common.sh deploy/setup/etcd.sh /src/deploy/setup/
+RUN [ -x /usr/local/bin/etcd ] || { \
+        apt-get update \
+        && apt-get install -y golang-go ca-certificates \
+        && folder=$(/src/deploy/setup/etcd.sh "$ETCD") \
+        && mv "$folder"/* /usr/local/bin/ \
+        && rm -rf /root/go /root/.cache /var/lib/apt/lists/*; \
+    }
 
 FROM base AS dev
 RUN apt-get update \
@@ -48,6 +65,8 @@ RUN apt-get update \
 RUN apt-get update \
     && apt-get install -y ccache \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
+# First on PATH. Debian's /usr/bin/etcd stays as the starting point of the etcd upgrade test.
+COPY --from=etcd-build /usr/local/bin/ /usr/local/bin/
 # The tree is mounted and belongs to whoever checked it out.
 RUN git config --system --add safe.directory '*'
 ENV PATH=/usr/lib/postgresql/17/bin:$PATH PGVIGIL_DEV=1
@@ -68,9 +87,12 @@ CMD ["postgres"]
 
 FROM base AS etcd
 RUN apt-get update \
-    && apt-get install -y etcd-server etcd-client ca-certificates \
+    && apt-get install -y ca-certificates \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/* \
     && install -d -o postgres -g postgres -m 0700 /var/lib/etcd
+COPY --from=etcd-build /usr/local/bin/ /usr/local/bin/
+# Configurations may name the path that Debian uses (pgvigil.etcd.bin).
+RUN ln -s /usr/local/bin/etcd* /usr/bin/
 USER postgres
 EXPOSE 2379 2380
 CMD ["etcd", "--data-dir", "/var/lib/etcd/data"]
@@ -90,11 +112,13 @@ RUN for list in /etc/apt/sources.list /etc/apt/sources.list.d/debian.sources; do
     done
 RUN apt-get update \
     && apt-get install -y -o Dpkg::Options::=--force-confold \
-        "postgresql-$PG" etcd-server etcd-client \
+        "postgresql-$PG" \
         openssl procps psmisc iproute2 iputils-ping nftables curl \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/* \
     && install -d -o postgres -g postgres -m 0755 /etc/pgvigil /run/pgvigil \
     && install -d -o postgres -g postgres -m 0700 /var/lib/pgvigil
+COPY --from=etcd-build /usr/local/bin/ /usr/local/bin/
+RUN ln -s /usr/local/bin/etcd* /usr/bin/
 ENV PATH=/usr/lib/postgresql/$PG/bin:$PATH
 USER postgres
 WORKDIR /var/lib/pgvigil

@@ -16,7 +16,8 @@
 # packages be told.
 #
 # Variables: BUILD (directory), SANITIZE=address,undefined, WERROR=1, CC, V=1, CHECKS (of lint),
-# PG=15 (integration: the main cases on Debian 12's PostgreSQL).
+# PG=15 (integration: the main cases on Debian 12's PostgreSQL), ETCD=3.6 (integration: the main cases on
+# etcd 3.6; images: the etcd image with it).
 
 VERSION := 0.1.0
 
@@ -44,7 +45,7 @@ space := $(empty) $(empty)
 comma := ,
 
 # A variable that was given here is given in the dev container, too.
-HANDED_ON := BUILD SANITIZE COVERAGE WERROR SEEDS QUICK SECONDS FUZZ CASE V CC NODE_IMAGE LANES CHECKS ALL PG
+HANDED_ON := BUILD SANITIZE COVERAGE WERROR SEEDS QUICK SECONDS FUZZ CASE V CC NODE_IMAGE LANES CHECKS ALL PG ETCD
 HANDED_ON := $(foreach v,$(HANDED_ON),$(if $(filter command environment,$(origin $(v))),'$(v)=$($(v))'))
 
 BUILD   ?= build
@@ -59,7 +60,7 @@ CCACHE  := $(shell command -v ccache)
 INNER := check unit fuzz sim mutations lint format coverage integration soak cross bench demo demo-down images node-image kube-check bench-kube manifests \
 	kube-cluster-up kube-cluster-down dev-shell
 # What this machine does itself, or hands on under another name.
-OUTER := push kube-up kube-down kube-programs kube-programs-here kube-helm
+OUTER := push kube-up kube-down kube-programs kube-programs-here kube-helm etcd-next
 
 # ---- which compiler, which flags --------------------------------------------------
 
@@ -340,6 +341,10 @@ push: $(if $(REGISTRY),images)
 ifneq ($(PGVIGIL_DEV),1)
 
 check: kube-programs-here
+# The etcd upgrade case needs 3.6 as well.
+check $(if $(CASE),$(if $(filter etcd-upgrade%,$(CASE)),integration),integration): etcd-next
+etcd-next:
+	@deploy/setup/etcd.sh --optional 3.6 >/dev/null
 $(filter-out dev-shell,$(INNER)):
 	@deploy/setup/dev.sh make --no-print-directory $(if $(filter -j%,$(MAKEFLAGS)),,-j$$(nproc)) $(HANDED_ON) $@
 
@@ -390,7 +395,7 @@ check:
 	@tests/check.sh
 
 integration: node-image
-	NODE_IMAGE=$(NODE_IMAGE) PG=$(PG) tests/integration/run $(CASE)
+	NODE_IMAGE=$(NODE_IMAGE) PG=$(PG) ETCD=$(ETCD) tests/integration/run $(CASE)
 
 soak: node-image
 	NODE_IMAGE=$(NODE_IMAGE) PG=$(PG) tests/integration/run --soak $(CASE)
@@ -410,17 +415,19 @@ demo-down:
 # The image of one node for demo and tests: what was just built here, put on top of
 # the stage node-base. The stage `node` is the same for those who have no make.
 NODE_IMAGE ?= pgvigil/node$(if $(NODE_TAG),:$(NODE_TAG))
-NODE_TAG := $(subst $(space),-,$(strip $(subst $(comma),-,$(SANITIZE)) $(if $(filter-out 17,$(PG)),pg$(PG))))
+ETCD_TAG := $(addprefix etcd,$(filter-out 3.5,$(ETCD)))
+BASE_TAG := $(subst $(space),-,$(strip $(addprefix pg,$(filter-out 17,$(PG))) $(ETCD_TAG)))
+NODE_TAG := $(subst $(space),-,$(strip $(subst $(comma),-,$(SANITIZE)) $(BASE_TAG)))
 node-image: all
-	@PG=$(PG) deploy/setup/images.sh node-base
-	@deploy/setup/program_image.sh pgvigil/node-base$(if $(filter-out 17,$(PG)),:pg$(PG)) $(NODE_IMAGE) '' $(PROGRAMS)
+	@PG=$(PG) ETCD=$(ETCD) deploy/setup/images.sh node-base
+	@deploy/setup/program_image.sh pgvigil/node-base$(addprefix :,$(BASE_TAG)) $(NODE_IMAGE) '' $(PROGRAMS)
 
 # What the chart runs, tagged with the version. The Dockerfile's stages of these names are the same for those who
 # have no make. PostgreSQL is not ours: pgvigil/postgres stands in for the official image where no registry answers.
 CONTROLLER := $(filter %/pgvigil-controller,$(PROGRAMS))
 images: all
 	@deploy/setup/images.sh postgres etcd runtime
-	@docker tag pgvigil/etcd pgvigil/etcd:$(VERSION)
+	@docker tag pgvigil/etcd$(addprefix :,$(ETCD_TAG)) pgvigil/etcd:$(VERSION)
 	@deploy/setup/program_image.sh pgvigil/runtime pgvigil/sidecar:$(VERSION) \
 		'USER postgres\nEXPOSE 8008\nENTRYPOINT ["pgvigil-sidecar"]\nCMD ["/etc/pgvigil/pgvigil.yml"]' \
 		$(filter-out %/pgvigil-controller,$(PROGRAMS))

@@ -11,8 +11,12 @@ if [ "${PGVIGIL_DEV:-}" = 1 ]; then
 	exec "$@"
 fi
 
+# On a new machine etcd compiles while the engine and the base image are installed.
+"$repo/deploy/setup/etcd.sh" --optional "${ETCD:-3.5}" >/dev/null &
+etcd_build=$!
 "$repo/deploy/setup/engine.sh"
 "$repo/deploy/setup/base.sh"
+wait "$etcd_build"
 "$repo/deploy/setup/images.sh" dev
 
 tty=

@@ -2,7 +2,8 @@
 # images.sh STAGE…: builds these stages of the Dockerfile as pgvigil/STAGE, where
 # they are not what the Dockerfile says. Layers that did not change come from
 # the engine's cache. PG=15 in the environment: node-base with that PostgreSQL, as
-# pgvigil/node-base:pg15.
+# pgvigil/node-base:pg15. ETCD=3.6: node-base and etcd with that etcd, tagged etcd3.6
+# (with both: pg15-etcd3.6).
 set -eu
 # shellcheck source=common.sh
 . "$(dirname -- "$0")/common.sh"
@@ -12,27 +13,41 @@ export DOCKER_BUILDKIT=0
 
 # Of the stages without our sources the recipe alone decides, so that a look at
 # the label answers for them.
-recipe=$(sha256sum <"$repo/Dockerfile" | cut -c1-16)
+cd "$repo"
+recipe=$(cat Dockerfile deploy/etcd/*/go.* deploy/setup/etcd.sh | sha256sum | cut -c1-16)
+
+# Sets etcd_from. The host's Go is preferred: it has the user's module cache and proxy settings.
+prepare_etcd() {
+	etcd_from=base
+	folder=$(deploy/setup/etcd.sh --optional "$etcd")
+	[ -n "$folder" ] || return 0
+	etcd_from=pgvigil/etcd-programs:${folder##*/}
+	docker image inspect "$etcd_from" >/dev/null 2>&1 ||
+		deploy/setup/program_image.sh debian:trixie-slim "$etcd_from" '' "$folder"/*
+}
+
+build() {
+	docker build --target "$stage" -t "$image" --build-arg "ETCD_FROM=$etcd_from" --build-arg "ETCD=$etcd" \
+		${pg:+--build-arg "PG=$pg"} "$@" .
+}
 
 for stage; do
-	image=pgvigil/$stage
 	pg=
-	if [ "$stage" = node-base ] && [ "${PG:-17}" != 17 ]; then
-		pg="--build-arg PG=$PG"
-		image=$image:pg$PG
-	fi
+	etcd=3.5
+	[ "$stage" != node-base ] || [ "${PG:-17}" = 17 ] || pg=$PG
+	case $stage in node-base | etcd) etcd=${ETCD:-3.5} ;; esac
+	tag=${pg:+pg$pg}
+	[ "$etcd" = 3.5 ] || tag=${tag:+$tag-}etcd$etcd
+	image=pgvigil/$stage${tag:+:$tag}
 	case $stage in
 	build | sidecar | controller | node)
-		step "image-$stage" "building the image $image" \
-			docker build --target "$stage" -t "$image" "$repo"
+		prepare_etcd
+		step "image-$stage" "building the image $image" build
 		continue
 		;;
 	esac
 	has=$(docker image inspect -f '{{index .Config.Labels "pgvigil.recipe"}}' "$image" 2>/dev/null || true)
 	[ "$has" != "$recipe" ] || continue
-	build() {
-		# shellcheck disable=SC2086 # $pg is two words or none
-		docker build --target "$stage" $pg -t "$image" --label "pgvigil.recipe=$recipe" - <"$repo/Dockerfile"
-	}
-	step "image-$stage" "building the image $image" build
+	prepare_etcd
+	step "image-$stage" "building the image $image" build --label "pgvigil.recipe=$recipe"
 done
