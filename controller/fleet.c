@@ -60,6 +60,8 @@ static void on_kube(void *arg, const struct http_result *result)
     struct err err;
     enum err_code code = kube_outcome(fleet->controller->kube, result, &err);
     on_done(fleet, code == ERR_NOT_FOUND ? ERR_OK : code, &err);
+    if (code == ERR_UNREACHABLE)
+        source_arm_in(fleet->pause, kube_retry_ms(result, FAILURE_MS));
 }
 
 static void switch_over(struct fleet *fleet, const char *leader, const char *candidate,
@@ -219,8 +221,8 @@ static bool leave_cordoned_node(struct fleet *fleet, const struct cluster_view *
     const struct pod *primary = labels_primary(cluster, &fleet->controller->pods.pods);
     struct mono now = loop_now(fleet->controller->loop);
     /* In the middle of a look one node's cordon may be known, and the other's not yet. */
-    if (fleet->look != NULL || primary == NULL || !primary->cordoned || cluster->paused ||
-        (fleet->moved_at.ms != 0 && mono_diff(now, fleet->moved_at) < CORDON_MS))
+    if (fleet->look != NULL || fleet->throttled || primary == NULL || !primary->cordoned ||
+        cluster->paused || (fleet->moved_at.ms != 0 && mono_diff(now, fleet->moved_at) < CORDON_MS))
         return false;
     struct roll_view view = roll_view(fleet, cluster);
     const struct pod *pod = roll_successor(&view, true);

@@ -13,6 +13,7 @@ struct fleet {
     struct source *timer;
     struct http_call *look;
     enum fleet_object object; /* that is being read */
+    bool throttled;           /* the last round was cut short by a Retry-After */
     bool set_known;
     int replicas;
     char revision[LIMIT_LABEL];

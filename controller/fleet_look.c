@@ -103,6 +103,12 @@ static void on_object(void *arg, const struct http_result *result)
         take_object(fleet, object);
     else
         log_debug("fleet: %s", err.text);
+    fleet->throttled = kube_retry_ms(result, 0) > 0;
+    if (fleet->throttled) {
+        fleet->set_known = false; /* a rollback during the wait would go unnoticed */
+        source_arm_in(fleet->timer, kube_retry_ms(result, 0));
+        return;
+    }
     if (fleet->object == FLEET_NODES)
         fleet->pod++;
     else

@@ -31,6 +31,7 @@ struct secrets {
     bool missing;           /* in this round */
     json_t *data[KIND_MAX]; /* as last read */
     char complaint[ERR_TEXT_MAX];
+    bool throttled; /* the timer is waiting out a Retry-After */
     struct wall oldest_pod;
     enum authority_move ca_said;
 };
@@ -328,6 +329,7 @@ static void on_done(void *arg, const json_t *data, const struct err *err)
 {
     struct secrets *secrets = arg;
     enum kind kind = secrets->kind;
+    int64_t retry_after_ms = kube_secret_retry_ms(secrets->current);
     secrets->current = kube_secret_free(secrets->current);
     if (err != NULL) {
         if (strcmp(secrets->complaint, err->text) != 0)
@@ -344,7 +346,11 @@ static void on_done(void *arg, const json_t *data, const struct err *err)
             tell_own(secrets);
     }
     secrets->kind++;
-    next(secrets);
+    secrets->throttled = retry_after_ms > 0;
+    if (secrets->throttled)
+        source_arm_in(secrets->timer, retry_after_ms);
+    else
+        next(secrets);
 }
 
 static bool is_wanted(const struct secrets *secrets, enum kind kind)
@@ -396,6 +402,7 @@ static void on_timer(void *arg)
         return;
     secrets->kind = KIND_CREDENTIALS;
     secrets->missing = false;
+    secrets->throttled = false;
     next(secrets);
 }
 
@@ -408,7 +415,8 @@ void secrets_set_active(struct secrets *secrets, bool active)
 {
     if (active && !secrets->active) {
         secrets->missing = true; /* the round that is under way is not the last */
-        source_arm_in(secrets->timer, 0);
+        if (!secrets->throttled)
+            source_arm_in(secrets->timer, 0);
     }
     secrets->active = active;
 }

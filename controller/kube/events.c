@@ -53,7 +53,7 @@ static void on_sent(void *arg, const struct http_result *result)
         log_warn("events: %s -> one is dropped", err.text);
         drop_first(events);
     }
-    source_arm_in(events->timer, RETRY_MS);
+    source_arm_in(events->timer, kube_retry_ms(result, RETRY_MS));
 }
 
 static void send_first(struct kube_events *events)

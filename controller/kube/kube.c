@@ -203,6 +203,23 @@ enum err_code kube_answer(struct kube *kube, const struct http_result *result, c
     return code != ERR_OK ? code : json_parse(result->body, result->body_len, name, ret_json, err);
 }
 
+int64_t kube_retry_ms(const struct http_result *result, int64_t usual_ms)
+{
+    int64_t asked_ms = result->status >= 400 ? result->retry_after_ms : 0;
+    if (asked_ms > KUBE_RETRY_AFTER_MAX_MS)
+        asked_ms = KUBE_RETRY_AFTER_MAX_MS;
+    return asked_ms > usual_ms ? asked_ms : usual_ms;
+}
+
+int64_t kube_status_retry_ms(const json_t *status)
+{
+    const json_t *details = json_object_get(status, "details");
+    int64_t seconds = json_integer_value(json_object_get(details, "retryAfterSeconds"));
+    if (seconds > KUBE_RETRY_AFTER_MAX_MS / 1000)
+        return KUBE_RETRY_AFTER_MAX_MS;
+    return seconds > 0 ? seconds * 1000 : 0;
+}
+
 void kube_add_query(struct text *to, const char *text)
 {
     for (const char *c = text; *c != '\0'; c++) {

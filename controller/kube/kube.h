@@ -35,5 +35,13 @@ enum err_code kube_outcome(struct kube *kube, const struct http_result *result, 
 enum err_code kube_answer(struct kube *kube, const struct http_result *result, const char *name,
                           json_t **ret_json, struct err *err);
 
+/* The delay before a request is repeated: `usual_ms`, or the response's Retry-After if that is longer.
+ * Retry-After is capped, so that one response cannot suspend routing for long. Each caller waits by
+ * itself: a throttled Event must not delay the Lease or a label. */
+enum { KUBE_RETRY_AFTER_MAX_MS = 30000 };
+int64_t kube_retry_ms(const struct http_result *result, int64_t usual_ms);
+/* The same for details.retryAfterSeconds of a Status object in a watch stream; 0: none. */
+int64_t kube_status_retry_ms(const json_t *status);
+
 /* Appends text as it may stand in a query. */
 void kube_add_query(struct text *to, const char *text);

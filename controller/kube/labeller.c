@@ -82,14 +82,15 @@ static void on_pause_end(void *arg)
     finish(arg);
 }
 
-static void fail(struct patch *patch, const char *why)
+static void fail(struct patch *patch, const struct http_result *result, const char *why)
 {
     struct failures *failures = failures_of(patch->labeller, patch->uid);
     int64_t pause_ms = failures->pause_ms == 0 ? PAUSE_MIN_MS : failures->pause_ms * 2;
     failures->pause_ms = pause_ms > PAUSE_MAX_MS ? PAUSE_MAX_MS : pause_ms;
     patch->labeller->counts.failed++;
-    log_warn("label: pod %s: %s -> again in %d ms", patch->name, why, (int)failures->pause_ms);
-    source_arm_in(patch->timer, failures->pause_ms);
+    int64_t delay_ms = kube_retry_ms(result, failures->pause_ms);
+    log_warn("label: pod %s: %s -> again in %d ms", patch->name, why, (int)delay_ms);
+    source_arm_in(patch->timer, delay_ms);
 }
 
 /* ---- answers ---------------------------------------------------------------------------------- */
@@ -120,7 +121,7 @@ static void on_looked(void *arg, const struct http_result *result)
     if (code == ERR_NOT_FOUND || (code == ERR_OK && strcmp(pod.uid, patch->uid) != 0))
         gone(patch);
     else
-        fail(patch, code == ERR_OK ? "the patch met another one" : err.text);
+        fail(patch, result, code == ERR_OK ? "the patch met another one" : err.text);
 }
 
 static void pod_path(const struct patch *patch, struct text *to)
@@ -165,7 +166,7 @@ static void on_patched(void *arg, const struct http_result *result)
     else if (code == ERR_CONFLICT || (result->code == ERR_OK && result->status == 422))
         look(patch);
     else
-        fail(patch, err.text);
+        fail(patch, result, err.text);
 }
 
 /* ---- sending ---------------------------------------------------------------------------------- */

@@ -38,6 +38,7 @@ struct kube_lease {
     struct mono doubted_until; /* the others */
     bool holder_ends;
     struct mono ends_until; /* it hands the Lease back by then, or not at all */
+    struct mono not_before; /* Retry-After */
     char holder[LIMIT_KUBE_NAME];
 };
 
@@ -140,6 +141,12 @@ static void hold(struct kube_lease *lease)
     source_trigger(lease->changed);
 }
 
+static void schedule(struct kube_lease *lease, const struct http_result *result, int64_t usual_ms)
+{
+    lease->not_before = mono_add(clock_mono(), kube_retry_ms(result, 0));
+    source_arm_in(lease->timer, kube_retry_ms(result, usual_ms));
+}
+
 static void on_written(void *arg, const struct http_result *result)
 {
     struct kube_lease *lease = arg;
@@ -147,7 +154,7 @@ static void on_written(void *arg, const struct http_result *result)
     json_t *record = NULL;
     lease->call = http_call_free(lease->call);
     enum err_code code = kube_answer(lease->spec.kube, result, "lease", &record, &err);
-    source_arm_in(lease->timer, lease->times.retry_ms);
+    schedule(lease, result, lease->times.retry_ms);
     if (lease->resigned)
         source_trigger(lease->changed);
     if (code != ERR_OK) {
@@ -191,7 +198,7 @@ static void on_read(void *arg, const struct http_result *result)
     lease->call = http_call_free(lease->call);
     enum err_code code = kube_answer(lease->spec.kube, result, "lease", &record, &err);
     bool ends = mono_before(clock_mono(), lease->ends_until);
-    source_arm_in(lease->timer, ends ? ENDS_LOOK_MS : lease->times.retry_ms);
+    schedule(lease, result, ends ? ENDS_LOOK_MS : lease->times.retry_ms);
     if (code != ERR_OK && code != ERR_NOT_FOUND) {
         log_debug("lease: %s", err.text);
         return;
@@ -341,7 +348,7 @@ void kube_lease_set_holder_ends(struct kube_lease *lease, bool ends)
     if (!news || strcmp(lease->holder, lease->self) == 0)
         return;
     lease->ends_until = mono_add(clock_mono(), ENDS_MS);
-    if (lease->call == NULL)
+    if (lease->call == NULL && !mono_before(clock_mono(), lease->not_before))
         source_arm_in(lease->timer, 0);
 }
 

@@ -17,6 +17,7 @@ struct kube_secret {
     char *type;
     char *version; /* as read; NULL: it is absent */
     struct http_call *call;
+    int64_t retry_after_ms;
 };
 
 static void read_secret(struct kube_secret *secret);
@@ -50,6 +51,7 @@ static void on_written(void *arg, const struct http_result *result)
     struct err err;
     auto_json json_t *object = NULL;
     secret->call = http_call_free(secret->call);
+    secret->retry_after_ms = kube_retry_ms(result, 0);
     enum err_code code = kube_answer(secret->spec.kube, result, "secret", &object, &err);
     if (code == ERR_CONFLICT) { /* somebody else was first: what has come of it? */
         read_secret(secret);
@@ -84,6 +86,7 @@ static void on_read(void *arg, const struct http_result *result)
     struct err err;
     auto_json json_t *object = NULL;
     secret->call = http_call_free(secret->call);
+    secret->retry_after_ms = kube_retry_ms(result, 0);
     enum err_code code = kube_answer(secret->spec.kube, result, "secret", &object, &err);
     if (code != ERR_OK && code != ERR_NOT_FOUND) {
         finish(secret, NULL, &err);
@@ -132,4 +135,9 @@ struct kube_secret *kube_secret_free(struct kube_secret *secret)
     free(secret->version);
     free(secret);
     return NULL;
+}
+
+int64_t kube_secret_retry_ms(const struct kube_secret *secret)
+{
+    return secret->retry_after_ms;
 }

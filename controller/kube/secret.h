@@ -25,3 +25,5 @@ struct kube_secret_spec {
 struct kube_secret *kube_secret_new(const struct kube_secret_spec *spec);
 /* No callback afterwards. NULL is fine; returns NULL. */
 struct kube_secret *kube_secret_free(struct kube_secret *secret);
+/* Retry-After of the last response; 0: none. */
+int64_t kube_secret_retry_ms(const struct kube_secret *secret);

@@ -34,6 +34,7 @@ struct slice {
     bool make;  /* it does not exist: POST */
     struct http_call *call;
     struct source *timer;
+    struct mono not_before; /* Retry-After */
     struct mono begun;
 };
 
@@ -110,7 +111,8 @@ static void on_sent(void *arg, const struct http_result *result)
     slice->make = missing || (slice->make && !appeared);
     if (!missing && !appeared)
         log_warn("slice: %s: %s -> again", slice->slices->spec.service, err.text);
-    source_arm_in(slice->timer, missing || appeared ? 0 : RETRY_MS);
+    slice->not_before = mono_add(clock_mono(), kube_retry_ms(result, 0));
+    source_arm_in(slice->timer, kube_retry_ms(result, missing || appeared ? 0 : RETRY_MS));
 }
 
 /* POST is for the collection. `body` NULL: none. */
@@ -205,7 +207,7 @@ void slices_set(struct slices *slices, const struct pod *primary)
         bool news = !slice->known || !same(&wanted, &slice->confirmed);
         slice->wanted = wanted;
         /* A failed one waits for its pause. */
-        if (news && slice->call == NULL &&
+        if (news && slice->call == NULL && !mono_before(clock_mono(), slice->not_before) &&
             !(source_armed(slice->timer) && same(&wanted, &slice->sent)))
             send_slice(slice);
     }
@@ -224,7 +226,7 @@ static void on_removed(void *arg, const struct http_result *result)
     if (slice->known)
         return;
     log_warn("slice: %s: %s -> again", slice->slices->spec.service, err.text);
-    source_arm_in(slice->timer, code == ERR_REFUSED ? AGAIN_MS : RETRY_MS);
+    source_arm_in(slice->timer, kube_retry_ms(result, code == ERR_REFUSED ? AGAIN_MS : RETRY_MS));
 }
 
 void slices_remove(struct slices *slices)

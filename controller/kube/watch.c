@@ -51,24 +51,25 @@ static uint32_t chance(uint32_t below)
     return number % below;
 }
 
-/* Between half and one and a half of a pause that doubles. */
-static void again_later(struct kube_watch *watch)
+/* Between half and one and a half of a pause that doubles, after what the server asked for. */
+static void again_later(struct kube_watch *watch, int64_t retry_after_ms)
 {
     bool first = watch->pause_ms == 0 || age_ms(watch) > SETTLED_MS;
     int64_t pause_ms = first ? PAUSE_MIN_MS : watch->pause_ms * 2;
     watch->pause_ms = pause_ms > PAUSE_MAX_MS ? PAUSE_MAX_MS : pause_ms;
     watch->call = http_call_free(watch->call);
-    source_arm_in(watch->timer, watch->pause_ms / 2 + chance((uint32_t)watch->pause_ms));
+    source_arm_in(watch->timer,
+                  retry_after_ms + watch->pause_ms / 2 + chance((uint32_t)watch->pause_ms));
 }
 
-static void fail(struct kube_watch *watch, const char *why)
+static void fail(struct kube_watch *watch, const char *why, int64_t retry_after_ms)
 {
     if (!watch->failing)
         log_warn("kubernetes: %s: %s -> again soon, nothing changes meanwhile", watch->spec.what,
                  why);
     watch->failing = true;
     watch->open = watch->open && watch->version[0] != '\0';
-    again_later(watch);
+    again_later(watch, retry_after_ms);
 }
 
 static void works(struct kube_watch *watch)
@@ -85,7 +86,7 @@ static void expire(struct kube_watch *watch)
               watch->version);
     watch->version[0] = '\0';
     free(take(watch->cursor));
-    again_later(watch);
+    again_later(watch, 0);
 }
 
 /* ---- watching --------------------------------------------------------------------------------- */
@@ -105,7 +106,7 @@ static void on_event(struct kube_watch *watch, const struct kube_event *event)
         expire(watch);
         return;
     case KUBE_EVENT_ERROR:
-        fail(watch, "the watch ended with an error");
+        fail(watch, "the watch ended with an error", kube_status_retry_ms(event->object));
         return;
     }
     works(watch);
@@ -118,7 +119,7 @@ static void on_line(void *arg, const char *line, size_t len)
     struct kube_event event;
     struct err err;
     if (kube_event_parse(line, len, &event, &err) != ERR_OK) {
-        fail(watch, err.text);
+        fail(watch, err.text, 0);
         return;
     }
     watch->heard = true;
@@ -137,7 +138,7 @@ static void on_watch_end(void *arg, const struct http_result *result)
     }
     bool good = kube_outcome(watch->spec.kube, result, &err) == ERR_OK;
     if (!good && !(result->status == 200 && watch->heard)) {
-        fail(watch, err.text);
+        fail(watch, err.text, kube_retry_ms(result, 0));
         return;
     }
     /* Its time was over, or a connection that had worked broke: on from the same version. */
@@ -145,7 +146,7 @@ static void on_watch_end(void *arg, const struct http_result *result)
         watch->call = http_call_free(watch->call);
         begin(watch);
     } else {
-        again_later(watch);
+        again_later(watch, 0);
     }
 }
 
@@ -210,7 +211,7 @@ static void on_page(void *arg, const struct http_result *result)
     enum err_code code = take_page(watch, result, &last, &err);
     if (code != ERR_OK) {
         free(take(watch->cursor));
-        fail(watch, err.text);
+        fail(watch, err.text, kube_retry_ms(result, 0));
         return;
     }
     if (last) {

@@ -52,6 +52,7 @@ struct kube_api {
     char fail_method[16];
     int fail_status;
     int fail_n;
+    kube_api_intercept_fn *intercept;
     size_t n_objects;
     struct object objects[OBJECTS];
     size_t n_history;
@@ -424,6 +425,8 @@ static bool on_request(struct connection *connection, const char *head, const ch
     assert(fields == 2);
     (void)fields;
     api->counts.requests++;
+    if (api->intercept != NULL && api->intercept(head, connection->fd))
+        return true;
     char *query = strchr(target, '?');
     if (query != NULL)
         *query++ = '\0';
@@ -526,6 +529,11 @@ void kube_api_fail(struct kube_api *api, const char *method, int status, int n)
     (void)text_copy(api->fail_method, sizeof(api->fail_method), method);
     api->fail_status = status;
     api->fail_n = n;
+}
+
+void kube_api_intercept(struct kube_api *api, kube_api_intercept_fn *intercept)
+{
+    api->intercept = intercept;
 }
 
 const struct kube_api_counts *kube_api_counts(const struct kube_api *api)

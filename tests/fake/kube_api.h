@@ -38,6 +38,9 @@ void kube_api_hang_up(struct kube_api *api);
 /* The next n requests of this method ("" every one) are answered with this status, or with none at
  * all (0: done, and the connection closed); n < 0: until further notice. */
 void kube_api_fail(struct kube_api *api, const char *method, int status, int n);
+/* Sees the head of each request first. True: it has written the response to `fd` itself. */
+typedef bool kube_api_intercept_fn(const char *head, int fd);
+void kube_api_intercept(struct kube_api *api, kube_api_intercept_fn *intercept);
 
 struct kube_api_counts {
     int requests, lists, pages, watches, patches, posts, puts;
