@@ -45,9 +45,9 @@ class Release:
     def _value_words(self, values):
         return [word for key, value in values.items() for word in ("--set-json", f"{key}={json.dumps(value)}")]
 
-    def install(self, **values):
+    def install(self, chart=CHART, **values):
         self.values = values
-        return self.helm("install", self.name, CHART, *self._value_words(values), timeout=120)
+        return self.helm("install", self.name, chart, *self._value_words(values), timeout=120)
 
     def upgrade(self, **values):
         self.values.update(values)
