@@ -82,7 +82,7 @@ static void note_leader(struct controller *controller, const struct cluster_view
 static void manage(struct controller *controller, const struct cluster_view *cluster)
 {
     if (controller->values != NULL && cluster->known)
-        values_step(controller->values);
+        values_step(controller->values, cluster);
     if (controller->fleet != NULL)
         fleet_step(controller->fleet, cluster);
 }

@@ -37,6 +37,17 @@ static bool is_warning(const char *kind)
     return true;
 }
 
+/* The text of an alarm is "<code>: <message>", and its Event is named after the code. */
+static void event_reason(const char *kind, const char *text, char ret_reason[LIMIT_NAME])
+{
+    char code[LIMIT_NAME];
+    size_t len = strspn(text, "abcdefghijklmnopqrstuvwxyz-");
+    bool coded = strcmp(kind, "alarm") == 0 && len > 0 && len < sizeof(code) && text[len] == ':';
+    if (coded)
+        (void)text_copy(code, len + 1, text);
+    reason_of(coded ? code : kind, ret_reason, LIMIT_NAME);
+}
+
 static void copy_one(struct controller *controller, const struct etcd_entry *entry)
 {
     auto_json json_t *json = NULL;
@@ -53,7 +64,7 @@ static void copy_one(struct controller *controller, const struct etcd_entry *ent
     if (clock_wall().ms - wall.ms > FRESH_MS)
         return;
     char reason[LIMIT_NAME];
-    reason_of(kind, reason, sizeof(reason));
+    event_reason(kind, text, reason);
     auto_text struct text name = text_new(LIMIT_KUBE_NAME);
     text_addf(&name, "%s.event.%" PRIx64 ".%" PRIx64, controller->options->release,
               (uint64_t)wall.ms, (uint64_t)entry->mod_revision);

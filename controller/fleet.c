@@ -6,6 +6,7 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "controller/core/recovery.h"
 #include "controller/fleet_internal.h"
 #include "controller/rest.h"
 #include "controller/values.h"
@@ -25,6 +26,7 @@ enum {
 static void on_done(struct fleet *fleet, enum err_code code, const struct err *err)
 {
     fleet->call = http_call_free(fleet->call);
+    member_alarms_forget(fleet->alarms);
     if (code == ERR_OK)
         log_info("fleet: %s -> done", fleet->doing);
     else
@@ -176,6 +178,11 @@ static struct roll_view roll_view(struct fleet *fleet, const struct cluster_view
     view.broken_since = fleet->broken_since;
     mono_keep_since(&fleet->staying_since, roll_witness_stays(&view), view.now);
     view.staying_since = fleet->staying_since;
+    mono_keep_since(&fleet->stuck_since, recovery_is_stuck(&view), view.now);
+    view.stuck_since = fleet->stuck_since;
+    if (values != NULL)
+        view.settings_modified = values_modified(values);
+    member_alarms_fill(fleet->alarms, &view);
     return view;
 }
 
@@ -202,15 +209,21 @@ static bool roll(struct fleet *fleet, const struct cluster_view *cluster)
     return false;
 }
 
-/* A mistake in the first installation, mended by an upgrade. True: something was done. */
+/* Replaces a pod where the ordinary rollout cannot run. True: something was done. */
 static bool begin_anew(struct fleet *fleet, const struct cluster_view *cluster)
 {
     struct roll_view view = roll_view(fleet, cluster);
     const struct pod *pod = roll_begin_anew(&view);
+    const char *why = "no data pod was ever ready, and it is of an old revision";
+    if (pod == NULL) {
+        pod = recovery_next_pod(&view);
+        why = "it is outdated, and the cluster has no primary or has not completed its bootstrap";
+    }
     if (pod == NULL)
         return false;
     fleet->barren_since = (struct mono){ 0 }; /* what comes of it is waited for */
-    delete_pod(fleet, pod, "no data pod was ever ready, and it is of an old revision");
+    fleet->stuck_since = (struct mono){ 0 };
+    delete_pod(fleet, pod, why);
     return true;
 }
 
@@ -321,11 +334,14 @@ void fleet_step(struct fleet *fleet, const struct cluster_view *cluster)
     if (fleet->call != NULL || source_armed(fleet->pause) ||
         (options->manages_roll && begin_anew(fleet, cluster)))
         return;
-    if (!cluster->known || fleet->controller->leader_url[0] == '\0')
+    if (!cluster->known)
         return;
+    if (options->manages_roll)
+        member_alarms_poll(fleet->alarms, cluster);
+    bool has_leader = fleet->controller->leader_url[0] != '\0';
     if (leave_cordoned_node(fleet, cluster))
         return;
-    if (options->manages_scale && remove_scaled_in(fleet, cluster))
+    if (has_leader && options->manages_scale && remove_scaled_in(fleet, cluster))
         return;
     if (options->manages_roll)
         (void)roll(fleet, cluster);
@@ -346,6 +362,7 @@ struct fleet *fleet_new(struct controller *controller)
 {
     struct fleet *fleet = mem_struct(struct fleet);
     fleet->controller = controller;
+    fleet->alarms = member_alarms_new(controller);
     fleet->timer = loop_timer(controller->loop, on_look, fleet);
     fleet->pause = loop_timer(controller->loop, on_pause, fleet);
     source_arm_in(fleet->timer, 0);
@@ -362,6 +379,7 @@ struct fleet *fleet_free(struct fleet *fleet)
 {
     if (fleet == NULL)
         return NULL;
+    member_alarms_free(fleet->alarms);
     http_call_free(fleet->look);
     http_call_free(fleet->call);
     etcd_call_free(fleet->write);

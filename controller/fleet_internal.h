@@ -3,6 +3,7 @@
 #include "controller/controller_internal.h"
 #include "controller/core/roll.h"
 #include "controller/fleet.h"
+#include "controller/member_alarms.h"
 
 enum fleet_object { FLEET_SET, FLEET_WITNESS, FLEET_NODES, FLEET_OBJECTS };
 
@@ -23,6 +24,7 @@ struct fleet {
     bool witness_complete;
     char witness_stamp[LIMIT_LABEL];
     size_t pod; /* whose node is being read */
+    struct member_alarms *alarms;
 
     /* What is being done. */
     struct source *pause; /* until its effect can be seen */
@@ -30,6 +32,7 @@ struct fleet {
     const char *doing; /* static, for the log */
     struct mono healthy_since;
     struct mono barren_since;
+    struct mono stuck_since;
     struct mono broken_since;
     struct mono staying_since;
     struct mono moved_at;       /* the last switchover away from a cordoned node; 0: none */

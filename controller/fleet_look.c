@@ -171,6 +171,7 @@ void fleet_look_begin(struct fleet *fleet)
     if (!fleet->controller->writes) { /* what is known grows old */
         fleet->set_known = false;
         fleet->witness_known = false;
+        fleet->stuck_since = (struct mono){ 0 };
         source_arm_in(fleet->timer, LOOK_MS);
         return;
     }

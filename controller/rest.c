@@ -26,7 +26,7 @@ struct http_call *rest_send(struct controller *controller, const struct rest_ord
         .headers = headers,
         .body = order->body != NULL ? text_str(&text) : NULL,
         .body_len = text.len,
-        .timeout_ms = REST_MS,
+        .timeout_ms = order->timeout_ms > 0 ? order->timeout_ms : REST_MS,
         .connect_timeout_ms = CONNECT_MS,
         .tls = controller->rest_tls,
         .user = controller->rest_password != NULL ? controller->options->rest_user : NULL,

@@ -11,6 +11,7 @@ struct rest_order {
     const char *method;
     const char *path;
     const json_t *body; /* borrowed; NULL: none */
+    int64_t timeout_ms; /* 0: long enough for a switchover */
 };
 /* The owner frees the handle. */
 struct http_call *rest_send(struct controller *controller, const struct rest_order *order,

@@ -7,7 +7,9 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "cluster/failover.h"
 #include "controller/controller_internal.h"
+#include "controller/core/recovery.h"
 #include "controller/rest.h"
 #include "etcd/kv.h"
 #include "etcd/table.h"
@@ -18,15 +20,17 @@
 
 enum {
     RETRY_MS = 3000,
-    REFUSED_MS = 60000, /* settings that the leader refuses; new ones are tried at once */
+    REFUSED_MS = 60000, /* settings that a member refuses; new ones are tried at once */
     WRITE_MS = 5000,
+    PATCH_MS = 10000,
     SETTLED_MS = 5000, /* until members have read new settings and asked their servers */
 };
 
 struct values {
     struct controller *controller;
     struct kube_watch *watch;
-    json_t *now; /* of the ConfigMap; NULL: there is none, or it cannot be read */
+    json_t *sent; /* all values patched since pgvigil/values was last current; NULL: none */
+    json_t *now;  /* of the ConfigMap; NULL: there is none, or it cannot be read */
     struct source *timer;
     struct http_call *call;
     struct etcd_call *write;
@@ -34,6 +38,8 @@ struct values {
     bool listed;                /* whether there is one is known */
     char revision[LIMIT_LABEL]; /* of the ConfigMap; "": it does not say */
     struct mono since;          /* when `now` was seen to be in force; 0: it is not */
+    struct wall modified;
+    unsigned failures; /* consecutive failed patches */
 };
 
 json_t *values_patch(const json_t *before, const json_t *now)
@@ -99,6 +105,25 @@ static void take_revision(struct values *values, const json_t *object)
     (void)text_copy(values->revision, sizeof(values->revision), revision != NULL ? revision : "");
 }
 
+static struct wall modification_time(const json_t *object)
+{
+    struct wall latest = { 0 }, time;
+    size_t at;
+    const json_t *entry;
+    json_array_foreach (json_object_get(json_object_get(object, "metadata"), "managedFields"), at,
+                        entry) {
+        const char *text = json_string_value(json_object_get(entry, "time"));
+        if (text != NULL && iso_parse(text, &time) == ISO_OK && time.ms > latest.ms)
+            latest = time;
+    }
+    return latest;
+}
+
+struct wall values_modified(const struct values *values)
+{
+    return values->modified;
+}
+
 /* An uninstall removes nothing from /config. */
 static void drop_map(struct values *values)
 {
@@ -124,6 +149,7 @@ static void take_map(struct values *values, const json_t *object)
         values->since = (struct mono){ 0 };
     }
     take_revision(values, object);
+    values->modified = modification_time(object);
     json_decref(values->now);
     values->now = tree;
     controller_wake(values->controller);
@@ -190,6 +216,9 @@ static void on_patched(void *arg, const struct http_result *result)
     struct err err;
     values->call = http_call_free(values->call);
     enum err_code code = rest_outcome(result, &err);
+    values->failures = code == ERR_OK ? 0 : values->failures + 1;
+    if (result->status == 409)
+        code = ERR_CONFLICT; /* a concurrent write, not a verdict on the settings */
     if (code == ERR_OK)
         log_info("settings: the values' settings are new -> written into /config");
     else
@@ -233,32 +262,49 @@ static json_t *read_key(const struct controller *controller, const char *name)
     return json;
 }
 
-void values_step(struct values *values)
+/* The keys of both, at any depth; either may be NULL. New reference. */
+static json_t *combined(const json_t *first, const json_t *second)
+{
+    json_t *all = first != NULL ? json_deep_copy(first) : json_object();
+    auto_json json_t *more = json_deep_copy(second);
+    (void)json_object_update_recursive(all, more);
+    return all;
+}
+
+void values_step(struct values *values, const struct cluster_view *cluster)
 {
     struct controller *controller = values->controller;
-    const char *api_url = controller->leader_url;
+    const struct member *target = recovery_settings_target(cluster, values->failures);
     if (values->now == NULL || values->call != NULL || values->write != NULL ||
-        source_armed(values->timer) || api_url[0] == '\0')
+        source_armed(values->timer) || target == NULL)
         return;
     auto_json json_t *config = read_key(controller, "config");
-    auto_json json_t *before = read_key(controller, KEY_VALUES);
+    auto_json json_t *stored = read_key(controller, KEY_VALUES);
+    /* A rollback may arrive before the upgrade was recorded, and must still remove what that added. */
+    auto_json json_t *before = combined(stored, values->sent);
     if (config == NULL)
         return;
     auto_json json_t *patch = values_patch(before, values->now);
     bool changed = false;
     auto_json json_t *result = settings_patch(config, patch, &changed);
-    const struct rest_order order = {
-        .api_url = api_url, .method = "PATCH", .path = "/config", .body = patch
-    };
+    const struct rest_order order = { .api_url = target->api_url,
+                                      .method = "PATCH",
+                                      .path = "/config",
+                                      .body = patch,
+                                      .timeout_ms = PATCH_MS };
     auto_json json_t *noted = values_note(before, values->now, config);
     if (changed) {
         values->since = (struct mono){ 0 };
+        json_decref(values->sent);
+        values->sent = combined(before, values->now);
         values->call = rest_send(controller, &order, on_patched, values);
         return;
     }
     if (values->since.ms == 0)
         values->since = loop_now(controller->loop);
-    if (!json_equal(before, noted))
+    if (json_equal(stored, noted))
+        json_decref(take(values->sent));
+    else
         note_applied(values, noted);
 }
 
@@ -314,6 +360,7 @@ struct values *values_free(struct values *values)
     etcd_call_free(values->write);
     source_free(values->timer);
     json_decref(values->now);
+    json_decref(values->sent);
     free(values);
     return NULL;
 }

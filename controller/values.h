@@ -15,7 +15,9 @@ struct values *values_free(struct values *values);
 /* The client of etcd goes: what is under way there is given up. NULL is fine. */
 void values_drop(struct values *values);
 /* One step of the way, if one is due; called by the active controller in each cycle. */
-void values_step(struct values *values);
+void values_step(struct values *values, const struct cluster_view *cluster);
+/* When the ConfigMap was last modified, by the API server's clock; 0: unknown. */
+struct wall values_modified(const struct values *values);
 
 /* The settings of this revision (annotation pgvigil/revision; the ConfigMap has none: any) are in
  * /config, for long enough that every member has said what waits for a restart; or there are none. */

@@ -15,7 +15,7 @@ int roll_ordinal(const char *set, const char *pod)
     return *end == '\0' && ordinal < 10000 ? (int)ordinal : -1;
 }
 
-static bool is_outdated(const struct roll_view *view, const struct pod *pod)
+bool roll_is_outdated(const struct roll_view *view, const struct pod *pod)
 {
     return pod->component == COMPONENT_DATA && !pod->deleting && !pod->ended &&
            strcmp(pod->revision, view->revision) != 0;
@@ -28,7 +28,7 @@ static bool leads(const struct roll_view *view, const struct pod *pod)
 
 static bool is_broken(const struct roll_view *view, const struct pod *pod)
 {
-    return is_outdated(view, pod) && !pod->ready && !leads(view, pod);
+    return roll_is_outdated(view, pod) && !pod->ready && !leads(view, pod);
 }
 
 /* The first two data pods have a vote, as the witness has (design part 1); with external etcd nobody. */
@@ -76,7 +76,7 @@ const struct pod *roll_begin_anew(const struct roll_view *view)
         return NULL;
     for (size_t i = 0; i < view->pods->n; i++) {
         const struct pod *pod = &view->pods->pod[i];
-        if (is_outdated(view, pod) && (first == NULL || strcmp(pod->name, first->name) < 0))
+        if (roll_is_outdated(view, pod) && (first == NULL || strcmp(pod->name, first->name) < 0))
             first = pod;
     }
     return first;
@@ -111,7 +111,7 @@ static const struct pod *next_standby(const struct roll_view *view)
         return best;
     for (size_t i = 0; i < view->pods->n; i++) {
         const struct pod *pod = &view->pods->pod[i];
-        if (is_outdated(view, pod) && !leads(view, pod) &&
+        if (roll_is_outdated(view, pod) && !leads(view, pod) &&
             (best == NULL || strcmp(pod->name, best->name) > 0))
             best = pod;
     }
@@ -125,7 +125,7 @@ const struct pod *roll_successor(const struct roll_view *view, bool stays)
         const struct pod *pod = &view->pods->pod[i];
         const struct member *member = cluster_member(view->cluster, pod->name);
         if (pod->component != COMPONENT_DATA || !pod->ready || pod->deleting || leads(view, pod) ||
-            is_outdated(view, pod) || member == NULL || !member->streaming ||
+            roll_is_outdated(view, pod) || member == NULL || !member->streaming ||
             member->tags.nofailover)
             continue;
         if (stays && pod->cordoned)
@@ -139,7 +139,7 @@ const struct pod *roll_successor(const struct roll_view *view, bool stays)
 static bool any_outdated(const struct roll_view *view)
 {
     for (size_t i = 0; i < view->pods->n; i++)
-        if (is_outdated(view, &view->pods->pod[i]))
+        if (roll_is_outdated(view, &view->pods->pod[i]))
             return true;
     return false;
 }
@@ -184,6 +184,26 @@ static struct roll_decision waits(const char *reason)
     return (struct roll_decision){ .move = ROLL_WAIT, .reason = reason };
 }
 
+/* Only members of the newest revision count: replacing an outdated one may be the fix. */
+static bool any_current_in(const struct roll_view *view, const struct names *members)
+{
+    for (size_t i = 0; i < view->pods->n; i++) {
+        const struct pod *pod = &view->pods->pod[i];
+        if (names_has(members, pod->name) && !roll_is_outdated(view, pod))
+            return true;
+    }
+    return false;
+}
+
+/* Why the change must not reach another working member; NULL: it may. */
+static const char *member_failure(const struct roll_view *view)
+{
+    if (any_current_in(view, &view->failed))
+        return "a member reports start-failed or config-rejected; see pgvigilctl list, then correct the values or roll back";
+    return any_current_in(view, &view->unchecked) ? "waiting for each member to report its alarms"
+                                                  : NULL;
+}
+
 /* NULL: nothing holds it up. */
 static const char *obstacle(const struct roll_view *view)
 {
@@ -197,6 +217,8 @@ static const char *obstacle(const struct roll_view *view)
         return "the witness is still being rolled out";
     if (labels_primary(view->cluster, view->pods) == NULL)
         return "there is no primary";
+    if (first_broken(view) == NULL && member_failure(view) != NULL)
+        return member_failure(view);
     if (!roll_is_healthy(view))
         return "not every pod is ready";
     if (!mono_is_so_for(view->healthy_since, view->now, ROLL_HEALTHY_MS))
@@ -234,6 +256,8 @@ static bool all_stream(const struct roll_view *view)
 static struct roll_decision decide_restart(const struct roll_view *view)
 {
     const struct pod *pod = next_restart(view);
+    if (member_failure(view) != NULL)
+        return waits(member_failure(view));
     if (pod == NULL && !roll_is_healthy(view))
         return waits("not every pod is ready");
     if (pod == NULL && is_kept(view))

@@ -36,6 +36,10 @@ struct roll_view {
     struct names due;           /* members where a parameter of the values waits for a restart */
     char restarted[LIMIT_NAME]; /* the member that was told last; "": none */
     struct mono restarted_at;
+    struct names failed;     /* members whose PostgreSQL failed to start or runs on a fallback */
+    struct names unchecked;  /* members whose alarms have not been read since the last action */
+    struct mono stuck_since; /* see recovery_is_stuck; 0: it is not */
+    struct wall settings_modified; /* of the settings ConfigMap; 0: unknown */
 };
 
 enum roll_move {
@@ -60,6 +64,9 @@ bool roll_is_healthy(const struct roll_view *view);
  * that takes no vote and no copy away, and may be what the rest waits for. So is a broken one for whose sake the
  * old witness stays: it has no vote, else that one would have gone. */
 struct roll_decision roll_decide(const struct roll_view *view);
+
+/* A data pod of an old revision that is not terminating. */
+bool roll_is_outdated(const struct roll_view *view, const struct pod *pod);
 
 /* A pod of an old revision is not ready and does not lead. */
 bool roll_has_broken(const struct roll_view *view);

@@ -106,6 +106,7 @@ static void read_config(struct etcd_table *table, struct cluster_view *view)
     view->sync_count = 1;
     view->maximum_lag = LAG_DEFAULT;
     struct etcd_entry *entry = etcd_table_find(table, "config");
+    view->configured = entry != NULL;
     auto_json json_t *config = NULL;
     if (entry == NULL || json_parse(entry->value, entry->len, "config", &config, NULL) != ERR_OK)
         return;
@@ -114,6 +115,8 @@ static void read_config(struct etcd_table *table, struct cluster_view *view)
     view->maximum_lag = setting(config, "maximum_lag_on_failover", "B", LAG_DEFAULT);
     (void)json_opt_int(reader, "synchronous_node_count", 1, &view->sync_count, NULL);
     (void)json_opt_bool(reader, "pause", false, &view->paused, NULL);
+    const json_t *failsafe = json_object_get(config, "failsafe_mode");
+    view->failsafe_off = failsafe == NULL || json_is_false(failsafe);
     view->ttl_ms = (ttl_s >= 3 ? ttl_s : 3) * 1000;
 }
 

@@ -86,6 +86,40 @@ START_TEST(settings_are_merged)
 }
 END_TEST
 
+/* The rollback arrives before the upgrade is recorded in pgvigil/values. */
+START_TEST(immediate_rollback_without_a_leader)
+{
+    static char upgraded[] = "{\"ttl\":5,\"check_timeline\":true}", original[] = "{\"ttl\":5}";
+    setenv("PGVIGIL_MANAGE", "settings", 1);
+    world_key(&world, "leader", NULL);
+    kube_api_put(world.api, "/config", json_pack("{s:i}", "ttl", 5));
+    settings("ttl: 5\ncheck_timeline: true\n");
+    (void)world_begin(&world, 0, "c-0");
+    ck_assert(until(world.loop, config_is, upgraded, 10000));
+    world_key(&world, "config", upgraded);
+    settings("ttl: 5\n");
+    ck_assert(until(world.loop, config_is, original, 10000));
+}
+END_TEST
+
+START_TEST(alarm_event_without_a_leader)
+{
+    char at[CLOCK_ISO_MAX], message[800], entry[1000];
+    setenv("PGVIGIL_MANAGE", "events", 1);
+    world_key(&world, "leader", NULL);
+    (void)snprintf(message, sizeof(message), "start-failed: %0760d", 1);
+    (void)snprintf(entry, sizeof(entry),
+                   "{\"at\":\"%s\",\"member\":\"db-0\",\"kind\":\"alarm\",\"text\":\"%s\"}",
+                   clock_iso(clock_wall(), at), message);
+    world_key(&world, "pgvigil/events/00", entry);
+    (void)world_begin(&world, 0, "c-0");
+    world_expect_event(&world, "StartFailed");
+    const json_t *event =
+        kube_api_find(world.api, "/api/v1/namespaces/x/events", "message", message);
+    ck_assert_pstr_eq(json_string_value(json_object_get(event, "type")), "Warning");
+}
+END_TEST
+
 static bool is_gone(void *arg)
 {
     return kube_api_get(world.api, arg) == NULL;
@@ -172,7 +206,12 @@ START_TEST(parameters_that_wait_for_a_restart)
     world_expect_key(&world, "pgvigil/values", "max_connections");
     world_expect_key(&world, "pgvigil/rollout", "\"done\":true");
     ck_assert(!was_restarted(NULL));
+    kube_api_put(world.api, "/patroni",
+                 json_pack("{s:{s:[{s:s}]}}", "pgvigil", "alarms", "code", "config-rejected"));
+    world_expect_key(&world, "pgvigil/rollout", "config-rejected");
     pending("db-1", "max_connections");
+    ck_assert(!until(world.loop, was_restarted, NULL, 1500));
+    kube_api_put(world.api, "/patroni", json_object());
     ck_assert(until(world.loop, was_restarted, NULL, 10000));
     const json_t *order = kube_api_get(world.api, "/restart/?");
     ck_assert(json_is_true(json_object_get(order, "restart_pending")));
@@ -365,6 +404,8 @@ int main(void)
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, settings_are_merged);
+    tcase_add_test(tcase, immediate_rollback_without_a_leader);
+    tcase_add_test(tcase, alarm_event_without_a_leader);
     tcase_add_test(tcase, secrets_are_made_once);
     tcase_add_test(tcase, a_secret_that_was_made_beforehand);
     tcase_add_test(tcase, the_next_ca_is_prepared);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "controller/core/recovery.h"
 #include "tests/unit/support/suite.h"
 
 static struct cluster_view cluster;
@@ -354,6 +355,105 @@ START_TEST(what_has_lived_is_left_alone)
 }
 END_TEST
 
+START_TEST(a_fallback_stops_the_rollout)
+{
+    names_add(&view.failed, "db-1");
+    ck_assert_str_eq(decided(), "delete db-1"); /* the new revision may be the fix */
+    (void)text_copy(pods.pod[1].revision, LIMIT_LABEL, "new");
+    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    all_new();
+    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    names_add(&view.due, "db-0");
+    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    view.failed.n = 0;
+    names_add(&view.unchecked, "db-1");
+    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    view.unchecked.n = 0;
+    ck_assert_str_eq(decided(), "restart db-0");
+}
+END_TEST
+
+/* ---- recovery --------------------------------------------------------------------------------- */
+
+static const char *replaced(void)
+{
+    view.stuck_since = (struct mono){ recovery_is_stuck(&view) ? 70000 : 0 };
+    const struct pod *pod = recovery_next_pod(&view);
+    return pod != NULL ? pod->name : "none";
+}
+
+START_TEST(rollback_without_a_primary)
+{
+    cluster.configured = true;
+    ck_assert_str_eq(replaced(), "none");
+    cluster.members[0].state = MEMBER_STARTING; /* crash recovery */
+    ck_assert_str_eq(replaced(), "none");
+    names_add(&view.failed, "db-0");
+    ck_assert_str_eq(replaced(), "db-0");
+    cluster.leader[0] = '\0';
+    pods.pod[1].was_ready = false;
+    ck_assert_str_eq(replaced(), "db-1");
+    (void)text_copy(pods.pod[1].revision, LIMIT_LABEL, "new");
+    cluster.members[1].state = MEMBER_STOPPED; /* the new revision may be the broken one */
+    ck_assert_str_eq(replaced(), "none");
+    cluster.members[1].state = MEMBER_RUNNING;
+    bool *const blockers[] = { &cluster.paused, &pods.pod[0].cordoned, &pods.pod[0].unheard,
+                               &pods.pod[0].deleting };
+    for (size_t i = 0; i < sizeof(blockers) / sizeof(blockers[0]); i++) {
+        *blockers[i] = true;
+        ck_assert_str_eq(replaced(), "none");
+        *blockers[i] = false;
+        ck_assert_str_eq(replaced(), "db-0");
+    }
+    view.set_known = false;
+    ck_assert_str_eq(replaced(), "none");
+}
+END_TEST
+
+START_TEST(rollback_without_etcd)
+{
+    cluster.known = false;
+    (void)text_copy(pods.pod[0].revision, LIMIT_LABEL, "new");
+    pods.pod[1].ready = pods.pod[1].was_ready = false;
+    ck_assert_str_eq(replaced(), "none"); /* only the controller is cut off */
+    pods.pod[0].ready = false;
+    ck_assert_str_eq(replaced(), "db-1");
+    (void)text_copy(pods.pod[0].label, LIMIT_LABEL, "primary");
+    ck_assert_str_eq(replaced(), "none"); /* failsafe mode may depend on db-1 */
+    pods.pod[1].runs = false;
+    ck_assert_str_eq(replaced(), "db-1");
+    pods.pod[1].runs = cluster.failsafe_off = true;
+    pods.pod[0].was_ready = false;
+    ck_assert_str_eq(replaced(), "db-1");
+}
+END_TEST
+
+START_TEST(corrected_bootstrap)
+{
+    ck_assert_str_eq(replaced(), "none"); /* both have been ready: etcd was rebuilt */
+    pods.pod[1].ready = pods.pod[1].was_ready = false;
+    ck_assert_str_eq(replaced(), "db-1");
+    all_new();
+    ck_assert_str_eq(replaced(), "none");
+    view.settings_modified.ms = pods.pod[1].created_ms = 5000;
+    ck_assert_str_eq(replaced(), "db-0");
+    cluster.configured = true;
+    ck_assert_str_eq(replaced(), "none");
+}
+END_TEST
+
+START_TEST(settings_reach_any_member)
+{
+    (void)text_copy(cluster.leader, LIMIT_NAME, "db-1");
+    ck_assert_str_eq(recovery_settings_target(&cluster, 0)->name, "db-1");
+    ck_assert_str_eq(recovery_settings_target(&cluster, 1)->name, "db-0");
+    cluster.leader[0] = '\0';
+    ck_assert_str_eq(recovery_settings_target(&cluster, 0)->name, "db-0");
+    cluster.n_members = 0;
+    ck_assert_ptr_null(recovery_settings_target(&cluster, 0));
+}
+END_TEST
+
 START_TEST(without_a_witness)
 {
     view.witness_exists = false;
@@ -402,6 +502,11 @@ int main(void)
     tcase_add_test(tcase, without_a_witness);
     tcase_add_test(tcase, away_from_a_cordoned_node);
     tcase_add_test(tcase, ordinals);
+    tcase_add_test(tcase, a_fallback_stops_the_rollout);
+    tcase_add_test(tcase, rollback_without_a_primary);
+    tcase_add_test(tcase, rollback_without_etcd);
+    tcase_add_test(tcase, corrected_bootstrap);
+    tcase_add_test(tcase, settings_reach_any_member);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

@@ -1,0 +1,98 @@
+#include "controller/core/recovery.h"
+
+#include <string.h>
+
+#include "controller/core/labels.h"
+
+const struct member *recovery_settings_target(const struct cluster_view *cluster, unsigned failures)
+{
+    if (cluster->n_members == 0)
+        return NULL;
+    const struct member *leader = cluster_member(cluster, cluster->leader);
+    size_t first = leader != NULL ? (size_t)(leader - cluster->members) : 0;
+    return &cluster->members[(first + failures) % cluster->n_members];
+}
+
+struct data_pods {
+    int ready, ever_ready, labelled;
+    int unproven; /* of the newest revision, and PostgreSQL has not been seen running in them */
+};
+
+static bool is_in_state(const struct roll_view *view, const char *name, enum member_state state)
+{
+    const struct member *member = cluster_member(view->cluster, name);
+    return view->cluster->known && member != NULL && member->state == state;
+}
+
+static struct data_pods count_data_pods(const struct roll_view *view)
+{
+    struct data_pods count = { 0 };
+    for (size_t i = 0; i < view->pods->n; i++) {
+        const struct pod *pod = &view->pods->pod[i];
+        if (pod->component != COMPONENT_DATA)
+            continue;
+        count.ready += pod->ready;
+        count.ever_ready += pod->was_ready;
+        count.labelled += pod->label[0] != '\0';
+        count.unproven += strcmp(pod->revision, view->revision) == 0 && !pod->was_ready &&
+                          !is_in_state(view, pod->name, MEMBER_RUNNING);
+    }
+    return count;
+}
+
+/* /config is also absent after etcd was rebuilt, but then a standby has been ready before. */
+static bool is_bootstrapping(const struct roll_view *view)
+{
+    return view->cluster->known && !view->cluster->configured &&
+           count_data_pods(view).ever_ready <= 1;
+}
+
+bool recovery_is_stuck(const struct roll_view *view)
+{
+    if (view->cluster->paused)
+        return false;
+    if (!view->cluster->known)
+        return count_data_pods(view).ready == 0;
+    return is_bootstrapping(view) || labels_primary(view->cluster, view->pods) == NULL;
+}
+
+/* A primary in failsafe mode is unready, and needs every member to keep answering. A leader in crash
+ * recovery would have to start again. */
+static bool may_disturb_primary(const struct roll_view *view)
+{
+    const struct cluster_view *cluster = view->cluster;
+    if (!cluster->known)
+        return !cluster->failsafe_off && count_data_pods(view).labelled > 0;
+    return is_in_state(view, cluster->leader, MEMBER_STARTING) &&
+           !names_has(&view->failed, cluster->leader);
+}
+
+static bool needs_replacement(const struct roll_view *view, const struct pod *pod)
+{
+    if (pod->component != COMPONENT_DATA || pod->deleting || pod->unheard)
+        return false;
+    /* Until /config exists, a member uses the settings that it read when it started. */
+    if (is_bootstrapping(view))
+        return roll_is_outdated(view, pod) || pod->created_ms < view->settings_modified.ms;
+    if (!roll_is_outdated(view, pod))
+        return false;
+    if (!pod->runs)
+        return true;
+    if (may_disturb_primary(view))
+        return false;
+    /* A pod that has worked is not given up for a revision that has not. */
+    return !pod->was_ready || (!pod->cordoned && count_data_pods(view).unproven == 0);
+}
+
+const struct pod *recovery_next_pod(const struct roll_view *view)
+{
+    const struct pod *best = NULL;
+    if (!view->set_known || !mono_is_so_for(view->stuck_since, view->now, RECOVERY_WAIT_MS))
+        return NULL;
+    for (size_t i = 0; i < view->pods->n; i++) {
+        const struct pod *pod = &view->pods->pod[i];
+        if (needs_replacement(view, pod) && (best == NULL || pod->was_ready < best->was_ready))
+            best = pod;
+    }
+    return best;
+}

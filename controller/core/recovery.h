@@ -1,0 +1,18 @@
+#pragma once
+/* How a rollback or a corrected upgrade reaches a cluster that has no primary, or whose bootstrap
+ * fails. The ordinary rollout (roll.h) needs a healthy cluster and would wait indefinitely. Pure. */
+#include "controller/core/roll.h"
+
+enum { RECOVERY_WAIT_MS = 30000 }; /* before each pod replacement */
+
+/* The member to send PATCH /config to: the leader if there is one, and the next member after each
+ * failure. NULL: no member is registered. */
+const struct member *recovery_settings_target(const struct cluster_view *cluster,
+                                              unsigned failures);
+
+/* There is no primary, or the bootstrap has not completed. */
+bool recovery_is_stuck(const struct roll_view *view);
+
+/* The pod to replace once the cluster has been stuck for RECOVERY_WAIT_MS; NULL: none. A replacement
+ * is current, so no pod is chosen twice for the same change. */
+const struct pod *recovery_next_pod(const struct roll_view *view);

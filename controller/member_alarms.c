@@ -1,0 +1,113 @@
+#include "controller/member_alarms.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "cluster/alarm.h"
+#include "controller/controller_internal.h"
+#include "controller/rest.h"
+
+enum { POLL_MS = 3000, ANSWER_MS = 3000, VALID_MS = 9000 /* less than ROLL_HEALTHY_MS */ };
+
+struct reading {
+    char member[LIMIT_NAME];
+    struct http_call *call;
+    struct mono sent;
+    struct mono valid_until;
+    bool failed;
+};
+
+struct member_alarms {
+    struct controller *controller;
+    struct reading readings[LIMIT_MEMBERS]; /* in the order of the cluster's members */
+};
+
+static bool reports_failure(const json_t *status)
+{
+    size_t at;
+    const json_t *alarm;
+    json_array_foreach (json_object_get(json_object_get(status, "pgvigil"), "alarms"), at, alarm) {
+        const char *code = json_string_value(json_object_get(alarm, "code"));
+        if (text_equal(code, alarm_name(ALARM_START_FAILED)) ||
+            text_equal(code, alarm_name(ALARM_CONFIG_REJECTED)))
+            return true;
+    }
+    return false;
+}
+
+/* The body counts whatever the status code is. */
+static void on_status(void *arg, const struct http_result *result)
+{
+    struct reading *reading = arg;
+    auto_json json_t *status = NULL;
+    reading->call = http_call_free(reading->call);
+    if (result->code != ERR_OK ||
+        json_parse(result->body, result->body_len, "status", &status, NULL) != ERR_OK) {
+        log_debug("fleet: cannot read the alarms of %s (status %d): %s", reading->member,
+                  result->status, result->error);
+        return;
+    }
+    reading->failed = reports_failure(status);
+    reading->valid_until = mono_add(reading->sent, VALID_MS);
+}
+
+static void reset(struct reading *reading, const char *member)
+{
+    http_call_free(reading->call);
+    *reading = (struct reading){ 0 };
+    (void)text_copy(reading->member, sizeof(reading->member), member);
+}
+
+void member_alarms_poll(struct member_alarms *alarms, const struct cluster_view *cluster)
+{
+    struct mono now = loop_now(alarms->controller->loop);
+    for (size_t i = 0; i < cluster->n_members; i++) {
+        const struct member *member = &cluster->members[i];
+        struct reading *reading = &alarms->readings[i];
+        if (strcmp(reading->member, member->name) != 0)
+            reset(reading, member->name);
+        if (reading->call != NULL || mono_diff(now, reading->sent) < POLL_MS)
+            continue;
+        const struct rest_order order = {
+            .api_url = member->api_url, .method = "GET", .path = "/patroni", .timeout_ms = ANSWER_MS
+        };
+        reading->sent = now;
+        reading->call = rest_send(alarms->controller, &order, on_status, reading);
+    }
+}
+
+void member_alarms_forget(struct member_alarms *alarms)
+{
+    for (size_t i = 0; i < LIMIT_MEMBERS; i++)
+        reset(&alarms->readings[i], "");
+}
+
+void member_alarms_fill(const struct member_alarms *alarms, struct roll_view *view)
+{
+    for (size_t i = 0; i < view->cluster->n_members; i++) {
+        const char *name = view->cluster->members[i].name;
+        const struct reading *reading = &alarms->readings[i];
+        if (strcmp(reading->member, name) != 0 || !mono_before(view->now, reading->valid_until))
+            names_add(&view->unchecked, name);
+        else if (reading->failed)
+            names_add(&view->failed, name);
+    }
+}
+
+struct member_alarms *member_alarms_new(struct controller *controller)
+{
+    struct member_alarms *alarms = mem_struct(struct member_alarms);
+    alarms->controller = controller;
+    return alarms;
+}
+
+struct member_alarms *member_alarms_free(struct member_alarms *alarms)
+{
+    if (alarms != NULL)
+        member_alarms_forget(alarms);
+    free(alarms);
+    return NULL;
+}
