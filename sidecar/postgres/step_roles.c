@@ -7,6 +7,7 @@
 #include "sidecar/postgres/files.h"
 #include "sidecar/postgres/op.h"
 #include "sidecar/postgres/options.h"
+#include "sidecar/postgres/script_error.h"
 
 /* The password leaves us only as its SCRAM verifier: it is in no statement and in no log. */
 static char *verifier(const struct pg_op *op, const struct config_login *login)
@@ -94,6 +95,7 @@ void pg_create_roles(struct pg_op *op)
 
 static void after_unmark(struct pg_op *op, enum err_code code, const struct err *err)
 {
+    alarm_clear(&op->pg->alarms, ALARM_BOOTSTRAP_FAILED);
     if (code == ERR_OK)
         op_done(op);
     else
@@ -105,14 +107,29 @@ static enum err_code unmark(struct op_job *job, struct err *err)
     return file_remove(job->place.post_bootstrap, err);
 }
 
+static void report_failure(struct pg_op *op, const struct tool_result *result)
+{
+    const struct config_postgresql *pg = &op->pg->parts.config->postgresql;
+    const char *const secrets[] = { pg->superuser.password, pg->replication.password,
+                                    pg->rewind.password };
+    auto_text struct text line = text_new(ALARM_TEXT_MAX / 2);
+    script_error(result->output, secrets, sizeof(secrets) / sizeof(secrets[0]), &line);
+    alarm_raise(
+        &op->pg->alarms, ALARM_BOOTSTRAP_FAILED,
+        "post_bootstrap failed: %s (exit status %d). Standbys cannot join until it succeeds. Correct the script (Helm: postgresql.initSQL); it is retried automatically",
+        text_str(&line), result->exit_code);
+    op_fail(op, ERR_SYSTEM, "post_bootstrap: %s (exit status %d)", text_str(&line),
+            result->exit_code);
+}
+
 static void after_command(struct pg_op *op, const struct tool_result *result)
 {
-    struct err err = { .code = ERR_OK };
-    enum err_code code = tool_verdict(result, "post_bootstrap", &err);
-    if (code == ERR_OK)
-        op_work(op, op_job_new(op), unmark, after_unmark);
+    if (result->code != ERR_OK)
+        op_fail(op, result->code, "post_bootstrap: %s", result->err->text);
+    else if (result->exit_code != 0)
+        report_failure(op, result);
     else
-        op_fail(op, code, "%s", err.text);
+        op_work(op, op_job_new(op), unmark, after_unmark);
 }
 
 static void run_command(struct pg_op *op)
@@ -154,7 +171,7 @@ static void after_look(struct pg_op *op, enum err_code code, const struct err *e
     if (code != ERR_OK)
         op_fail_with(op, code, err);
     else if (!op->flag)
-        op_done(op);
+        after_unmark(op, ERR_OK, NULL);
     else if (op->pg->parts.config->bootstrap.post_bootstrap == NULL)
         op_work(op, op_job_new(op), unmark, after_unmark);
     else
