@@ -101,6 +101,94 @@ groups:
         annotations:
           summary: "{{ $labels.name }} ({{ $labels.scope }}) needs a person"
           description: "pgvigil.alarm in its GET /patroni says why."
+      - alert: PgvigilStartFailed
+        expr: pgvigil_alarm_active{code="start-failed"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "PostgreSQL fails to start on {{ $labels.name }} ({{ $labels.scope }})"
+          description: "The alarm in pgvigilctl list has the FATAL message."
+      - alert: PgvigilConfigRejected
+        expr: pgvigil_alarm_active{code=~"config-rejected|hba-rejected"} == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A configuration change was rejected on {{ $labels.name }} ({{ $labels.scope }})"
+          description: "The previous configuration is in use. Correct or revert the change; pgvigilctl list has the error."
+      - alert: PgvigilProbeFailing
+        expr: pgvigil_alarm_active{code="probe-failing"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The sidecar cannot query PostgreSQL on {{ $labels.name }} ({{ $labels.scope }})"
+          description: "The member may be unable to take over; pgvigilctl list has the error."
+      - alert: PgvigilBootstrapFailed
+        expr: pgvigil_alarm_active{code="bootstrap-failed"} == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The bootstrap script fails on {{ $labels.name }} ({{ $labels.scope }})"
+          description: "Standbys cannot join until post_bootstrap or postgresql.initSQL is corrected."
+      - alert: PgvigilReinitRequired
+        expr: pgvigil_alarm_active{code="reinit-required"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The data directory must be cloned again on {{ $labels.name }} ({{ $labels.scope }})"
+          description: "The member cannot follow the primary. Run the command shown by pgvigilctl list."
+      - alert: PgvigilSyncStalled
+        expr: pgvigil_alarm_active{code="sync-stalled"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Synchronous replication is stalled on {{ $labels.name }} ({{ $labels.scope }})"
+          description: "Check the standby for paused replay, recovery conflicts and a full disk."
+      - alert: PgvigilDiskLow
+        expr: pgvigil_alarm_active{code="disk-low"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A volume is almost full on {{ $labels.name }} ({{ $labels.scope }})"
+          description: "PostgreSQL stops when it cannot write WAL. Enlarge the volume, and check slots and archiving."
+      - alert: PgvigilSlotRetention
+        expr: pgvigil_alarm_active{code="slot-retention"} == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A replication slot retains too much WAL on {{ $labels.name }} ({{ $labels.scope }})"
+          description: "Restart its consumer or drop it; pgvigil_slot_retained_bytes identifies the slot."
+      - alert: PgvigilArchiveFailing
+        expr: pgvigil_alarm_active{code="archive-failing"} == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "WAL archiving is failing or behind on {{ $labels.name }} ({{ $labels.scope }})"
+          description: "WAL accumulates until archive_command succeeds; see the server log."
+      - alert: PgvigilArchiveGap
+        expr: pgvigil_alarm_active{code="archive-gap"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "WAL is missing from the archive on {{ $labels.name }} ({{ $labels.scope }})"
+          description: "Point-in-time recovery cannot cross the gap. Take a new base backup."
+      - alert: PgvigilDataSetAside
+        expr: pgvigil_alarm_active{code="data-set-aside"} == 1
+        for: 5m
+        labels:
+          severity: info
+        annotations:
+          summary: "An old data directory is using space on {{ $labels.name }} ({{ $labels.scope }})"
+          description: "Delete it once you no longer need it; pgvigilctl list has its path."
       - alert: PgvigilPendingRestart
         expr: patroni_pending_restart == 1
         for: 1h

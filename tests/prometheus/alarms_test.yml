@@ -1,0 +1,55 @@
+# Each alarm code raises its own alert after the alert's delay, and the alert ends when the alarm clears.
+rule_files:
+  - ../../deploy/prometheus/pgvigil.rules.yml
+evaluation_interval: 30s
+tests:
+  - name: every alarm is active from minute 10 to minute 20
+    interval: 1m
+    input_series:
+      - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="start-failed"}', values: '0x9 1x9 0x5'}
+      - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="config-rejected"}', values: '0x9 1x9 0x5'}
+      - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="hba-rejected"}', values: '0x9 1x9 0x5'}
+      - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="probe-failing"}', values: '0x9 1x9 0x5'}
+      - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="bootstrap-failed"}', values: '0x9 1x9 0x5'}
+      - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="reinit-required"}', values: '0x9 1x9 0x5'}
+      - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="sync-stalled"}', values: '0x9 1x9 0x5'}
+      - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="disk-low"}', values: '0x9 1x9 0x5'}
+      - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="slot-retention"}', values: '0x9 1x9 0x5'}
+      - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="archive-failing"}', values: '0x9 1x9 0x5'}
+      - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="archive-gap"}', values: '0x9 1x9 0x5'}
+      - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="data-set-aside"}', values: '0x9 1x9 0x5'}
+      - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="operation-failed"}', values: '0x9 1x9 0x5'}
+    promql_expr_test:
+      - expr: count by (alertname, code, severity) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+      - expr: count by (alertname, code, severity) (ALERTS{alertstate="firing"})
+        eval_time: 10m30s
+      - expr: count by (alertname, code, severity) (ALERTS{alertstate="firing"})
+        eval_time: 12m
+        exp_samples:
+          - {labels: '{alertname="PgvigilStartFailed", code="start-failed", severity="critical"}', value: 1}
+          - {labels: '{alertname="PgvigilConfigRejected", code="config-rejected", severity="warning"}', value: 1}
+          - {labels: '{alertname="PgvigilConfigRejected", code="hba-rejected", severity="warning"}', value: 1}
+          - {labels: '{alertname="PgvigilProbeFailing", code="probe-failing", severity="critical"}', value: 1}
+          - {labels: '{alertname="PgvigilBootstrapFailed", code="bootstrap-failed", severity="warning"}', value: 1}
+          - {labels: '{alertname="PgvigilReinitRequired", code="reinit-required", severity="critical"}', value: 1}
+          - {labels: '{alertname="PgvigilSyncStalled", code="sync-stalled", severity="critical"}', value: 1}
+          - {labels: '{alertname="PgvigilDiskLow", code="disk-low", severity="critical"}', value: 1}
+          - {labels: '{alertname="PgvigilArchiveGap", code="archive-gap", severity="critical"}', value: 1}
+      - expr: count by (alertname, code, severity) (ALERTS{alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - {labels: '{alertname="PgvigilStartFailed", code="start-failed", severity="critical"}', value: 1}
+          - {labels: '{alertname="PgvigilConfigRejected", code="config-rejected", severity="warning"}', value: 1}
+          - {labels: '{alertname="PgvigilConfigRejected", code="hba-rejected", severity="warning"}', value: 1}
+          - {labels: '{alertname="PgvigilProbeFailing", code="probe-failing", severity="critical"}', value: 1}
+          - {labels: '{alertname="PgvigilBootstrapFailed", code="bootstrap-failed", severity="warning"}', value: 1}
+          - {labels: '{alertname="PgvigilReinitRequired", code="reinit-required", severity="critical"}', value: 1}
+          - {labels: '{alertname="PgvigilSyncStalled", code="sync-stalled", severity="critical"}', value: 1}
+          - {labels: '{alertname="PgvigilDiskLow", code="disk-low", severity="critical"}', value: 1}
+          - {labels: '{alertname="PgvigilSlotRetention", code="slot-retention", severity="warning"}', value: 1}
+          - {labels: '{alertname="PgvigilArchiveFailing", code="archive-failing", severity="warning"}', value: 1}
+          - {labels: '{alertname="PgvigilArchiveGap", code="archive-gap", severity="critical"}', value: 1}
+          - {labels: '{alertname="PgvigilDataSetAside", code="data-set-aside", severity="info"}', value: 1}
+      - expr: count by (alertname, code, severity) (ALERTS{alertstate="firing"})
+        eval_time: 21m
