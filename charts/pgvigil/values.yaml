@@ -30,7 +30,8 @@ postgresql:
   database: app
   owner: app
   # SQL that is run once in that database, as its owner, in one transaction (no COMMIT in it); the database's own setting
-  # pgvigil.first says that it was.
+  # pgvigil.first says that it was. Until then only superusers can connect to the database. If it fails, the Event
+  # BootstrapFailed has the error: correct it with `helm upgrade`.
   initSQL: ""
   # Options of initdb.
   initdb:

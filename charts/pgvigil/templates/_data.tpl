@@ -40,7 +40,9 @@ pgvigil:
 {{- end }}
 
 {{/* For a new cluster, in the container of Postgres; $1 is a connection string. Where it was interrupted it is run again: each
-     part looks whether it is done. That of initSQL leaves a mark, in the transaction that it is. */}}
+     part looks whether it is done. That of initSQL leaves a mark, in the transaction that it is.
+     The value "partial" survives only if initSQL commits by itself and then fails; the next attempt then recreates the
+     database. Only superusers can connect before initSQL has succeeded, so it holds no application data. */}}
 {{- define "pgvigil.first" -}}
 set -eu
 user=$(cat /etc/pgvigil/app/user)
@@ -57,20 +59,25 @@ SET log_min_duration_statement = -1;
 SET log_min_error_statement = 'panic';
 SELECT format('CREATE ROLE %I', :'name') WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = :'name') \gexec
 ALTER ROLE :"name" LOGIN PASSWORD :'password';
-SELECT format('CREATE DATABASE %I OWNER %I', :'db', :'name')
+SELECT format('DROP DATABASE %I WITH (FORCE)', datname)
+  FROM pg_database d JOIN pg_db_role_setting s ON s.setdatabase = d.oid AND s.setrole = 0
+  WHERE datname = :'db' AND datconnlimit = 0 AND 'pgvigil.first=partial' = ANY (setconfig) \gexec
+SELECT format('CREATE DATABASE %I OWNER %I CONNECTION LIMIT 0', :'db', :'name')
   WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = :'db') \gexec
-{{- if .Values.postgresql.initSQL }}
 \connect :"db"
 SELECT current_setting('pgvigil.first', true) IS DISTINCT FROM 'done' AS due \gset
 \if :due
 BEGIN;
+{{- if .Values.postgresql.initSQL }}
+ALTER DATABASE :"db" SET pgvigil.first = 'partial';
 SET ROLE :"name";
 \ir /etc/pgvigil/init.sql
 RESET ROLE;
-ALTER DATABASE :"db" SET pgvigil.first = 'done';
+{{- end }}
+SELECT format('ALTER DATABASE %I SET pgvigil.first = done; ALTER DATABASE %1$I CONNECTION LIMIT %s',
+  datname, coalesce(nullif(datconnlimit, 0), -1)) FROM pg_database WHERE datname = :'db' \gexec
 COMMIT;
 \endif
-{{- end }}
 SQL
 {{- end }}
 
@@ -126,6 +133,7 @@ spec:
         - {name: run, mountPath: /run/pgvigil}
         - {name: tmp, mountPath: /tmp, subPath: sidecar}
         - {name: socket, mountPath: /var/run/postgresql}
+        {{- /* Pinned by subPath on purpose: a change replaces the pods one at a time instead of reaching all at once. */}}
         - {name: config, mountPath: /etc/pgvigil/pgvigil.yml, subPath: data.yml, readOnly: true}
         - {name: data, mountPath: /var/lib/postgresql/data}
         - {name: etcd, mountPath: /var/lib/etcd}
@@ -157,11 +165,9 @@ spec:
         - {name: wal, mountPath: /var/lib/postgresql/wal}
         {{- end }}
         {{- if .Values.postgresql.database }}
-        - {name: config, mountPath: /etc/pgvigil/first.sh, subPath: first.sh, readOnly: true}
+        {{- /* No subPath, so that a corrected script reaches the running pod. */}}
+        - {name: config, mountPath: /etc/pgvigil, readOnly: true}
         - {name: app, mountPath: /etc/pgvigil/app, readOnly: true}
-        {{- if .Values.postgresql.initSQL }}
-        - {name: config, mountPath: /etc/pgvigil/init.sql, subPath: init.sql, readOnly: true}
-        {{- end }}
         {{- end }}
         {{- include "pgvigil.names" . | nindent 8 }}
         {{- include "pgvigil.tlsMount" . | nindent 8 }}

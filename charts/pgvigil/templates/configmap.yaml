@@ -22,5 +22,7 @@ metadata:
   labels: {{ include "pgvigil.labels" . | nindent 4 }}
   annotations:
     pgvigil/revision: {{ include "pgvigil.revision" . | quote }}
+    {{- /* During the bootstrap the controller replaces pods that are older than the last change of this object. */}}
+    pgvigil/bootstrap: {{ include "pgvigil.dataConfig" . | sha256sum | trunc 16 | quote }}
 data:
   config.yml: | {{- include "pgvigil.settings" . | nindent 4 }}

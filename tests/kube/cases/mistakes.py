@@ -1,0 +1,134 @@
+"""Wrong values, and the rollback or corrected upgrade that undoes them."""
+import json
+import time
+
+from kubelab.cluster import wait_for
+
+from . import DEFAULTS, case
+
+LIBRARIES = "postgresql.parameters.shared_preload_libraries"
+STARTED = "select pg_postmaster_start_time()"
+
+
+def alarms(release, pod):
+    """Codes of the active alarms; None if the pod does not answer."""
+    answered, status = release.rest(pod, "/patroni")
+    return [alarm["code"] for alarm in status["pgvigil"].get("alarms", [])] if answered else None
+
+
+def wait_warning(release, reasons, text, timeout=180):
+    def found():
+        events = release.get("events", "--field-selector", "type=Warning")["items"]
+        return any(event["reason"] in reasons and text in event["message"] for event in events)
+    wait_for(f"a Warning Event {reasons} with {text!r}", found, timeout, pause=1)
+
+
+def roll_back(release, *keys):
+    release.helm("rollback", release.name, timeout=120)
+    for key in keys:
+        del release.values[key]
+
+
+def wait_rolled_out(release):
+    revision = release.get("statefulset", release.name)["metadata"]["annotations"]["pgvigil/revision"]
+    release.kubectl("exec", release.wait_healthy(300), "-c", "sidecar", "--",
+                    "pgvigilctl", "rollout", revision, "--wait", "--timeout", "120", timeout=150)
+
+
+def install(context, **values):
+    context.tear_down()
+    context.release.make_namespace()
+    context.release.install(**DEFAULTS, **values)
+    return context.release
+
+
+def check_failover(context):
+    release = context.release
+    primary = release.wait_healthy(300)
+    wait_for("the alarms to clear", lambda: alarms(release, primary) == [], 30, pause=1)
+    context.begin_watch()
+    began = context.load().now()
+    release.kill_postmaster(primary)
+    release.wait_primary(other_than=primary)
+    return context.settle(began)
+
+
+@case("parameter-typo-rollback")
+def parameter_typo(context):
+    """A misspelled library: restarts stop at the standby, the primary's pod can be deleted, and rollback clears it."""
+    release, primary = context.up()
+    standby = release.sync_standby()
+    began = context.load().now()
+    primary_started = release.sql(STARTED, primary)
+    release.upgrade(**{LIBRARIES: "pg_stat_statement"})
+    wait_warning(release, ("ConfigRejected",), 'could not access file "pg_stat_statement"')
+    release.wait_healthy()
+    standby_started = release.sql(STARTED, standby)
+    time.sleep(10)  # nothing may happen; the controller pauses for at most 5 s between restarts
+    assert release.sql(STARTED, primary) == primary_started
+    assert release.sql(STARTED, standby) == standby_started
+
+    release.kubectl("delete", "pod", primary, timeout=150)
+    assert release.wait_healthy(180) == standby
+    roll_back(release, LIBRARIES)
+    wait_for("the alarms to clear", lambda: alarms(release, primary) == alarms(release, standby) == [], 90, pause=1)
+    wait_rolled_out(release)
+    assert "shared_preload_libraries" not in release.rest(standby, "/config")[1]["postgresql"]["parameters"]
+    return context.settle(began)
+
+
+@case("rollback-without-leader")
+def rollback_without_leader(context):
+    """A setting that leaves no member eligible to lead is undone by helm rollback."""
+    release, primary = context.up()
+    began = context.load().now()
+    release.upgrade(**{"settings.standby_cluster": {"host": "localhost"}})
+    wait_for("the setting", lambda: "standby_cluster" in release.rest(primary, "/config")[1], 60, pause=1)
+    release.kubectl("delete", "pod", primary, timeout=150)
+    wait_for("a cluster without a leader",
+             lambda: (release.cluster_view() or {}).get("members") and release.primary() is None, 90, pause=1)
+    roll_back(release, "settings.standby_cluster")
+    wait_rolled_out(release)
+    return context.settle(began, bound=120, moves=None)
+
+
+@case("rollback-without-quorum")
+def rollback_without_quorum(context):
+    """A missing image takes the witness and a deleted pod out of etcd; helm rollback restores the cluster."""
+    release, primary = context.up()
+    standby = release.sync_standby()
+    began = context.load().now()
+    witness = release.pods("witness")[0]["metadata"]["name"]
+    release.upgrade(**{"sidecar.image": "pgvigil/sidecar:missing", "imagePullPolicy": "Never"})
+    wait_for("the witness to be replaced", lambda: release.pod(witness) is None, 120, pause=1)
+    release.kubectl("delete", "pod", standby, timeout=150)
+    wait_for("the primary to step down", lambda: not release.rest(primary, "/primary")[0], 60, pause=1)
+    roll_back(release, "sidecar.image", "imagePullPolicy")
+    wait_rolled_out(release)
+    return context.settle(began, bound=180, moves=None)
+
+
+@case("init-sql-corrected")
+def init_sql_corrected(context):
+    """initSQL commits a table and then fails: an Event has the error, and a corrected upgrade completes the install."""
+    good = "begin; create table seed (token text); insert into seed values ('s3cret'); commit;"
+    release = install(context, **{"postgresql.initSQL": f"{good} create extension pg_stat_statements;"})
+    wait_warning(release, ("BootstrapFailed",), 'permission denied to create extension "pg_stat_statements"')
+    pods = release.uids()
+    release.upgrade(**{"postgresql.initSQL": good})
+    primary = release.wait_healthy(240)
+    assert release.uids() == pods
+    events = json.dumps(release.get("events"))
+    assert "s3cret" not in events and release.secret(f"{release.name}-app", "password") not in events
+    as_owner = 'PGPASSWORD=$(cat /etc/pgvigil/app/password) psql -XAt -U app -c "select count(*) from seed"'
+    assert release.in_container(primary, "postgres", "sh", "-c", as_owner) == "1"
+    return check_failover(context)
+
+
+@case("bootstrap-parameter-corrected")
+def bootstrap_parameter_corrected(context):
+    """initSQL needs a parameter that was forgotten; it takes effect although the cluster has no /config yet."""
+    release = install(context, **{"postgresql.initSQL": "select current_setting('shop.region');"})
+    wait_warning(release, ("BootstrapFailed",), "shop.region")
+    release.upgrade(**{"postgresql.parameters": {"shop.region": "north"}})
+    return check_failover(context)
