@@ -96,14 +96,16 @@ def _manifest(kind, name, annotations=None, **rest):
     return {"apiVersion": api.get(kind, "v1"), "kind": kind, "metadata": meta, **rest}
 
 
+# As in common installations, answers are cached for 30 s, including "no such name".
 COREFILE = textwrap.dedent("""\
     .:5353 {
         errors
         health :8080
         ready :8181
         kubernetes cluster.local in-addr.arpa {
-            ttl 5
+            ttl 30
         }
+        cache 30
         loop
         reload
     }
@@ -118,11 +120,7 @@ def manifests():
         "tolerations": [{"operator": "Exists", "effect": "NoExecute"}],
         "affinity": {"podAntiAffinity": {
             "requiredDuringSchedulingIgnoredDuringExecution": [
-                {"topologyKey": "kubernetes.io/hostname", "labelSelector": {"matchLabels": labels}}],
-            # Elsewhere it is with the control plane, which runs no pods here: not on what a test drains.
-            "preferredDuringSchedulingIgnoredDuringExecution": [{"weight": 100, "podAffinityTerm": {
-                "topologyKey": "kubernetes.io/hostname", "namespaceSelector": {},
-                "labelSelector": {"matchLabels": {"app.kubernetes.io/name": "pgvigil", "app.kubernetes.io/component": "data"}}}}]}},
+                {"topologyKey": "kubernetes.io/hostname", "labelSelector": {"matchLabels": labels}}]}},
         "dnsPolicy": "Default", "terminationGracePeriodSeconds": 1,
         "volumes": [{"name": "config", "configMap": {"name": "coredns"}}],
         "containers": [{
