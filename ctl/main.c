@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "ctl/ctl.h"
+#include "ctl/usage.h"
 
 static const struct {
     const char *name;
@@ -14,7 +15,8 @@ static const struct {
     const char *help;
     bool names; /* it may be told names: members, or a revision */
 } verbs[] = {
-    { "list", ctl_verb_list, "[-e] [-t] [-f FORMAT] [-w SECONDS]", "members, roles and lags" },
+    { "list", ctl_verb_list, "[-e] [-t] [-f FORMAT] [-W | -w SECONDS]",
+      "members, roles, lags and alarms" },
     { "history", ctl_verb_history, "[-f FORMAT]", "who led since when, and why" },
     { "switchover", ctl_verb_switchover, "[--leader NAME] [--candidate NAME] [--scheduled TIME]",
       "hand the primary over to a standby" },
@@ -100,6 +102,8 @@ static const struct option long_options[] = {
     { NULL, 0, NULL, 0 },
 };
 
+enum { N_OPTIONS = sizeof(long_options) / sizeof(long_options[0]) - 1 };
+
 /* Of one verb, or (NULL) of all. */
 static int print_help(const char *verb)
 {
@@ -119,7 +123,7 @@ static int print_help(const char *verb)
          "  -d, --rest URL           any member's REST API: http://host:8008\n"
          "      --scope NAME         the cluster's name\n"
          "  -k, --insecure           accept any certificate\n\n"
-         "Others:\n"
+         "Others (a subcommand rejects options that it does not support):\n"
          "  -f, --format FORMAT      pretty, tsv, json, yaml\n"
          "      --force              ask nothing\n"
          "      --wait               until it is done\n"
@@ -214,7 +218,6 @@ static int take_option(struct ctl_args *args, int option, const char *value)
         if (!(args->watch_s > 0))
             fprintf(stderr, "Error: -w: expected seconds, not %s\n", value);
         return args->watch_s > 0 ? 0 : CTL_USAGE + 1;
-    case 's':
     case OPT_SET:
         return add_set(args, value, false) ? 0 : CTL_USAGE + 1;
     case 'p':
@@ -229,40 +232,69 @@ static int take_option(struct ctl_args *args, int option, const char *value)
     }
 }
 
-/* `list -e` is patronictl's --extended; everywhere else -e takes the endpoints. */
-static bool take_endpoints(struct ctl_args *args, int argc, char **argv)
+/* Short options that stand for another. `list -e` is patronictl's --extended; elsewhere -e takes
+ * the endpoints. */
+static int resolve_alias(const struct ctl_args *args, int option, char **argv, const char **value)
 {
-    if (args->verb != NULL && strcmp(args->verb, "list") == 0) {
-        args->extended = true;
-        return true;
+    if (option == 's')
+        return OPT_SET;
+    if (option == 'W') {
+        *value = "2";
+        return 'w';
     }
-    if (optind >= argc)
-        return false;
-    args->endpoints = argv[optind++];
-    return true;
+    if (option != 'e')
+        return option;
+    if (text_equal(args->verb, "list"))
+        return 'x';
+    *value = argv[optind++];
+    return *value != NULL ? 'E' : '?';
 }
 
-static int parse(struct ctl_args *args, int argc, char **argv)
+static int take_argument(struct ctl_args *args, const char *word)
 {
-    int option;
-    while ((option = getopt_long(argc, argv, "-c:E:d:kf:xetw:r:s:p:q", long_options, NULL)) != -1) {
-        if (option == 1) {
-            if (args->verb == NULL)
-                args->verb = optarg;
-            else if (args->n_names < LIMIT_MEMBERS)
-                args->names[args->n_names++] = optarg;
-            continue;
-        }
-        if (option == 'e') {
-            if (!take_endpoints(args, argc, argv))
-                return CTL_USAGE + 1;
-            continue;
-        }
-        int end = take_option(args, option, optarg);
-        if (end != 0)
-            return end;
+    if (args->n_names == LIMIT_MEMBERS) {
+        ctl_fail("too many arguments: at most %d names", LIMIT_MEMBERS);
+        return CTL_USAGE + 1;
     }
+    if (args->verb == NULL)
+        args->verb = word;
+    else
+        args->names[args->n_names++] = word;
     return 0;
+}
+
+/* `given` is indexed like long_options. */
+static int parse(struct ctl_args *args, bool given[N_OPTIONS], int argc, char **argv)
+{
+    int option, end = 0;
+    while (end == 0 && (option = getopt_long(argc, argv, "-c:E:d:kf:xetWw:r:s:p:q", long_options,
+                                             NULL)) != -1) {
+        const char *value = optarg;
+        option = resolve_alias(args, option, argv, &value);
+        end = option == 1 ? take_argument(args, value) : take_option(args, option, value);
+        size_t i = 0;
+        while (i < N_OPTIONS && long_options[i].val != option)
+            i++;
+        if (i < N_OPTIONS)
+            given[i] = true;
+    }
+    while (end == 0 && optind < argc) /* after "--" */
+        end = take_argument(args, argv[optind++]);
+    return end;
+}
+
+static bool check_usage(const struct ctl_args *args, const bool given[N_OPTIONS])
+{
+    for (size_t i = 0; i < N_OPTIONS; i++)
+        if (given[i] && !ctl_takes_option(args->verb, long_options[i].name)) {
+            ctl_fail("%s does not support --%s; see pgvigilctl %s --help", args->verb,
+                     long_options[i].name, args->verb);
+            return false;
+        }
+    const char *error = ctl_usage_error(args);
+    if (error != NULL)
+        ctl_fail("%s", error);
+    return error == NULL;
 }
 
 static int run(struct ctl *ctl, ctl_verb_fn *verb, bool names)
@@ -280,7 +312,8 @@ static int run(struct ctl *ctl, ctl_verb_fn *verb, bool names)
 int main(int argc, char **argv)
 {
     struct ctl ctl = { 0 };
-    int end = parse(&ctl.args, argc, argv);
+    bool given[N_OPTIONS] = { false };
+    int end = parse(&ctl.args, given, argc, argv);
     if (end == CTL_USAGE + 1)
         fputs("pgvigilctl --help tells more\n", stderr);
     if (end != 0)
@@ -292,10 +325,13 @@ int main(int argc, char **argv)
     }
     json_setup();
     http_setup();
-    for (size_t i = 0; i < N_VERBS; i++)
-        if (strcmp(verbs[i].name, ctl.args.verb) == 0)
-            return ctl.args.help ? print_help(verbs[i].name)
-                                 : run(&ctl, verbs[i].run, verbs[i].names);
+    for (size_t i = 0; i < N_VERBS; i++) {
+        if (strcmp(verbs[i].name, ctl.args.verb) != 0)
+            continue;
+        if (ctl.args.help)
+            return print_help(verbs[i].name);
+        return check_usage(&ctl.args, given) ? run(&ctl, verbs[i].run, verbs[i].names) : CTL_USAGE;
+    }
     fprintf(stderr, "Error: no such verb: %s (see --help)\n", ctl.args.verb);
     return CTL_USAGE;
 }

@@ -5,6 +5,7 @@
 
 #include "base/clean.h"
 #include "base/clock.h"
+#include "ctl/alarms.h"
 #include "ctl/table.h"
 
 /* What a row is made of; `key` as in the rows of patronictl. */
@@ -28,6 +29,7 @@ static const struct {
     { "Pending restart reason", "pending_restart_reason", false, true },
     { "Scheduled restart", "scheduled_restart", false, true },
     { "Tags", "tags", false, true },
+    { "Alarms", "alarms", false, true },
 };
 
 enum { N_COLUMNS = sizeof(columns) / sizeof(columns[0]) };
@@ -149,6 +151,8 @@ static json_t *cell(const struct row *row, const char *key)
         return reason_cell(value, row->ctl->args.format == CTL_PRETTY);
     if (strcmp(key, "scheduled_restart") == 0)
         return schedule_cell(value);
+    if (strcmp(key, "alarms") == 0 && row->ctl->args.format == CTL_TSV)
+        return ctl_alarms_line(value);
     return json_deep_copy(value);
 }
 
@@ -195,6 +199,16 @@ static void print_service_info(const struct ctl_cluster *cluster)
         printf(" Witness: %s%s\n", ctl_text(witness, "name"),
                json_is_false(voter) ? " (no voter)" : "");
     }
+    ctl_alarms_print(json_object_get(cluster->cluster, "members"));
+}
+
+/* Alarms are too long for the pretty table, and -e keeps the columns of patronictl. */
+static bool is_shown(const struct ctl *ctl, const json_t *members, size_t column)
+{
+    const char *key = columns[column].key;
+    if (text_equal(key, "alarms"))
+        return ctl->args.format != CTL_PRETTY && anybody_has(members, key);
+    return !columns[column].optional || ctl->args.extended || anybody_has(members, key);
 }
 
 void ctl_cluster_print(struct ctl *ctl, const struct ctl_cluster *cluster)
@@ -208,7 +222,7 @@ void ctl_cluster_print(struct ctl *ctl, const struct ctl_cluster *cluster)
     text_addf(&title, " Cluster: %s (%s) ", ctl->scope, id);
     struct ctl_table table = { .title = text_str(&title), .skip = 1 };
     for (size_t c = 0; c < N_COLUMNS; c++) {
-        if (columns[c].optional && !ctl->args.extended && !anybody_has(members, columns[c].key))
+        if (!is_shown(ctl, members, c))
             continue;
         shown[table.n_columns] = c;
         table.right[table.n_columns] = columns[c].right;
@@ -227,6 +241,7 @@ static int list_once(struct ctl *ctl)
     struct ctl_cluster cluster;
     if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
         return ctl_fail("%s", err.text);
+    ctl_alarms_fetch(ctl, json_object_get(cluster.cluster, "members"));
     if (ctl->args.timestamp) {
         char now[CLOCK_ISO_MAX];
         clock_iso(clock_wall(), now);

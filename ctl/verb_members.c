@@ -6,9 +6,11 @@
 #include "base/clean.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "ctl/alarms.h"
 #include "ctl/ctl.h"
 
 enum { RESTART_WAIT_MS = 330000, REQUEST_MS = 20000, REINIT_WAIT_MS = 6 * 3600 * 1000 };
+enum { STATUS_MS = 5000, REINIT_FAILED_POLLS = 20, ALARM_POLLS = 5, ALARM_POLL_MS = 250 };
 
 struct job {
     const char *method;      /* NULL: POST */
@@ -44,23 +46,56 @@ static void say_success(const struct job *job, const char *name, const struct ct
         printf("Success: %s %s member %s\n", job->verb, job->preposition, name);
 }
 
-/* False: it failed, and that was said. */
-static bool run_job(struct ctl *ctl, const json_t *member, const struct job *job)
+static struct ctl_answer send_job(struct ctl *ctl, const json_t *member, const struct job *job)
+{
+    auto_free char *url = ctl_url(ctl_text(member, "api_url"), job->path);
+    return ctl_rest(ctl, job->method != NULL ? job->method : "POST", url, job->body,
+                    job->timeout_ms);
+}
+
+/* Prints the outcome. False: the request failed. */
+static bool report(const json_t *member, const struct job *job, const struct ctl_answer *answer)
 {
     const char *name = ctl_text(member, "name");
-    auto_free char *url = ctl_url(ctl_text(member, "api_url"), job->path);
-    struct ctl_answer answer =
-        ctl_rest(ctl, job->method != NULL ? job->method : "POST", url, job->body, job->timeout_ms);
-    bool good = answer.code == ERR_OK && (answer.status == 200 || answer.status == 202);
+    bool good = answer->code == ERR_OK && (answer->status == 200 || answer->status == 202);
     if (good)
-        say_success(job, name, &answer);
-    else if (answer.code != ERR_OK)
-        fprintf(stderr, "Failed: %s for member %s: %s\n", job->verb, name, answer.error);
+        say_success(job, name, answer);
+    else if (answer->code != ERR_OK)
+        fprintf(stderr, "Failed: %s for member %s: %s\n", job->verb, name, answer->error);
     else
         fprintf(stderr, "Failed: %s for member %s, status code=%d, (%s)\n", job->verb, name,
-                answer.status, answer.body);
+                answer->status, answer->body);
+    return good;
+}
+
+static bool run_job(struct ctl *ctl, const json_t *member, const struct job *job)
+{
+    struct ctl_answer answer = send_job(ctl, member, job);
+    bool good = report(member, job, &answer);
     ctl_answer_done(&answer);
     return good;
+}
+
+/* The member's GET /patroni, or NULL. New reference. */
+static json_t *fetch_status(struct ctl *ctl, const json_t *member)
+{
+    auto_free char *url = ctl_url(ctl_text(member, "api_url"), "/patroni");
+    struct ctl_answer answer = ctl_rest(ctl, "GET", url, NULL, STATUS_MS);
+    json_t *status = NULL;
+    if (answer.code == ERR_OK)
+        (void)json_parse(answer.body, strlen(answer.body), "status", &status, NULL);
+    ctl_answer_done(&answer);
+    return status;
+}
+
+/* What took one member down would probably take the next one down too. */
+static int stop_after(const json_t *members, size_t failed, const struct job *job)
+{
+    for (size_t i = failed + 1; i < json_array_size(members); i++)
+        fprintf(stderr, "Skipped: %s for member %s, because it failed for %s\n", job->verb,
+                ctl_text(json_array_get(members, i), "name"),
+                ctl_text(json_array_get(members, failed), "name"));
+    return CTL_FAILED;
 }
 
 static int run_jobs(struct ctl *ctl, const json_t *members, const struct job *job)
@@ -107,6 +142,46 @@ static char *restart_body(const struct ctl_args *args, const char *schedule)
     return text_take(&text);
 }
 
+/* False, with the reason printed: the member is down, or runs on its last working configuration.
+ * The alarm of an earlier failure gets a moment to clear. */
+static bool started_as_configured(struct ctl *ctl, const json_t *member)
+{
+    for (int polls = 1;; polls++) {
+        auto_json json_t *status = fetch_status(ctl, member);
+        const char *reason = ctl_alarm_message(status, "start-failed");
+        if (reason == NULL)
+            reason = status != NULL ? ctl_alarm_message(status, "config-rejected")
+                                    : "its REST API does not answer";
+        if (reason == NULL)
+            return true;
+        if (polls == ALARM_POLLS) {
+            fprintf(stderr, "Failed: restart for member %s: %s\n", ctl_text(member, "name"),
+                    reason);
+            return false;
+        }
+        ctl_pause(ctl, ALARM_POLL_MS);
+    }
+}
+
+static int restart_members(struct ctl *ctl, const json_t *members, const struct job *job)
+{
+    int status = CTL_OK;
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        struct ctl_answer answer = send_job(ctl, member, job);
+        /* A member that --pg-version or --pending excludes was not touched. */
+        bool excluded = text_starts_with(answer.body, "restart conditions are not satisfied");
+        bool attempted = answer.status == 200 || text_starts_with(answer.body, "restart failed");
+        bool good =
+            (!attempted || started_as_configured(ctl, member)) && report(member, job, &answer);
+        ctl_answer_done(&answer);
+        if (!good && !excluded)
+            return stop_after(members, i, job);
+        status = good ? status : CTL_FAILED;
+    }
+    return status;
+}
+
 int ctl_verb_restart(struct ctl *ctl)
 {
     struct err err;
@@ -133,7 +208,7 @@ int ctl_verb_restart(struct ctl *ctl)
             puts("No restart is pending");
             status = CTL_OK;
         } else if (confirm_members(ctl, members, "restart")) {
-            status = run_jobs(ctl, members, &job);
+            status = restart_members(ctl, members, &job);
         }
     }
     free(job.body);
@@ -150,43 +225,57 @@ int ctl_verb_reload(struct ctl *ctl)
 
 /* ---- reinit ----------------------------------------------------------------------------------- */
 
-/* True: it runs again. Says what goes on whenever that changes. */
-static bool look_at_reinit(struct ctl *ctl, const char *url, struct text *last)
+static void print_progress(const json_t *status, struct text *last)
 {
-    struct ctl_answer answer = ctl_rest(ctl, "GET", url, NULL, REQUEST_MS);
-    auto_json json_t *body = NULL;
-    bool running = false;
-    if (answer.code == ERR_OK &&
-        json_parse(answer.body, strlen(answer.body), "status", &body, NULL) == ERR_OK) {
-        const char *state = ctl_text(body, "state");
-        const char *progress = ctl_text(json_object_get(body, "pgvigil"), "progress");
-        running = strcmp(state, "running") == 0;
-        auto_text struct text now = text_new(LIMIT_LOG_LINE);
-        text_addf(&now, "%s %s", state, progress);
-        if (strcmp(text_str(&now), text_str(last)) != 0)
-            printf("  %s\n", text_str(&now));
-        text_clear(last);
-        text_add(last, text_str(&now));
-    }
-    ctl_answer_done(&answer);
-    return running;
+    auto_text struct text now = text_new(LIMIT_LOG_LINE);
+    text_addf(&now, "%s %s", ctl_text(status, "state"),
+              ctl_text(json_object_get(status, "pgvigil"), "progress"));
+    if (strcmp(text_str(&now), text_str(last)) != 0)
+        printf("  %s\n", text_str(&now));
+    text_clear(last);
+    text_add(last, text_str(&now));
 }
 
-static void wait_for_reinit(struct ctl *ctl, const json_t *member)
+/* Why the member is making no progress, or NULL. Its alarm may date from before the reinit. */
+static const char *reinit_obstacle(const json_t *status)
+{
+    const char *state = ctl_text(status, "state");
+    if (status == NULL)
+        return "its REST API does not answer";
+    if (strcmp(state, "creating replica") == 0 || strcmp(state, "starting") == 0 ||
+        strcmp(state, "stopping") == 0)
+        return NULL;
+    const char *message = ctl_alarm_message(status, "start-failed");
+    return message != NULL ? message : ctl_alarm_message(status, "operation-failed");
+}
+
+static bool wait_for_reinit(struct ctl *ctl, const json_t *member)
 {
     auto_text struct text last = text_new(LIMIT_LOG_LINE);
-    auto_free char *url = ctl_url(ctl_text(member, "api_url"), "/patroni");
+    const char *name = ctl_text(member, "name");
     struct mono until = mono_add(clock_mono(), REINIT_WAIT_MS);
-    printf("Waiting for reinitialize on %s\n", ctl_text(member, "name"));
+    printf("Waiting for reinitialize on %s\n", name);
     ctl_pause(ctl, 2000);
-    while (!look_at_reinit(ctl, url, &last) && mono_before(clock_mono(), until))
-        ctl_pause(ctl, 1000);
-    printf("Reinitialize is completed on: %s\n", ctl_text(member, "name"));
+    for (int failures = 0; mono_before(clock_mono(), until); ctl_pause(ctl, 1000)) {
+        auto_json json_t *status = fetch_status(ctl, member);
+        if (status != NULL)
+            print_progress(status, &last);
+        if (strcmp(ctl_text(status, "state"), "running") == 0) {
+            printf("Reinitialize is completed on: %s\n", name);
+            return true;
+        }
+        const char *obstacle = reinit_obstacle(status);
+        if (obstacle != NULL && ++failures == REINIT_FAILED_POLLS) {
+            fprintf(stderr, "Failed: reinitialize for member %s: %s\n", name, obstacle);
+            return false;
+        }
+    }
+    fprintf(stderr, "Failed: reinitialize for member %s: timed out waiting for it\n", name);
+    return false;
 }
 
 static int reinit_members(struct ctl *ctl, const json_t *members)
 {
-    bool good = true;
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *member = json_array_get(members, i);
         auto_json json_t *body = json_object();
@@ -201,12 +290,10 @@ static int reinit_members(struct ctl *ctl, const json_t *members)
                            .preposition = "for",
                            .body = text.data,
                            .timeout_ms = REQUEST_MS };
-        if (!run_job(ctl, member, &job))
-            good = false;
-        else if (ctl->args.wait)
-            wait_for_reinit(ctl, member);
+        if (!run_job(ctl, member, &job) || (ctl->args.wait && !wait_for_reinit(ctl, member)))
+            return stop_after(members, i, &job);
     }
-    return good ? CTL_OK : CTL_FAILED;
+    return CTL_OK;
 }
 
 int ctl_verb_reinit(struct ctl *ctl)
@@ -253,6 +340,13 @@ static int flush_restarts(struct ctl *ctl, const struct ctl_cluster *cluster)
 static int flush_switchover(struct ctl *ctl, const struct ctl_cluster *cluster)
 {
     auto_text struct text said = text_new(LIMIT_LOG_LINE);
+    for (size_t i = 0; i < ctl->args.n_names; i++) {
+        const char *name = ctl->args.names[i];
+        if (!text_equal(name, ctl->scope) && ctl_cluster_member(cluster, name) == NULL) {
+            ctl_fail("%s is neither cluster %s nor one of its members", name, ctl->scope);
+            return CTL_USAGE;
+        }
+    }
     if (json_object_get(cluster->cluster, "scheduled_switchover") == NULL) {
         puts("No pending scheduled switchover");
         return CTL_OK;

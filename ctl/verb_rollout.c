@@ -71,6 +71,10 @@ static void tell(const struct rollout *rollout, char *said, size_t size)
 static int follow(struct rollout *rollout)
 {
     const struct ctl_args *args = &rollout->ctl->args;
+    if (args->n_names > 1) {
+        ctl_fail("unexpected argument %s: rollout takes one revision", args->names[1]);
+        return CTL_USAGE;
+    }
     int64_t timeout_ms = args->timeout != NULL ? strtoll(args->timeout, NULL, 10) * 1000 : 0;
     struct mono end = timeout_ms > 0 ? mono_add(clock_mono(), timeout_ms) : MONO_NEVER;
     char said[LIMIT_LOG_LINE] = "";

@@ -180,8 +180,6 @@ static int run(struct ctl *ctl, bool failover)
     struct err err;
     struct ctl_cluster cluster;
     struct wish wish = { .failover = failover };
-    if (failover && ctl->args.scheduled != NULL)
-        return ctl_fail("Failover can't be scheduled");
     if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
         return ctl_fail("%s", err.text);
     int status = ask_and_send(ctl, &cluster, &wish);

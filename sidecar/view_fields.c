@@ -270,9 +270,13 @@ static const struct field policy_fields[] = {
 };
 
 static const struct field orders_fields[] = {
-    AT(struct orders, FIELD_BOOL, restart), AT(struct orders, FIELD_I64, start_timeout_ms),
-    AT(struct orders, FIELD_BOOL, reload),  AT(struct orders, FIELD_BOOL, reinit),
-    AT(struct orders, FIELD_BOOL, claim),   END,
+    AT(struct orders, FIELD_BOOL, restart),
+    AT(struct orders, FIELD_I64, start_timeout_ms),
+    AT(struct orders, FIELD_BOOL, reload),
+    AT(struct orders, FIELD_BOOL, reinit),
+    AT(struct orders, FIELD_BOOL, from_leader),
+    AT(struct orders, FIELD_BOOL, claim),
+    END,
 };
 
 static const struct field late_fields[] = {

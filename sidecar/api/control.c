@@ -43,6 +43,24 @@ static bool is_on(const json_t *body, const char *key)
     return text != NULL && option_parse_bool(text, &truth) ? truth : is_given(body, key);
 }
 
+/* Ignoring a key such as "schedule" would do at once what was meant for later. Null means absent. */
+static bool has_unknown_key(const struct request *request, const char *const *known,
+                            struct reply *ret_reply)
+{
+    const char *key;
+    json_t *value;
+    json_object_foreach ((json_t *)(uintptr_t)request->json, key, value) {
+        size_t i = 0;
+        while (known[i] != NULL && strcmp(known[i], key) != 0)
+            i++;
+        if (known[i] == NULL && !json_is_null(value)) {
+            *ret_reply = reply_textf(400, "Unsupported key in the request body: %s", key);
+            return true;
+        }
+    }
+    return false;
+}
+
 struct reply api_patch_config(const struct api_state *state, const struct request *request)
 {
     (void)state;
@@ -216,7 +234,10 @@ struct reply api_delete_restart(const struct api_state *state, const struct requ
 
 struct reply api_post_reinitialize(const struct api_state *state, const struct request *request)
 {
+    static const char *const known[] = { "force", "from_leader", "from-leader", NULL };
     struct reply reply = reply_order(API_REINITIALIZE);
+    if (has_unknown_key(request, known, &reply))
+        return reply;
     reply.order.force = is_on(request->json, "force");
     reply.order.from_leader =
         is_on(request->json, "from_leader") || is_on(request->json, "from-leader");
@@ -329,9 +350,14 @@ static struct reply judge_switchover(const struct api_state *state, const struct
                          .candidate =
                              text_of(body, is_given(body, "candidate") ? "candidate" : "member"),
                          .scheduled = is_given(body, "scheduled_at") };
+    static const char *const known[] = { "leader",       "candidate", "member",
+                                         "scheduled_at", "force",     NULL };
     struct reply reply;
-    if (wish_is_wrong(state, request, &wish, &reply))
+    if (wish_is_wrong(state, request, &wish, &reply) || has_unknown_key(request, known, &reply))
         return reply;
+    if ((wish.leader[0] == '\0' && is_given(body, "leader")) ||
+        (wish.candidate[0] == '\0' && (is_given(body, "candidate") || is_given(body, "member"))))
+        return reply_text(400, "leader and candidate must be strings");
     if (api_paused(state) && wish.candidate[0] == '\0')
         return reply_text(400,
                           "Switchover is possible only to a specific candidate in a paused state");
@@ -382,13 +408,26 @@ struct reply api_post_failsafe(const struct api_state *state, const struct reque
     return reply_order(API_FAILSAFE);
 }
 
+/* {"check": "true"} must not be taken for a real recovery. */
+static struct reply judge_recover(const json_t *body)
+{
+    static const char *const flags[] = { "join", "check", "force" };
+    for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++)
+        if (is_given(body, flags[i]) && !json_is_true(json_object_get(body, flags[i])))
+            return reply_textf(400, "%s must be true or false", flags[i]);
+    return reply_order(API_ETCD_RECOVER);
+}
+
 struct reply api_pgvigil_post(const struct api_state *state, const struct request *request)
 {
+    static const char *const accept[] = { "dead", "force", NULL };
+    static const char *const recover[] = { "member", "join", "check", "force", NULL };
+    struct reply refusal;
     (void)state;
     if (strcmp(request->path, "/pgvigil/accept") == 0)
-        return reply_order(API_ACCEPT);
+        return has_unknown_key(request, accept, &refusal) ? refusal : reply_order(API_ACCEPT);
     if (strcmp(request->path, "/pgvigil/etcd/recover") == 0)
-        return reply_order(API_ETCD_RECOVER);
+        return has_unknown_key(request, recover, &refusal) ? refusal : judge_recover(request->json);
     return reply_html(501, "Unsupported method");
 }
 

@@ -235,6 +235,7 @@ static void run_reinitialize(void *arg, const struct api_order *order, struct ap
         return;
     }
     local->spec.orders->reinit = true;
+    local->spec.orders->from_leader = order->from_leader;
     wake(local);
     api_pending_reply(pending, 200, "reinitialize started");
 }

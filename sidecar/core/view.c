@@ -60,6 +60,8 @@ const struct peer *view_peer(const struct view *view, const char *name)
 const char *view_clone_source(const struct view *view)
 {
     const struct peer *leader = view_peer(view, view->store.leader), *best = NULL;
+    if (view->orders.reinit && view->orders.from_leader)
+        return view->store.leader;
     for (size_t i = 0; leader != NULL && i < view->store.n_peers; i++) {
         const struct peer *peer = &view->store.peers[i];
         const struct member *member = &peer->member;

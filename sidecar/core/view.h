@@ -51,6 +51,7 @@ struct orders {
         start_timeout_ms; /* … how long that start may take before another leads; 0: as the settings say */
     bool reload;
     bool reinit;
+    bool from_leader; /* that reinit ignores members tagged clonefrom */
     bool claim; /* an etcd that knows no cluster was accepted: our data are to be its cluster's */
 };
 

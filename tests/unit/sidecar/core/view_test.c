@@ -237,6 +237,10 @@ START_TEST(clone_source)
     ck_assert_str_eq(view_clone_source(&view), "c");
     c->member.role = MEMBER_ROLE_PRIMARY; /* it has better things to do */
     ck_assert_str_eq(view_clone_source(&view), "d");
+    view.orders.reinit = true;
+    ck_assert_str_eq(view_clone_source(&view), "d");
+    view.orders.from_leader = true;
+    ck_assert_str_eq(view_clone_source(&view), view.store.leader);
 }
 END_TEST
 

@@ -1,0 +1,54 @@
+#include "ctl/usage.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* --force means "do not prompt", which also holds for subcommands that never do. */
+static const char common[] = " config-file endpoints rest insecure scope help force ";
+
+/* restart, switchover and failover always wait, unless scheduled. */
+static const struct {
+    const char *subcommand, *options;
+} accepted[] = {
+    { "list", " format extended timestamp watch " },
+    { "history", " format " },
+    { "switchover", " format extended leader candidate scheduled wait " },
+    { "failover", " format extended candidate wait " },
+    { "restart", " format extended role any pending scheduled pg-version timeout wait " },
+    { "reload", " format extended role " },
+    { "reinit", " format extended role from-leader wait " },
+    { "flush", " role " },
+    { "pause", " wait " },
+    { "resume", " wait " },
+    { "show-config", " format " },
+    { "edit-config", " set pg apply replace quiet " },
+    { "recover-quorum", " member " },
+    { "accept", " dead " },
+    { "rollout", " wait timeout " },
+};
+
+bool ctl_takes_option(const char *subcommand, const char *option)
+{
+    char word[LIMIT_NAME];
+    (void)snprintf(word, sizeof(word), " %s ", option);
+    for (size_t i = 0; i < sizeof(accepted) / sizeof(accepted[0]); i++)
+        if (strcmp(accepted[i].subcommand, subcommand) == 0 &&
+            strstr(accepted[i].options, word) != NULL)
+            return true;
+    return strstr(common, word) != NULL;
+}
+
+static bool is_seconds(const char *text)
+{
+    size_t digits = strspn(text, "0123456789");
+    return digits > 0 && digits < 10 && (text[digits] == '\0' || strcmp(text + digits, "s") == 0);
+}
+
+const char *ctl_usage_error(const struct ctl_args *args)
+{
+    if (args->wait && args->scheduled != NULL && strcmp(args->scheduled, "now") != 0)
+        return "--wait cannot be combined with --scheduled";
+    if (strcmp(args->verb, "rollout") == 0 && args->timeout != NULL && !is_seconds(args->timeout))
+        return "--timeout: expected a number of seconds";
+    return NULL;
+}
