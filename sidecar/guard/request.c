@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "sidecar/guard/env_merge.h"
 #include "sidecar/guard/guard.h"
 #include "sidecar/guard/os.h"
 
@@ -59,6 +60,7 @@ struct request_program {
     char *argv[PROTO_ARGV_MAX + 1];
     char *env[PROTO_ENV_MAX + 1];
     char *cwd;
+    struct env_merge merged;
 };
 
 static bool request_program(struct frame *request, uint32_t argc, uint32_t envc,
@@ -71,6 +73,8 @@ static bool request_program(struct frame *request, uint32_t argc, uint32_t envc,
     if (!fine || program->argv[0][0] != '/')
         answer_set(answer, PROTO_INVALID,
                    fine ? "the program is not an absolute path" : "too many words, or cut short");
+    else if (!env_merge(program->env, environ, &program->merged))
+        say("the environment is too large; %s inherits only part of it", program->argv[0]);
     return answer->code == PROTO_OK;
 }
 
@@ -108,7 +112,7 @@ static void request_start(struct guard *guard, struct frame *request, struct ans
     answer_verdict(answer, deadline_start(&guard->deadline, os_now(), start.primary != 0, cookie));
     if (answer->code != PROTO_OK)
         return;
-    const struct child_program program = { words.argv, words.env, words.cwd };
+    const struct child_program program = { words.argv, words.merged.item, words.cwd };
     guard->fast_stop_sent = false;
     guard->end_by = MONO_NEVER;
     guard->stop.handed_over = false;
@@ -181,7 +185,7 @@ static void request_run(struct guard *guard, struct frame *request, struct answe
     }
     if (!request_may_start(guard, answer))
         return;
-    const struct child_program program = { words.argv, words.env, words.cwd };
+    const struct child_program program = { words.argv, words.merged.item, words.cwd };
     answer->code = tool_start(&guard->tool, &program, deadline, request->header.id, answer->text,
                               sizeof(answer->text));
     answer->later = answer->code == PROTO_OK;

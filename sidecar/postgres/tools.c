@@ -10,8 +10,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "sidecar/guard/env_filter.h"
 
-enum { RETRY_MS = 50, MAX_ENV = 16, LINE_MAX_BYTES = 1024 };
+enum { RETRY_MS = 50, MAX_ENV = 16, ENV_MAX_BYTES = LIMIT_FRAME * 3 / 4, LINE_MAX_BYTES = 1024 };
 
 /* Where the images that we know keep their programs; used when bin_dir is not set. */
 static const char *const usual_path =
@@ -122,38 +123,49 @@ static char **copy_argv(const struct tools *tools, const struct tool_spec *spec)
     return argv;
 }
 
-/* patroni-compat 1.1: what is meant for us is kept from them; PATH is ours. libpq's variables would change
- * how the server's own connections are made; archive_command has some that begin like them. */
-static bool is_inherited(const char *variable)
+/* This process's variables, as far as they fit into a frame. The guard adds its own. */
+static size_t default_env(const struct tools *tools, bool tool, const char *ret_env[TOOLS_ENV_MAX])
 {
-    static const char *const not_these[] = { "PATRONI_",       "PGVIGIL_", "KUBERNETES_",
-                                             "NOTIFY_SOCKET=", "PATH=",    "PG" };
-    for (size_t i = 0; i < sizeof(not_these) / sizeof(not_these[0]); i++)
-        if (text_starts_with(variable, not_these[i]))
-            return text_starts_with(variable, "PG_") || text_starts_with(variable, "PGBACKREST");
-    return true;
+    size_t n = 0;
+    size_t room = ENV_MAX_BYTES;
+    ret_env[n++] = tools->path;
+    for (char *const *variable = environ; *variable != NULL && n < TOOLS_ENV_MAX - 1; variable++)
+        if (env_is_inherited(*variable, tool) && strlen(*variable) < room) {
+            room -= strlen(*variable) + 1;
+            ret_env[n++] = *variable;
+        }
+    return n;
 }
 
 size_t tools_environment(const struct tools *tools, const char *ret_env[TOOLS_ENV_MAX])
 {
-    size_t n = 0;
-    ret_env[n++] = tools->path;
-    for (char *const *variable = environ; *variable != NULL && n < TOOLS_ENV_MAX; variable++)
-        if (is_inherited(*variable))
-            ret_env[n++] = *variable;
+    size_t n = default_env(tools, false, ret_env);
+    ret_env[n++] = ENV_INHERIT_SERVER;
     return n;
+}
+
+static bool is_overridden(const char *variable, const char *const *overrides)
+{
+    for (; overrides != NULL && *overrides != NULL; overrides++)
+        if (env_same_name(variable, *overrides))
+            return true;
+    return false;
 }
 
 static char **copy_env(const struct tools *tools, const struct tool_spec *spec)
 {
-    const char *base[TOOLS_ENV_MAX] = { tools->path, "LC_ALL=C" }; /* we read its output */
-    size_t n_base = spec->inherits ? tools_environment(tools, base) : 2;
+    const char *base[TOOLS_ENV_MAX + 1];
+    size_t n_base = default_env(tools, !spec->inherits, base);
+    /* The LANG of the PostgreSQL image must not decide the collation of a new cluster. */
+    bool server = spec->inherits && strcmp(spec->program, "initdb") != 0;
+    base[n_base++] = server ? ENV_INHERIT_SERVER : ENV_INHERIT_TOOL;
+    if (!spec->inherits)
+        base[n_base++] = "LC_ALL=C"; /* we read its output */
     char **env = mem_array(n_base + MAX_ENV + 1, sizeof(char *));
     size_t n = 0;
-    while (n < n_base) {
-        env[n] = mem_strdup(base[n]);
-        n++;
-    }
+    for (size_t i = 0; i < n_base; i++)
+        if (!is_overridden(base[i], spec->env))
+            env[n++] = mem_strdup(base[i]);
     for (size_t i = 0; spec->env != NULL && spec->env[i] != NULL; i++) {
         assert(i < MAX_ENV);
         env[n++] = mem_strdup(spec->env[i]);

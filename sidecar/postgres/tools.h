@@ -24,8 +24,8 @@ typedef void tool_done_fn(void *arg, const struct tool_result *result);
 struct tool_spec {
     const char *program;     /* "pg_rewind": found in bin_dir; with a '/': as it is */
     const char *const *args; /* NULL-terminated, without the program */
-    const char *const *env;  /* "NAME=value" beside PATH and LC_ALL=C; NULL-terminated, or NULL */
-    bool inherits;           /* what tools_environment says instead of these two */
+    const char *const *env;  /* "NAME=value" overrides; NULL-terminated, or NULL */
+    bool inherits;           /* the postmaster's environment; else a tool's (env_filter.h) */
     struct mono deadline;    /* waiting for its turn included */
     tool_line_fn *line;      /* each line as it comes; may be NULL; must not free the call */
     tool_done_fn *done;      /* once, from the loop, not after tool_call_free */
@@ -48,7 +48,7 @@ enum err_code tool_verdict(const struct tool_result *result, const char *program
 /* The argument vector's head with which programs of PostgreSQL are found: used for the postmaster, too.
  * `ret_argv` gets 1 or 2 texts. */
 size_t tools_program(const struct tools *tools, const char *program, char *ret_argv[2]);
-/* What the postmaster and the user's own programs get of this process's environment, with our PATH; returns
- * how many. The texts are borrowed. */
+/* What the postmaster and the user's own programs get of this process's environment and the guard's; returns
+ * how many entries. The texts are borrowed. */
 enum { TOOLS_ENV_MAX = 200 };
 size_t tools_environment(const struct tools *tools, const char *ret_env[TOOLS_ENV_MAX]);
