@@ -13,6 +13,7 @@
 #include "sidecar/core/decide.h"
 #include "sidecar/cpu_limit.h"
 #include "sidecar/sidecar.h"
+#include "sidecar/state_dir.h"
 #include "json/json.h"
 
 #ifndef PGVIGIL_VERSION
@@ -96,6 +97,12 @@ static int run(const struct arguments *args)
     log_info("start: pgvigil-sidecar " PGVIGIL_VERSION " for cluster %s%s", config->scope,
              args->witness ? ", as witness" : "");
 
+    if (state_dir_claim(config, &err) != ERR_OK) {
+        log_error("start: %s", err.text);
+        config_free(config);
+        free(who);
+        return EXIT_FAILURE;
+    }
     char guard[LIMIT_PATH];
     const struct sidecar_options options = { .config_path = args->file,
                                              .guard_path = guard_path(guard, sizeof(guard)),

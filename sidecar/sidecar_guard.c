@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "sidecar/guard/guard_client_identity.h"
 #include "sidecar/guard/guard_client_spawn.h"
 #include "sidecar/sidecar_internal.h"
 
@@ -68,6 +69,7 @@ enum err_code sidecar_guard_new(struct sidecar *sidecar, loop_fn *says, struct e
             return code;
     }
     sidecar->guard = guard_client_new(sidecar->loop, sidecar->guard_socket, says, sidecar);
+    guard_client_identify(sidecar->guard, config->postgresql.data_dir, config->prefix);
     return ERR_OK;
 }
 

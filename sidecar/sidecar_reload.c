@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "cluster/tags_json.h"
 #include "sidecar/sidecar_internal.h"
+#include "sidecar/state_dir.h"
 #include "json/json.h"
 
 enum { CERTIFICATES_MS = 60000 };
@@ -48,6 +49,7 @@ void sidecar_reload(struct sidecar *sidecar)
         log_error("reload: %s -> keeping the former configuration", err.text);
         return;
     }
+    state_dir_keep(sidecar->config, config);
     const char *other = config_other_identity(sidecar->config, config);
     if (other != NULL) {
         log_error(

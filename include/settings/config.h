@@ -63,6 +63,7 @@ struct config_managed_etcd {
     size_t n;   /* the first is the founder (E1); 0: external */
     struct config_member members[LIMIT_MEMBERS];
     char *data_dir;
+    char *mark_dir;          /* of mark.json; NULL until state_dir_claim has run */
     char *bin;               /* default "etcd" */
     int64_t stop_patience_s; /* 0: it stops at once; else see the option */
     char *cert, *key, *ca;
@@ -108,13 +109,12 @@ struct config {
     struct config_managed_etcd managed;
     struct config_postgresql postgresql;
     struct config_bootstrap bootstrap;
-    json_t *tags; /* object, or NULL; cluster/tags_json.h reads it */
-    char *
-        postgres_socket; /* pgvigil.guard.postgres_socket; NULL: the sidecar starts its own guard */
-    char *etcd_socket;   /* pgvigil.guard.etcd_socket */
-    char *state_dir;     /* default: <parent of data_dir>/pgvigil (witness: of etcd's data_dir) */
-    bool cpu_limited;    /* pgvigil.cpu_limited: the margin of L3 is 1 s */
-    json_t *tree;        /* everything as read, secrets included: never print it */
+    json_t *tags;          /* object, or NULL; cluster/tags_json.h reads it */
+    char *postgres_socket; /* pgvigil.guard.postgres_socket; NULL: the sidecar starts a guard */
+    char *etcd_socket;     /* pgvigil.guard.etcd_socket */
+    char *state_dir;       /* a default is provisional until state_dir_claim has run */
+    bool cpu_limited;      /* pgvigil.cpu_limited: the margin of L3 is 1 s */
+    json_t *tree;          /* everything as read, secrets included: never print it */
 };
 
 /* Reads file (or directory) and environment. `path` NULL: the environment alone, where

@@ -118,6 +118,7 @@ struct config *config_free(struct config *config)
     text_list_done(&config->etcd.endpoints);
     text_list_done(&config->restapi.headers);
     free(config->prefix);
+    free(config->managed.mark_dir);
     free(config);
     return NULL;
 }

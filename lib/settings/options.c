@@ -134,8 +134,11 @@ static const struct option rows[] = {
             .help = "socket of the guard of Postgres; without it we start our own guard"),
     ENV_ROW("pgvigil.guard.etcd_socket", OPTION_TEXT, etcd_socket, "GUARD_ETCD_SOCKET",
             .help = "socket of the guard of etcd; without it we start our own guard"),
-    ENV_ROW("pgvigil.state_dir", OPTION_TEXT, state_dir, "STATE_DIR",
-            .help = "our own state; default: <parent of data_dir>/pgvigil"),
+    ENV_ROW(
+        "pgvigil.state_dir", OPTION_TEXT, state_dir, "STATE_DIR",
+        .help =
+            "our own state; one per instance; default: <data_dir>.pgvigil, or "
+            "<parent of data_dir>/pgvigil if this instance already uses it or has an external guard"),
     ENV_ROW("pgvigil.cpu_limited", OPTION_BOOL, cpu_limited, "CPU_LIMITED", .fallback = "false",
             .help = "the container has a CPU limit: the guard keeps a margin of 1 s; "
                     "also where the cgroup of our own container says so"),

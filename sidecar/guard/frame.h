@@ -123,3 +123,11 @@ static inline size_t frame_end(struct frame_out *out)
     memcpy(out->buffer, &header, sizeof(header));
     return out->len;
 }
+
+/* The version that both ends speak, 0 if none: the older one, if it is at most one behind. */
+static inline uint16_t proto_agree(uint16_t own, uint16_t other)
+{
+    uint16_t older = own < other ? own : other;
+    uint16_t newer = own < other ? other : own;
+    return newer - older <= 1 ? older : 0;
+}

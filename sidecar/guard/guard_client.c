@@ -150,8 +150,10 @@ static void client_connect(void *arg)
         return;
     if (!client_know_guard(client, fd))
         return;
-    char hello[sizeof(struct proto_header)];
+    char hello[sizeof(struct proto_header) + sizeof(client->identity)];
     struct frame_out out = frame_begin(hello, sizeof(hello), PROTO_VERSION, PROTO_HELLO, 0);
+    if (client->identified)
+        frame_put(&out, &client->identity, sizeof(client->identity));
     size_t len = frame_end(&out);
     if (send(fd, hello, len, MSG_DONTWAIT | MSG_NOSIGNAL) != (ssize_t)len)
         return;
@@ -223,6 +225,12 @@ static bool take_reply(struct guard_client *client, struct frame *frame)
     char *text = NULL;
     if (!frame_take(frame, &reply, sizeof(reply)) || !frame_string(frame, &text))
         return false;
+    if (reply.code == PROTO_OTHER_DATA || reply.code == PROTO_OTHER_SCOPE) {
+        log_error("guard: %s: %s; give each instance its own guard socket", client->path, text);
+        client->status.fenced = true;
+        client_forget_process(client);
+        return false;
+    }
     struct request *request = requests_find(&client->requests, frame->header.id);
     if (request == NULL) {
         /* Timed out here before; or a refusal of our greeting. */

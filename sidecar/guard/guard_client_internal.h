@@ -35,6 +35,8 @@ struct requests {
 struct guard_client {
     struct loop *loop;
     char *path;
+    bool identified;
+    struct proto_identity identity;
     guard_changed_fn *changed;
     void *arg;
     struct guard_status status;

@@ -48,7 +48,14 @@ enum proto_type {
     PROTO_TYPE_MAX,
 };
 
-enum proto_code { PROTO_OK, PROTO_REFUSED, PROTO_INVALID, PROTO_SYSTEM };
+enum proto_code {
+    PROTO_OK,
+    PROTO_REFUSED,
+    PROTO_INVALID,
+    PROTO_SYSTEM,
+    PROTO_OTHER_DATA,
+    PROTO_OTHER_SCOPE
+};
 enum proto_child { PROTO_CHILD_NONE, PROTO_CHILD_RUNNING, PROTO_CHILD_DYING };
 enum proto_end { PROTO_END_EXITED, PROTO_END_DEADLINE, PROTO_END_CANCELLED };
 
@@ -133,10 +140,8 @@ struct proto_failure {
     char text[PROTO_FAILURE_MAX];
 };
 
-/* The version that both ends speak, 0 if none: the older one, if it is at most one behind. */
-static inline uint16_t proto_agree(uint16_t own, uint16_t other)
-{
-    uint16_t older = own < other ? own : other;
-    uint16_t newer = own < other ? other : own;
-    return newer - older <= 1 ? older : 0;
-}
+/* Optional body of HELLO and OBSERVE. SHA-256, because older guards take at most 256 bytes. */
+struct proto_identity {
+    unsigned char data_dir[32];
+    unsigned char scope[32];
+};

@@ -111,11 +111,11 @@ static void server_fence(struct server *server)
     say("another sidecar has connected -> the one before is fenced");
 }
 
-static void server_refuse(struct server *server, const char *why)
+static void server_refuse(struct server *server, enum proto_code code, const char *why)
 {
     char frame[SERVER_SMALL];
     struct frame_out out = frame_begin(frame, sizeof(frame), PROTO_VERSION, PROTO_REPLY, 0);
-    const struct proto_reply reply = { .code = PROTO_REFUSED };
+    const struct proto_reply reply = { .code = (int32_t)code };
     frame_put(&out, &reply, sizeof(reply));
     frame_put_string(&out, why);
     (void)server_send_now(server->newcomer_fd, frame, frame_end(&out));
@@ -123,8 +123,27 @@ static void server_refuse(struct server *server, const char *why)
     say("somebody connected: %s -> refused", why);
 }
 
-static bool server_welcome(struct server *server, uint16_t version)
+/* False: the newcomer was refused. */
+static bool server_check_identity(struct server *server, const struct proto_identity *identity)
 {
+    if (!server->bound || memcmp(identity, &server->identity, sizeof(*identity)) == 0)
+        return true;
+    if (memcmp(identity->data_dir, server->identity.data_dir, sizeof(identity->data_dir)) != 0)
+        server_refuse(server, PROTO_OTHER_DATA, "this guard serves another data directory");
+    else
+        server_refuse(server, PROTO_OTHER_SCOPE, "this guard serves another scope");
+    return false;
+}
+
+/* `identity` is NULL for an older sidecar. It may follow a newer one (a downgrade), but cannot show
+ * that it has the right to fence it. */
+static bool server_welcome(struct server *server, uint16_t version,
+                           const struct proto_identity *identity)
+{
+    if (identity == NULL && server->sidecar_fd >= 0 && server->sidecar_identified) {
+        server_refuse(server, PROTO_REFUSED, "a sidecar of a newer version is connected");
+        return false;
+    }
     char frame[SERVER_SMALL];
     const struct proto_welcome welcome = { .started_ms = server->started_ms };
     size_t len =
@@ -137,6 +156,11 @@ static bool server_welcome(struct server *server, uint16_t version)
         server_fence(server);
     server->sidecar_fd = server->newcomer_fd;
     server->newcomer_fd = -1;
+    server->sidecar_identified = identity != NULL;
+    if (identity != NULL) {
+        server->bound = true;
+        server->identity = *identity;
+    }
     server->version = version;
     server->full = false;
     server->status_sent = false;
@@ -155,7 +179,7 @@ bool server_greet(struct server *server, const struct proto_status *status, stru
     ssize_t got = recv(server->newcomer_fd, buffer, sizeof(buffer), MSG_DONTWAIT | MSG_TRUNC);
     if (got < 0 && (errno == EAGAIN || errno == EINTR)) {
         if (!mono_before(now, server->newcomer_by))
-            server_refuse(server, "no greeting came in time");
+            server_refuse(server, PROTO_REFUSED, "no greeting came in time");
         return false;
     }
     struct frame hello;
@@ -164,16 +188,20 @@ bool server_greet(struct server *server, const struct proto_status *status, stru
         return false;
     }
     if (got > (ssize_t)sizeof(buffer) || !frame_parse(buffer, (size_t)got, &hello)) {
-        server_refuse(server, "not a frame of this protocol");
+        server_refuse(server, PROTO_REFUSED, "not a frame of this protocol");
         return false;
     }
     uint16_t version = proto_agree(PROTO_VERSION, hello.header.version);
     if (version == 0) {
-        server_refuse(server, "this guard speaks another protocol version");
+        server_refuse(server, PROTO_REFUSED, "this guard speaks another protocol version");
         return false;
     }
+    struct proto_identity identity;
+    bool identified = frame_take(&hello, &identity, sizeof(identity));
+    if (identified && !server_check_identity(server, &identity))
+        return false;
     if (hello.header.type == PROTO_HELLO)
-        return server_welcome(server, version);
+        return server_welcome(server, version, identified ? &identity : NULL);
     if (hello.header.type == PROTO_OBSERVE) {
         size_t len =
             server_build(buffer, sizeof(buffer), version, PROTO_STATUS, status, sizeof(*status));
@@ -181,7 +209,7 @@ bool server_greet(struct server *server, const struct proto_status *status, stru
         server_close_fd(&server->newcomer_fd);
         return false;
     }
-    server_refuse(server, "the first frame was no greeting");
+    server_refuse(server, PROTO_REFUSED, "the first frame was no greeting");
     return false;
 }
 

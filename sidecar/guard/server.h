@@ -18,6 +18,9 @@ struct server {
     struct mono since; /* when the last sidecar left, while none is connected */
     uint16_t version;  /* agreed with the sidecar */
     int64_t started_ms;
+    bool bound; /* by the first sidecar that sent an identity, for the guard's lifetime */
+    bool sidecar_identified;
+    struct proto_identity identity;
     bool full; /* the sidecar does not read: wait until it does */
     bool status_sent;
     struct proto_status status; /* the last one sent */

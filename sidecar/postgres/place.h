@@ -2,7 +2,7 @@
 /* Where the local Postgres lives: its directories and files, worked out once from the configuration, and
  * its address, which is that of the server that runs: a new one takes effect with the next start.
  *
- * Nothing of ours lies inside PGDATA (design part 6): <parent>/pgvigil holds our state, and
+ * Nothing of ours lies inside PGDATA (design part 6): state_dir holds our state, and
  * <data>.new is where a data directory is made: our mark, then `data` in it, then the word that it is
  * complete. initdb and pg_basebackup want an empty directory, so that the mark cannot lie beside
  * their files. */

@@ -9,7 +9,7 @@ import time
 MAGIC, VERSION = 0x70766764, 2
 (NONE, HELLO, OBSERVE, WELCOME, STATUS, REPLY, DEADLINE, LIFT, START, SIGNAL, KILL, HANDED_OVER, STOP,
  RUN, RUN_CANCEL, OUTPUT, EXIT, FENCED, LOCK, FAILURE) = range(20)
-OK, REFUSED, INVALID, SYSTEM = range(4)
+OK, REFUSED, INVALID, SYSTEM, OTHER_DATA, OTHER_SCOPE = range(6)
 CHILD_NONE, CHILD_RUNNING, CHILD_DYING = range(3)
 END_EXITED, END_DEADLINE, END_CANCELLED = range(3)
 FLAGS = dict(has_deadline=1, lifted=2, killed_by_deadline=4, stop_requested=8, lock_held=16,
@@ -50,12 +50,12 @@ def connect(path):
 class Sidecar:
     """One connection. Frames that come are kept by kind; `status` is the last one."""
 
-    def __init__(self, path, version=VERSION, hello=HELLO):
+    def __init__(self, path, version=VERSION, hello=HELLO, identity=b''):
         self.sock = connect(path)
         self.next_id, self.replies, self.output, self.exits = 1, {}, b'', []
         self.status, self.fenced, self.closed, self.version = None, False, False, version
         self.gone_at = self.deadline_was = self.failure = None
-        self.send(hello, b'', 0)
+        self.send(hello, identity, 0)
 
     def send(self, kind, body=b'', request_id=None):
         if request_id is None:

@@ -1,0 +1,203 @@
+#include "sidecar/state_dir.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "sidecar/guard/guard_client_identity.h"
+#include "sidecar/postgres/files.h"
+#include "sidecar/postgres/place.h"
+#include "sidecar/state_owner.h"
+
+enum { LOCK_TRIES = 500, LOCK_RETRY_MS = 10 };
+
+struct candidates {
+    char own[LIMIT_PATH];    /* <data_dir>.pgvigil */
+    char shared[LIMIT_PATH]; /* <parent>/pgvigil */
+};
+
+static void find_candidates(const char *data_dir, struct candidates *ret)
+{
+    int len = (int)strnlen(data_dir, PLACE_MAX_PATH);
+    while (len > 1 && data_dir[len - 1] == '/')
+        len--;
+    (void)snprintf(ret->own, LIMIT_PATH, "%.*s.pgvigil", len, data_dir);
+    while (len > 0 && data_dir[len - 1] != '/')
+        len--;
+    (void)snprintf(ret->shared, LIMIT_PATH, "%.*spgvigil", len, data_dir);
+}
+
+static bool is_configured(const struct config *config, const char *key)
+{
+    return json_string_length(option_get(config->tree, key)) > 0;
+}
+
+static void set_path(char **field, const char *path)
+{
+    free(*field);
+    *field = mem_strdup(path);
+}
+
+static void use_state_dir(struct config *config, const char *dir)
+{
+    char path[LIMIT_PATH];
+    set_path(&config->state_dir, dir);
+    if (!is_configured(config, "postgresql.pgpass"))
+        set_path(&config->postgresql.pgpass, path_join(path, dir, "pgpass"));
+}
+
+/* Creates the directory and makes sidecars that start together take turns. Returns the descriptor
+ * that holds the lock. Whoever uses the directory reports a failure to create it. */
+static int lock_directory(const char *dir)
+{
+    char part[LIMIT_PATH];
+    for (size_t len = 1; len <= strlen(dir); len++)
+        if (dir[len] == '/' || dir[len] == '\0') {
+            (void)snprintf(part, sizeof(part), "%.*s", (int)len, dir);
+            (void)mkdir(part, 0700);
+        }
+    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    for (int i = 0;
+         fd >= 0 && i < LOCK_TRIES && flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+         i++)
+        (void)poll(NULL, 0, LOCK_RETRY_MS);
+    return fd;
+}
+
+static enum guard_serves ask_guard(const struct config *config, const char *socket, bool etcd)
+{
+    const struct guard_instance instance = {
+        .data_dir = etcd ? config->managed.data_dir : state_owner_data_dir(config),
+        .prefix = config->prefix,
+        .scope = config->scope,
+    };
+    return socket != NULL && instance.data_dir != NULL ? guard_serves(socket, &instance)
+                                                       : GUARD_SERVES_UNKNOWN;
+}
+
+static enum err_code check_guard(const struct config *config, const char *socket, bool etcd,
+                                 struct err *err)
+{
+    enum guard_serves serves = ask_guard(config, socket, etcd);
+    if (serves == GUARD_SERVES_THIS || serves == GUARD_SERVES_UNKNOWN)
+        return ERR_OK;
+    return err_set(err, ERR_CONFLICT,
+                   "the guard at %s serves another %s; give each instance its own data directory, "
+                   "pgvigil.state_dir and guard sockets, or stop that guard first",
+                   socket, serves == GUARD_SERVES_OTHER_DATA ? "data directory" : "scope");
+}
+
+/* A full or read-only volume must not keep the sidecar from starting. */
+static void record_owner(const char *dir, const struct config *config)
+{
+    struct err err;
+    if (state_owner_write(dir, config, &err) != ERR_OK)
+        log_warn("state: could not record the owner of %s: %s", dir, err.text);
+}
+
+static enum err_code claim_state(const struct config *config, struct err *err)
+{
+    char path[LIMIT_PATH];
+    const char *dir = config->state_dir;
+    enum err_code code = check_guard(config, path_join(path, dir, "guard.sock"), false, err);
+    if (code == ERR_OK)
+        code = check_guard(config, path_join(path, dir, "etcd-guard.sock"), true, err);
+    if (code == ERR_OK)
+        record_owner(dir, config);
+    return code;
+}
+
+static enum err_code claim_configured(const struct config *config, struct err *err)
+{
+    auto_close int lock = lock_directory(config->state_dir);
+    (void)lock;
+    if (state_owner_read(config->state_dir, config) == STATE_OWNER_OTHER)
+        return err_set(
+            err, ERR_CONFLICT,
+            "pgvigil.state_dir: %s belongs to another data directory (see owner.json in it); "
+            "choose another directory, or delete that file if its instance no longer exists",
+            config->state_dir);
+    return claim_state(config, err);
+}
+
+static bool may_use_shared(const char *dir, const struct config *config)
+{
+    char path[LIMIT_PATH];
+    enum state_owner owner = state_owner_read(dir, config);
+    if (owner == STATE_OWNER_THIS)
+        return true;
+    if (owner == STATE_OWNER_OTHER || owner == STATE_OWNER_COPIED)
+        return false;
+    bool neighbour = owner == STATE_OWNER_NONE && config->postgres_socket == NULL &&
+                     state_owner_is_neighbour(dir, config);
+    enum guard_serves serves = ask_guard(config, path_join(path, dir, "guard.sock"), false);
+    return serves == GUARD_SERVES_UNKNOWN ? !neighbour : serves != GUARD_SERVES_OTHER_DATA;
+}
+
+static bool fits_socket(const char *dir)
+{
+    return strlen(dir) + sizeof("/etcd-guard.sock") <= sizeof((struct sockaddr_un){ 0 }.sun_path);
+}
+
+static enum err_code claim_default(struct config *config, struct err *err)
+{
+    struct candidates dirs;
+    find_candidates(state_owner_data_dir(config), &dirs);
+    bool shared =
+        !file_exists(dirs.own) &&
+        (file_exists(dirs.shared) || config->postgres_socket != NULL || !fits_socket(dirs.own));
+    auto_close int shared_lock = shared ? lock_directory(dirs.shared) : -1;
+    shared = shared_lock >= 0 && may_use_shared(dirs.shared, config);
+    auto_close int own_lock = shared ? -1 : lock_directory(dirs.own);
+    (void)own_lock;
+    use_state_dir(config, shared ? dirs.shared : dirs.own);
+    return claim_state(config, err);
+}
+
+static void claim_mark_dir(struct config *config)
+{
+    char path[LIMIT_PATH];
+    struct candidates dirs;
+    find_candidates(config->managed.data_dir, &dirs);
+    auto_close int lock = file_exists(dirs.own) ? -1 : lock_directory(dirs.shared);
+    /* This instance's state directory has its owner by now, so unclaimed state is another's. */
+    bool foreign = state_owner_read(dirs.shared, config) == STATE_OWNER_NONE &&
+                   file_exists(path_join(path, dirs.shared, "state.json"));
+    bool shared = lock >= 0 && (strcmp(dirs.shared, config->state_dir) == 0 ||
+                                (!foreign && may_use_shared(dirs.shared, config)));
+    if (shared)
+        record_owner(dirs.shared, config);
+    set_path(&config->managed.mark_dir, shared ? dirs.shared : dirs.own);
+}
+
+enum err_code state_dir_claim(struct config *config, struct err *err)
+{
+    enum err_code code = check_guard(config, config->postgres_socket, false, err);
+    if (code == ERR_OK)
+        code = check_guard(config, config->etcd_socket, true, err);
+    if (code == ERR_OK)
+        code = is_configured(config, "pgvigil.state_dir") ? claim_configured(config, err)
+                                                          : claim_default(config, err);
+    if (code != ERR_OK)
+        return code;
+    if (config->managed.name != NULL)
+        claim_mark_dir(config);
+    log_info("state: using directory %s", config->state_dir);
+    return ERR_OK;
+}
+
+void state_dir_keep(const struct config *running, struct config *config)
+{
+    if (!is_configured(config, "pgvigil.state_dir") && !is_configured(running, "pgvigil.state_dir"))
+        use_state_dir(config, running->state_dir);
+    set_path(&config->managed.mark_dir, running->managed.mark_dir);
+}
