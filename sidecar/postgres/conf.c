@@ -8,9 +8,10 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/member.h"
+#include "sidecar/postgres/session_settings.h"
 #include "json/json.h"
 
-enum { CONNECT_TIMEOUT_S = 5 };
+enum { CONNECT_TIMEOUT_S = 5, PRIMARY_CONNINFO_MAX = 1023 };
 
 void conf_files_done(struct conf_files *files)
 {
@@ -71,6 +72,22 @@ static void add_keyword(struct text *conninfo, const char *name, const char *val
 
 /* ---- connections ---- */
 
+static void add_options(struct text *conninfo, enum session_level level, int version)
+{
+    auto_text struct text options = text_new(SESSION_SETTINGS_MAX);
+    session_settings(level, version, &options);
+    add_keyword(conninfo, "options", text_str(&options));
+}
+
+/* The WAL receiver truncates a longer primary_conninfo. */
+static void add_streaming_options(struct text *conninfo)
+{
+    auto_text struct text options = text_new(SESSION_SETTINGS_MAX);
+    add_options(&options, SESSION_STREAMING, 0);
+    if (conninfo->len + 1 + options.len <= PRIMARY_CONNINFO_MAX)
+        text_addf(conninfo, " %s", text_str(&options));
+}
+
 void conf_conninfo(const struct place *place, const struct conf_target *target,
                    struct text *ret_conninfo)
 {
@@ -99,6 +116,8 @@ void conf_conninfo(const struct place *place, const struct conf_target *target,
     add_keyword(to, "gssencmode", login->gssencmode);
     add_keyword(to, "channel_binding", login->channel_binding);
     add_keyword(to, "sslnegotiation", target->version >= 170000 ? login->sslnegotiation : NULL);
+    if (!target->plain)
+        add_options(to, target->superuser ? SESSION_SUPERUSER : SESSION_TOOL, target->version);
 }
 
 bool conf_parse_url(const char *url, char ret_host[LIMIT_URL], int *ret_port)
@@ -198,10 +217,13 @@ static void add_standby(struct text *conf, const struct conf_input *input)
         .database = input->config->postgresql.database,
         .application_name = input->config->name,
         .private = true,
+        .plain = true,
         .version = input->server_version,
     };
-    if (role->upstream_host[0] != '\0')
+    if (role->upstream_host[0] != '\0') {
         conf_conninfo(input->place, &upstream, &conninfo);
+        add_streaming_options(&conninfo);
+    }
     if (role->upstream_host[0] != '\0' && input->settings->use_slots)
         member_slot_name(input->config->name, slot);
     conf_add_setting(conf, "primary_conninfo", text_str(&conninfo));

@@ -64,6 +64,8 @@ struct conf_target {
     bool primary;   /* one that is in recovery is no answer */
     bool private;   /* goes into a file that only we read, not into an argument vector */
     bool copies;    /* only reads, for hours: a server that is lost must be noticed all the same */
+    bool superuser; /* the login may set superuser parameters */
+    bool plain;     /* no session options: the caller passes its own */
     int version;    /* of the libpq that reads it; 0, not known: what is new in 17 is left out */
 };
 /* A keyword/value string for libpq without a password (that is in the password file); that of a client's key has no

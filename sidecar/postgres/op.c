@@ -357,15 +357,12 @@ struct steps_postgres *steps_postgres_new(struct postgres *postgres)
         .port = &postgres->place.port,
         .config = &postgres->parts.config,
         .application_name = "pgvigil_steps",
-        .settings = "-c statement_timeout=0 -c lock_timeout=5000 -c synchronous_commit=local"
-                    " -c idle_session_timeout=0"
-                    " -c search_path=pg_catalog -c log_statement=none"
-                    " -c log_min_duration_statement=-1 -c log_min_error_statement=panic",
+        .settings = "-c lock_timeout=5000",
     };
     steps->postgres = postgres;
     steps->admin = session_new(postgres->parts.loop, &options, NULL, NULL);
     options.application_name = "pgvigil_probe";
-    options.settings = "-c statement_timeout=0 -c synchronous_commit=on";
+    options.settings = "-c synchronous_commit=on";
     steps->probe = session_new(postgres->parts.loop, &options, NULL, NULL);
     steps->rest = loop_timer(postgres->parts.loop, keep_connected, steps);
     source_arm_loosely(steps->rest, ADMIN_LOOK_MS, ADMIN_SLACK_MS);

@@ -22,6 +22,7 @@ enum {
     KNOCK_SLOW_MS = 500, /* … after KNOCK_FAST of them */
     KNOCK_FAST = 100,
     SETTINGS_AGAIN_MS = 1000,
+    STALE_MS = 5000, /* of consecutive failures, until the last result no longer counts */
 };
 
 struct history_job {
@@ -51,6 +52,7 @@ struct probe {
     struct mono settings_again; /* the server takes a while to reload: ask twice */
     unsigned hello_for;         /* the connection that was greeted */
     unsigned knocks;
+    struct mono stale_at; /* MONO_NEVER: the last round did not fail */
     struct mono deadline; /* of this round */
     struct probe_round round;
     struct probe_state state;
@@ -78,9 +80,7 @@ struct probe *probe_new(struct loop *loop, const struct config *const *config,
         .port = &place->port,
         .config = config,
         .application_name = "pgvigil",
-        .settings = "-c statement_timeout=2500 -c lock_timeout=1000 -c synchronous_commit=local"
-                    " -c idle_session_timeout=0"
-                    " -c search_path=pg_catalog -c log_statement=none",
+        .settings = "-c statement_timeout=2500 -c lock_timeout=1000",
     };
     probe->loop = loop;
     probe->place = place;
@@ -181,6 +181,7 @@ void probe_set_running(struct probe *probe, bool running, uint64_t child)
     stop(probe);
     probe->state = empty_state();
     probe->hello_for = 0;
+    probe->stale_at = MONO_NEVER;
     probe->knocks = 0;
     probe->settings_due = true;
     probe->settings_again = MONO_NEVER;
@@ -212,6 +213,15 @@ static bool is_lost(const struct session_answer *answer)
            text_starts_with(answer->sqlstate, "28") || text_starts_with(answer->sqlstate, "3D");
 }
 
+/* A server that reports that it is starting up or shutting down (57P03) is working as intended. */
+static bool keeps_failing(struct probe *probe, const struct session_answer *answer)
+{
+    struct mono now = loop_now(probe->loop);
+    bool expected = strcmp(answer->sqlstate, "57P03") == 0;
+    probe->stale_at = expected ? MONO_NEVER : mono_min(probe->stale_at, mono_add(now, STALE_MS));
+    return !mono_before(now, probe->stale_at);
+}
+
 /* Design part 2: "too many connections" and "starting up" are answers of a living server. */
 static void fail_round(struct probe *probe, const struct session_answer *answer)
 {
@@ -219,9 +229,10 @@ static void fail_round(struct probe *probe, const struct session_answer *answer)
     if (answer->code == ERR_REFUSED || answer->code == ERR_PROTOCOL)
         state->answered_at = loop_now(probe->loop);
     state->facts.answered_at = state->answered_at;
+    state->stale = keeps_failing(probe, answer);
     /* A slow answer does not make a server go: the guard's word does. But what is said about its
      * role must not be older than a lost session. */
-    if (is_lost(answer))
+    if (is_lost(answer) || state->stale)
         state->queryable = false;
     state->facts.queryable = state->queryable;
     probe->knocks++;
@@ -242,6 +253,8 @@ static void take_over(struct probe *probe)
     struct probe_state *next = &probe->round.next;
     next->queryable = true;
     next->answered = true;
+    next->stale = false;
+    probe->stale_at = MONO_NEVER;
     next->answered_at = next->viewed_at = loop_now(probe->loop);
     next->trouble[0] = '\0';
     next->view.position = probe->round.position;

@@ -25,6 +25,7 @@ enum { PROBE_SETTINGS_MAX = 32 };
 struct probe_state {
     bool answered;  /* this postmaster has answered a query at least once */
     bool queryable; /* and the last attempt did, too, or failed for want of a connection slot */
+    bool stale;     /* rounds have been failing for seconds; implies !queryable */
     struct mono answered_at; /* any word of a living server; MONO_NEVER: none */
     struct mono viewed_at;   /* when `view` was taken over; MONO_NEVER: there is none */
     uint64_t system_id;

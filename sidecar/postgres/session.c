@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "sidecar/postgres/place.h"
+#include "sidecar/postgres/session_settings.h"
 
 /*   closed -> connecting -> idle -> sending -> reading -> idle
  *      ^__________|__________|_________|__________|            */
@@ -35,6 +36,7 @@ struct session {
     const struct config *const *config;
     bool replication;
     bool crowded; /* clients have every connection: by one of the walsenders' */
+    int version;  /* of the server, from the last connection; 0: not known */
     session_lost_fn *lost;
     void *lost_arg;
 
@@ -187,13 +189,16 @@ static enum want connect_start(struct session *session)
     struct keywords keywords = { .n = 0 };
     bool local = session->host[0] == '/';
     char port[12];
+    auto_text struct text options = text_new(SESSION_SETTINGS_MAX);
+    session_settings(SESSION_SUPERUSER, session->version, &options);
+    text_addf(&options, " %s", session->settings != NULL ? session->settings : "");
     snprintf(port, sizeof(port), "%d", *session->port);
     put(&keywords, "host", place_host_name(session->host));
     put(&keywords, "hostaddr", local ? NULL : session->host); /* the name is not looked up */
     put(&keywords, "port", port);
     put(&keywords, "dbname", pg->database);
     put(&keywords, "application_name", session->application_name);
-    put(&keywords, "options", session->settings);
+    put(&keywords, "options", text_str(&options));
     put(&keywords, "replication", session->replication || session->crowded ? "database" : NULL);
     put(&keywords, "client_encoding", "UTF8");
     put_login(&keywords, &pg->superuser, local);
@@ -220,7 +225,20 @@ static enum want connected(struct session *session)
 
 static enum want connect_step(struct session *session)
 {
-    switch (PQconnectPoll(session->conn)) {
+    PostgresPollingStatusType status = PQconnectPoll(session->conn);
+    int version = PQserverVersion(session->conn);
+    if (status == PGRES_POLLING_FAILED) { /* a login trigger fails after the version was reported */
+        const char *reported = PQparameterStatus(session->conn, "server_version");
+        version = reported != NULL ? (int)strtol(reported, NULL, 10) * 10000 : 0;
+    }
+    /* A server refuses parameters that it does not know, so the first connection omits newer ones. */
+    if ((status == PGRES_POLLING_OK || status == PGRES_POLLING_FAILED) &&
+        version > session->version && session_settings_differ(session->version, version)) {
+        session->version = version;
+        disconnect(session);
+        return connect_start(session);
+    }
+    switch (status) {
     case PGRES_POLLING_READING:
         return WANT_READ;
     case PGRES_POLLING_WRITING:
@@ -377,6 +395,8 @@ static void answer_failed_connection(struct session *session)
     } else if (session->state == SESSION_CONNECTING) {
         find_sqlstate(text, answer.sqlstate);
     }
+    if (strcmp(answer.sqlstate, "42704") == 0) /* unknown parameter: an older server by now */
+        session->version = 0;
     if (session->timed_out)
         answer.code = ERR_TIMEOUT;
     else if (answer.sqlstate[0] != '\0')

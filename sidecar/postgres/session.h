@@ -24,7 +24,7 @@ struct session_options {
     /* The database, and the superuser's login, of which nothing is ever logged. */
     const struct config *const *config;
     const char *application_name; /* never a member's name (S7) */
-    const char *settings;         /* "-c name=value …" for this session; NULL: none */
+    const char *settings;         /* "-c name=value …" over session_settings.h; may be NULL */
     bool replication;             /* replication=database: SQL and IDENTIFY_SYSTEM */
 };
 

@@ -8,6 +8,7 @@
 #include "sidecar/postgres/op.h"
 #include "sidecar/postgres/options.h"
 #include "sidecar/postgres/script_error.h"
+#include "sidecar/postgres/session_settings.h"
 
 /* The password leaves us only as its SCRAM verifier: it is in no statement and in no log. */
 static char *verifier(const struct pg_op *op, const struct config_login *login)
@@ -138,14 +139,17 @@ static void run_command(struct pg_op *op)
     struct arguments arguments = { .n = 0 };
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     auto_text struct text passfile = text_new(LIMIT_PATH + 16);
-    const char *env[] = { NULL, "PGOPTIONS=-c synchronous_commit=local -c statement_timeout=0",
-                          NULL };
+    auto_text struct text options = text_new(SESSION_SETTINGS_MAX);
+    text_add(&options, "PGOPTIONS=");
+    session_settings(SESSION_SCRIPT, postgres_version(op->pg), &options);
+    const char *env[] = { NULL, text_str(&options), NULL };
     const struct conf_target target = {
         .login = &config->postgresql.superuser,
         .host = op->pg->place.local_host,
         .port = op->pg->place.port,
         .database = config->postgresql.database,
         .application_name = "pgvigil_bootstrap",
+        .plain = true,
         .version = postgres_version(op->pg),
     };
     conf_conninfo(&op->pg->place, &target, &conninfo);
