@@ -270,6 +270,8 @@ struct reply api_readiness(const struct api_state *state, const struct request *
         return reply_bare(503);
     if (state->witness)
         return reply_bare(200);
+    if (alarm_active(&state->alarms, ALARM_PROBE_FAILING))
+        return reply_bare(503);
     bool ready = api_holds_lock(state, request->now) || replica_is_ready(state, request);
     return reply_bare(ready ? 200 : 503);
 }

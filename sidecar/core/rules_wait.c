@@ -176,6 +176,14 @@ static bool starts_in_vain(const struct view *view, struct decision *decision)
     return (may_mend && history_wal_missing(view, decision)) || wal_is_missing(view, decision);
 }
 
+/* pg_hba.conf may be what keeps our probe out. /sync cannot shrink without a probe, so a primary does not
+ * reload a file that has lost the names of its standbys (S2). */
+static bool reloads_without_session(const struct view *view)
+{
+    return view->pg.pending_reload && (view->pg.in_recovery || view->store.sync.standbys.n == 0 ||
+                                       view->pg.ssn_disk == SSN_NAMES);
+}
+
 /* A start may take as long as crash recovery takes; only where another node could lead at once is it
  * cut short after primary_start_timeout. */
 bool rule_starting(const struct view *view, struct decision *decision)
@@ -192,6 +200,9 @@ bool rule_starting(const struct view *view, struct decision *decision)
         return say(decision, ACT_FOLLOW, "a standby is starting without the leader %s",
                    view->store.leader);
     }
+    if (reloads_without_session(view))
+        return say(decision, ACT_RELOAD,
+                   "the configuration changed while PostgreSQL cannot be queried");
     if (starts_in_vain(view, decision))
         return true;
     return say(decision, ACT_WAIT, "Postgres is starting");

@@ -2,6 +2,8 @@
 /* struct postgres as its own sources and the steps see it. Nobody else includes this. */
 #include "settings/parameters.h"
 #include "sidecar/postgres/conf.h"
+#include "sidecar/postgres/conf_fallback.h"
+#include "sidecar/postgres/conf_hba.h"
 #include "sidecar/postgres/follower.h"
 #include "sidecar/postgres/look.h"
 #include "sidecar/postgres/place.h"
@@ -57,6 +59,8 @@ struct postgres {
     int binary_version;     /* of the programs that the guard runs; 0: not asked yet */
     bool checked;           /* the server's binary has seen these settings */
     struct refused refused; /* parameters that the server does not take */
+    struct fallback fallback;
+    struct hba_check hba;
     struct conf_role role;
     bool role_known;          /* read from the disk, or written by us */
     struct conf_files wanted; /* as the files should be now */

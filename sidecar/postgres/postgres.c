@@ -48,6 +48,8 @@ struct postgres *postgres_new(const struct postgres_parts *parts)
     postgres->tools = tools_new(parts->loop, parts->guard, parts->config->postgresql.bin_dir);
     postgres->probe =
         probe_new(parts->loop, &postgres->parts.config, &postgres->place, on_probed, postgres);
+    fallback_begin(postgres);
+    hba_begin(postgres);
     postgres->slots = slots_new(parts->loop, postgres->place.slots);
     sweep_begin(postgres);
     if (postgres->usable)
@@ -63,6 +65,8 @@ struct postgres *postgres_free(struct postgres *postgres)
     look_end(postgres);
     upstream_forget(postgres);
     source_free(postgres->compare);
+    fallback_end(postgres);
+    hba_end(postgres);
     probe_free(postgres->probe);
     slots_free(postgres->slots);
     session_free(postgres->sweeper);
@@ -77,9 +81,10 @@ struct postgres *postgres_free(struct postgres *postgres)
 
 /* ---- what others tell ---- */
 
-void postgres_settings_changed(struct postgres *postgres, const struct settings *settings)
+static void reconfigure(struct postgres *postgres)
 {
-    postgres->parts.settings = settings;
+    hba_try_again(postgres);
+    fallback_update_alarm(postgres);
     postgres->refused.n = 0;
     postgres->checked = false;
     postgres->pending_for = 0;
@@ -87,14 +92,19 @@ void postgres_settings_changed(struct postgres *postgres, const struct settings 
     probe_look_at_settings(postgres->probe);
 }
 
+void postgres_settings_changed(struct postgres *postgres, const struct settings *settings)
+{
+    postgres->parts.settings = settings;
+    reconfigure(postgres);
+}
+
 void postgres_config_changed(struct postgres *postgres, const struct config *config)
 {
     postgres->parts.config = config;
-    postgres->refused.n = 0;
-    postgres->checked = false;
-    postgres->pending_for = 0;
-    conf_compare(postgres);
-    probe_look_at_settings(postgres->probe);
+    /* A file that was edited by hand may be what lets us connect again. */
+    if (postgres->state == PG_STARTING)
+        postgres->reload_due = true;
+    reconfigure(postgres);
 }
 
 /* A postmaster that was started and has gone. */
@@ -103,9 +113,12 @@ static void count_end(struct postgres *postgres, const struct guard_status *guar
     struct lives *lives = &postgres->lives;
     bool wanted = lives->told_to_stop || guard->killed_by_deadline || guard->stop_requested;
     lives->told_to_stop = false;
+    if (lives->answered && wanted)
+        fallback_stopped(postgres);
     if (lives->answered || wanted)
         return;
     lives->failures++;
+    fallback_start_failed(postgres);
     snprintf(postgres->trouble, sizeof(postgres->trouble),
              "Postgres ended before it answered (%s %d), %u times in a row: its own log says why",
              WIFSIGNALED(guard->exit_status) ? "signal" : "exit status",
@@ -150,6 +163,7 @@ static void follow_guard(struct postgres *postgres, const struct guard_status *g
     lives->child = guard->children;
     lives->guard_since = guard->guard_since;
     probe_set_running(postgres->probe, running, guard->children);
+    fallback_guard_changed(postgres);
 }
 
 static enum pg_state state_now(const struct postgres *postgres)
@@ -168,8 +182,21 @@ static enum pg_state state_now(const struct postgres *postgres)
     return postgres->role_known || for_ms > READ_ROLE_MS ? PG_UP : PG_STARTING;
 }
 
+static void update_probe_alarm(struct postgres *postgres)
+{
+    const struct probe_state *probe = probe_state(postgres->probe);
+    if (probe->stale)
+        alarm_raise(&postgres->alarms, ALARM_PROBE_FAILING,
+                    "cannot query PostgreSQL: %s. This member is not ready and cannot be promoted; "
+                    "see the server log",
+                    probe->trouble);
+    else
+        alarm_clear(&postgres->alarms, ALARM_PROBE_FAILING);
+}
+
 static void follow_state(struct postgres *postgres)
 {
+    update_probe_alarm(postgres);
     enum pg_state state = state_now(postgres);
     if (state == postgres->state)
         return;
@@ -278,6 +305,8 @@ static void on_probed(void *arg)
         follow_members(postgres, probe);
     follow_state(postgres);
     conf_follow_role(postgres);
+    fallback_probed(postgres);
+    hba_probed(postgres);
     look_at_pause(postgres, &probe->facts);
     sweep_slots(postgres);
     upstream_look(postgres, is_stuck(postgres) || starts_for_long(postgres));
@@ -424,6 +453,14 @@ bool postgres_drop_slot(struct postgres *postgres, const char *member)
     return slots_drop_soon(postgres->slots, slot);
 }
 
+/* A reload needs no session. Any reply shows that the postmaster has installed its SIGHUP handler. */
+static bool can_reload(const struct postgres *postgres)
+{
+    bool replied = probe_state(postgres->probe)->answered_at.ms != MONO_NEVER.ms;
+    return postgres->state == PG_UP ||
+           (postgres->state == PG_STARTING && postgres->role_known && replied);
+}
+
 void postgres_fill(struct postgres *postgres, struct view *view)
 {
     /* The view has the guard's newest word, which may not have been told here yet. */
@@ -440,7 +477,7 @@ void postgres_fill(struct postgres *postgres, struct view *view)
     pg.start_failures = postgres->lives.failures;
     pg.ssn_disk = postgres->ssn_disk;
     pg.ssn_disk_names = postgres->ssn_disk_names;
-    pg.pending_reload = state == PG_UP && (postgres->files_differ || postgres->reload_due);
+    pg.pending_reload = can_reload(postgres) && (postgres->files_differ || postgres->reload_due);
     if (pg.in_recovery)
         text_copy(pg.upstream, sizeof(pg.upstream), postgres->role.upstream);
     view->pg = pg;

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "sidecar/postgres/conf_saved.h"
 #include "sidecar/postgres/conf_write.h"
 #include "sidecar/postgres/context.h"
 
@@ -14,6 +15,7 @@ struct compare_job {
     struct place place;
     struct conf_files files;
     bool differs;
+    json_t *unmanaged; /* read before a new setting overwrites them */
 };
 
 static bool is_refused(const struct refused *refused, const char *name)
@@ -78,6 +80,7 @@ void postgres_parameters(const struct postgres *postgres, bool primary,
         };
     parameters_build(postgres->parts.settings, postgres->parts.config, &node, ret_parameters,
                      &warnings);
+    fallback_apply(postgres, &node, ret_parameters);
     say_once(postgres->warned, text_str(&warnings));
     text_done(&warnings);
     leave_out(&postgres->refused, ret_parameters);
@@ -126,6 +129,7 @@ void postgres_render(const struct postgres *postgres, struct conf_files *ret_fil
         .server_version = postgres_version(postgres),
     };
     conf_render(&input, ret_files);
+    hba_apply(postgres, ret_files);
     parameters_done(&parameters);
 }
 
@@ -135,6 +139,7 @@ static void free_job(void *arg)
 {
     struct compare_job *job = arg;
     conf_files_done(&job->files);
+    json_decref(job->unmanaged);
     free(job);
 }
 
@@ -142,6 +147,7 @@ static void compare(void *arg)
 {
     struct compare_job *job = arg;
     job->differs = conf_differs(&job->place, &job->files);
+    job->unmanaged = conf_saved_unmanaged(&job->place);
 }
 
 static void on_compared(void *arg)
@@ -149,6 +155,7 @@ static void on_compared(void *arg)
     struct compare_job *job = arg;
     struct postgres *postgres = job->postgres;
     postgres->compare = source_free(postgres->compare);
+    json_object_update(postgres->fallback.saved, job->unmanaged);
     if (postgres->compare_again || postgres->writing) {
         postgres->compare_again = false;
         free_job(job);

@@ -143,7 +143,7 @@ static const char *trouble_of(const struct postgres *postgres, const struct prob
         return postgres->trouble;
     if (postgres->state == PG_DOWN)
         return look->trouble;
-    return postgres->state == PG_STARTING ? probe->trouble : "";
+    return postgres->state == PG_STARTING && !probe->stale ? probe->trouble : "";
 }
 
 static void say_paused(const struct postgres *postgres, struct pg_facts *facts)

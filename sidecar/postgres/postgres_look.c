@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "sidecar/postgres/conf_saved.h"
 #include "sidecar/postgres/context.h"
 
 enum { LOOK_AGAIN_MS = 5000, LOOK_RETRY_MS = 500, CONTROL_MS = 10000 };
@@ -19,6 +20,7 @@ struct look_job {
     uint32_t tli;
     struct timeline timeline;
     char *config;
+    json_t *saved;
     enum err_code code;
     struct err err;
 };
@@ -38,6 +40,7 @@ static void free_job(void *arg)
 {
     struct look_job *job = arg;
     free(job->config);
+    json_decref(job->saved);
     free(job);
 }
 
@@ -166,8 +169,10 @@ static void look_at_directory(void *arg)
 {
     struct look_job *job = arg;
     datadir_look(&job->place, &job->dir);
-    if (job->dir.dir == DATA_DIR_VALID)
-        job->config = datadir_config(&job->place);
+    if (job->dir.dir != DATA_DIR_VALID)
+        return;
+    job->config = datadir_config(&job->place);
+    job->saved = conf_saved_read(&job->place);
 }
 
 static void on_directory(void *arg)
@@ -179,6 +184,7 @@ static void on_directory(void *arg)
     look->coming = (struct findings){ .dir = job->dir };
     free(look->config);
     look->config = take(job->config);
+    fallback_loaded(postgres, job->saved);
     free_job(job);
     if (look->coming.dir.dir == DATA_DIR_VALID || look->coming.dir.dir == DATA_DIR_FRESH)
         ask_control(postgres);

@@ -27,6 +27,9 @@ void pg_write_files(struct pg_op *op, enum conf_signal signal, bool starting, op
     struct op_job *job = op_job_new(op);
     op->pg->writing = true; /* until the operation is freed */
     postgres_render(op->pg, &job->files);
+    hba_writing(op->pg, &job->files);
+    if (starting)
+        fallback_starting(op->pg);
     job->signal = signal;
     job->starting = starting;
     op_work(op, job, write_files, after);
@@ -224,10 +227,18 @@ void pg_end_blockers(struct pg_op *op)
                  when_compared);
 }
 
-void pg_write_conf(struct pg_op *op)
+static void write_conf(struct pg_op *op)
 {
     if (may_write(op))
         pg_write_checked(op, CONF_SIGNAL_KEEP, false, after_write);
+}
+
+void pg_write_conf(struct pg_op *op)
+{
+    if (postgres_version(op->pg) == 0) /* a server that refuses our sessions */
+        pg_ask_version(op, write_conf);
+    else
+        write_conf(op);
 }
 
 void pg_reload(struct pg_op *op)

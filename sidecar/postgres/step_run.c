@@ -152,7 +152,7 @@ void pg_ask_version(struct pg_op *op, op_fn *then)
 static void when_looked(struct pg_op *op)
 {
     const struct look *look = &op->pg->look;
-    if (!look->dir_known) {
+    if (!look->dir_known || op->pg->fallback.failed) {
         op_later(op, POLL_MS, when_looked);
         return;
     }

@@ -391,7 +391,7 @@ static enum outcome reload(struct sim *sim, int i, const struct step *step)
 {
     (void)step;
     sim->node[i].pending_reload = false;
-    if (sim->pg[i].state == PG_UP)
+    if (sim->pg[i].state == PG_UP || sim->pg[i].state == PG_STARTING)
         pg_reload(sim, i);
     return DONE;
 }

@@ -214,6 +214,25 @@ START_TEST(starting)
 }
 END_TEST
 
+START_TEST(reload_without_session)
+{
+    struct view view;
+    view_of_standby(&view);
+    view.pg.state = PG_STARTING;
+    view.pg.pending_reload = true;
+    DECIDES(&view, "starting", ACT_RELOAD);
+    view_of_leader(&view);
+    view.pg.state = PG_STARTING;
+    view.pg.state_since = view.now;
+    view.pg.pending_reload = true;
+    DECIDES(&view, "starting", ACT_RELOAD);
+    view.pg.ssn_disk = SSN_EMPTY;
+    DECIDES(&view, "starting", ACT_WAIT);
+    view.store.sync.standbys.n = 0;
+    DECIDES(&view, "starting", ACT_RELOAD);
+}
+END_TEST
+
 /* A start may need WAL that only the new leader has: it is told of it, once its key says where. */
 START_TEST(starting_behind_another)
 {
@@ -392,6 +411,7 @@ int main(void)
     tcase_add_test(tests, not_foreign);
     tcase_add_test(tests, stopping);
     tcase_add_test(tests, starting);
+    tcase_add_test(tests, reload_without_session);
     tcase_add_test(tests, starting_too_long);
     tcase_add_test(tests, starting_behind_another);
     tcase_add_test(tests, starting_in_vain);

@@ -1,0 +1,156 @@
+"""Settings that must not reach pgvigil's sessions, and configurations that PostgreSQL cannot start with."""
+import os
+import signal
+
+from lab.cluster import DATA, PG, wait_for
+
+from . import case
+
+HBA = ["local all all scram-sha-256", "host all all 0.0.0.0/0 scram-sha-256",
+       "host replication all 0.0.0.0/0 scram-sha-256"]
+TYPO = "pg_stat_statement"
+
+
+def cluster_wide_hba(_, config):
+    config.get("postgresql", {}).pop("pg_hba", None)
+    config["bootstrap"]["dcs"]["postgresql"]["pg_hba"] = HBA
+
+
+def start(context):
+    cluster = context.up(ttl=10, edit=cluster_wide_hba)
+    context.load()
+    primary = cluster.leader()
+    return cluster, primary, next(node for node in cluster.data if node is not primary)
+
+
+def patch(node, **postgresql):
+    wait_for("PATCH /config", lambda: node.rest("/config", "PATCH", {"postgresql": postgresql})[0] == 200, 30, 0.3)
+
+
+def read(node, name):
+    return node.exec("cat", f"{DATA}/pg/data/{name}")
+
+
+def on_all(cluster, what, condition):
+    for node in cluster.data:
+        wait_for(f"{what} on {node}", lambda n=node: condition(n), 60, 0.3)
+
+
+def set_parameters(cluster, **parameters):
+    """Returns once every server has reloaded them, which the new work_mem shows."""
+    patch(cluster.data[0], parameters={**parameters, "work_mem": "7MB"})
+    on_all(cluster, "the reload", lambda n: n.sql("show work_mem") == [("7MB",)])
+
+
+def restart_nodes(cluster):
+    for node in cluster.data:
+        node.kill()
+    cluster.start(cluster.data)
+
+
+def fail_over_and_rewind(context, primary):
+    """The crashed primary has WAL that the standby lacks, and must come back without a new base backup."""
+    directory = primary.exec("stat", "-c", "%i %W", f"{DATA}/pg/data")
+    assert primary.signal("walsender replicator", signal.SIGSTOP)
+    primary.sql("create table diverged (); select pg_switch_wal()", options="-c synchronous_commit=local")
+    os.kill(primary.postmaster(), signal.SIGKILL)
+    context.cluster.wait_leader(30, other_than=primary)
+    context.cluster.wait_sync(90, primary)
+    assert primary.sql("select to_regclass('diverged')", options=r"-c default_transaction_isolation=read\ committed") \
+        == [(None,)]
+    assert primary.exec("stat", "-c", "%i %W", f"{DATA}/pg/data") == directory, "it was cloned"
+
+
+@case("session-serializable")
+def serializable(context):
+    """Failover works with default_transaction_isolation = serializable, which a standby refuses."""
+    cluster, primary, _ = start(context)
+    set_parameters(cluster, default_transaction_isolation="serializable")
+    fail_over_and_rewind(context, primary)
+    patch(primary, parameters={"default_transaction_isolation": None})
+    context.settle()
+
+
+@case("session-timeouts-rewind")
+def timeouts(context):
+    """pg_rewind ignores timeouts and other settings of its role."""
+    _, primary, _ = start(context)
+    primary.sql("create role powerless; grant powerless to rewinder")
+    settings = ["idle_session_timeout = 1", "statement_timeout = 1", "role = powerless",
+                "local_preload_libraries = missing"] + (["transaction_timeout = 1"] if int(PG) >= 17 else [])
+    for setting in settings:
+        primary.sql(f"alter role rewinder set {setting}")
+    fail_over_and_rewind(context, primary)
+    context.settle()
+
+
+@case("probe-failing")
+def probe_failing(context):
+    """Members whose probe query keeps failing become unready and raise an alarm, and recover with it."""
+    cluster, primary, _ = start(context)
+    primary.sql("alter function pg_control_recovery rename to renamed")
+    on_all(cluster, "the alarm", lambda n: "probe-failing" in n.alarms())
+    assert [node.rest("/readiness")[0] for node in cluster.data] == [503, 503]
+    primary.sql("alter function renamed rename to pg_control_recovery")
+    on_all(cluster, "readiness", lambda n: n.rest("/readiness")[0] == 200 and not n.alarms())
+    context.settle()
+
+
+@case("config-typo", short=True)
+def typo(context):
+    """Both nodes restart with a misspelled library: they fall back, and reverting clears the alarm."""
+    cluster, primary, _ = start(context)
+    set_parameters(cluster, shared_preload_libraries=TYPO)
+    restart_nodes(cluster)
+    context.writer.wait_writes(60)
+    on_all(cluster, "the FATAL line", lambda n: f'"{TYPO}"' in n.alarms()["config-rejected"])
+    on_all(cluster, "the reloadable change", lambda n: n.sql("show work_mem") == [("7MB",)])
+    cluster.wait_sync()
+    assert not any(node.rest("/patroni")[1].get("pending_restart") for node in cluster.data)
+    patch(primary, parameters={"shared_preload_libraries": None})
+    on_all(cluster, "no alarm", lambda n: not n.alarms())
+    context.settle()
+
+
+@case("config-typo-rewind")
+def typo_rewind(context):
+    """Crash recovery before pg_rewind falls back too, and so does a new clone without a saved configuration."""
+    cluster, primary, _ = start(context)
+    set_parameters(cluster, shared_preload_libraries=TYPO, ssl="on", ssl_cert_file="missing.crt")
+    fail_over_and_rewind(context, primary)
+    assert "config-rejected" in primary.alarms()
+    primary.stop()
+    primary.wipe("pg")
+    primary.start()
+    wait_for("the clone", lambda: primary.rest("/replica")[0] == 200, 60, 0.3)
+    assert "config-rejected" in primary.alarms()
+    context.settle()
+
+
+@case("hba-invalid")
+def hba_invalid(context):
+    """An invalid pg_hba raises an alarm, the last valid file stays, and both nodes can restart."""
+    cluster, primary, _ = start(context)
+    patch(primary, pg_hba=[*HBA, "host all all app.invalid/32 scram-sha-256"])
+    on_all(cluster, "the alarm", lambda n: "hba-rejected" in n.alarms())
+    on_all(cluster, "the valid file", lambda n: "app.invalid" not in read(n, "pg_hba.conf"))
+    restart_nodes(cluster)
+    context.writer.wait_writes(60)
+    on_all(cluster, "the alarm", lambda n: set(n.alarms()) == {"hba-rejected"})
+    patch(primary, pg_hba=HBA)
+    on_all(cluster, "no alarm", lambda n: not n.alarms())
+    context.settle()
+
+
+@case("hba-lockout")
+def hba_lockout(context):
+    """A valid pg_hba locks pgvigil out and both nodes restart: restoring it is enough, without a leader."""
+    cluster, primary, _ = start(context)
+    patch(primary, pg_hba=["host all app 0.0.0.0/0 scram-sha-256"])
+    on_all(cluster, "the alarm", lambda n: "hba-rejected" in n.alarms())
+    restart_nodes(cluster)
+    on_all(cluster, "the alarms", lambda n: {"hba-rejected", "probe-failing"} <= set(n.alarms()))
+    assert cluster.leader() is None
+    patch(primary, pg_hba=HBA)
+    context.settle()
+    on_all(cluster, "no alarm", lambda n: not n.alarms())
