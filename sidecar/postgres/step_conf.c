@@ -108,7 +108,7 @@ static void end_sessions(struct pg_op *op)
     op_query(
         op,
         "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_get_activity(NULL)"
-        " WHERE backend_type = 'client backend' AND xact_start IS NOT NULL"
+        " WHERE backend_type = 'client backend' AND (xact_start IS NOT NULL OR state = 'disabled')"
         " AND application_name NOT LIKE 'pgvigil%' AND EXISTS"
         " (SELECT FROM pg_stat_get_activity(NULL) AS s WHERE s.backend_type = 'startup'"
         " AND (s.wait_event LIKE 'RecoveryConflict%' OR s.wait_event_type IN ('Lock', 'BufferPin')))",
