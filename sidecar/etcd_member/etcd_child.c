@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "sidecar/guard/guard_client.h"
+#include "sidecar/guard/guard_client_identity.h"
 #include "sidecar/guard/guard_client_spawn.h"
 
 enum {
@@ -482,6 +483,7 @@ struct etcd_child *etcd_child_new(const struct etcd_child_spec *spec)
         socket = own;
     }
     child->guard = guard_client_new(spec->loop, socket, guard_says, child);
+    guard_client_identify(child->guard, spec->config->managed.data_dir, spec->config->prefix);
     if (child->own)
         spawn_start(child, true);
     return child;

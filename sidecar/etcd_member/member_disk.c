@@ -58,6 +58,8 @@ static void find_places(const struct config *config, struct places *places)
     const char *slash = strrchr(places->etcd_data, '/');
     int parent = slash == NULL ? 0 : (int)(slash - places->etcd_data);
     (void)snprintf(places->dir[0], LIMIT_PATH, "%.*s/pgvigil", parent, places->etcd_data);
+    if (config->managed.mark_dir != NULL)
+        (void)snprintf(places->dir[0], LIMIT_PATH, "%.*s", PATH_ROOM, config->managed.mark_dir);
     if (config->postgresql.data_dir == NULL)
         return;
     (void)snprintf(places->pgdata, LIMIT_PATH, "%.*s", PATH_ROOM, config->postgresql.data_dir);
