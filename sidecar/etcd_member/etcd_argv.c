@@ -159,12 +159,21 @@ void etcd_argv_done(struct etcd_argv *argv)
     *argv = (struct etcd_argv){ 0 };
 }
 
+/* HTTP_PROXY, https_proxy and the like: etcd would send peer and gateway traffic to the proxy. */
+static bool is_proxy_variable(const char *entry)
+{
+    static const char suffix[] = "_proxy";
+    size_t len = strcspn(entry, "=");
+    return len >= strlen(suffix) &&
+           strncasecmp(entry + len - strlen(suffix), suffix, strlen(suffix)) == 0;
+}
+
 size_t etcd_env(char *const *from, const char *ret_env[ETCD_ENV_MAX + 1])
 {
     static const char *const foreign[] = { "ETCD_", "PATRONI_", "PGVIGIL_", "PG" };
     size_t n = 0;
     for (; *from != NULL && n < ETCD_ENV_MAX; from++) {
-        bool drop = false;
+        bool drop = is_proxy_variable(*from);
         for (size_t at = 0; at < sizeof(foreign) / sizeof(foreign[0]); at++)
             drop = drop || text_starts_with(*from, foreign[at]);
         if (!drop)

@@ -36,6 +36,6 @@ void etcd_argv_done(struct etcd_argv *argv);
  * if its host is a name. */
 void etcd_listen_url(const char *url, char ret_listen[LIMIT_URL]);
 
-/* Our environment without what etcd would take for options of its own, and without our secrets.
+/* Our environment without what etcd would take for options of its own, proxies and our secrets.
  * Borrows the strings; returns how many. */
 size_t etcd_env(char *const *from, const char *ret_env[ETCD_ENV_MAX + 1]);

@@ -168,6 +168,8 @@ START_TEST(environment)
                            (char[]){ "PATRONI_RESTAPI_PASSWORD=s" },
                            (char[]){ "PGVIGIL_SUPERUSER_PASSWORD=s" },
                            (char[]){ "PGPASSWORD=s" },
+                           (char[]){ "HTTP_PROXY=x" },
+                           (char[]){ "https_proxy=x" },
                            (char[]){ "GOMAXPROCS=1" },
                            NULL };
     const char *env[ETCD_ENV_MAX + 1];
