@@ -9,15 +9,14 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "settings/yaml_scalar.h"
+#include "yaml_limits.h"
 #include "json/json.h"
-
-/* Aliases can make a small file mean a large tree. */
-enum { YAML_DEPTH = 32, YAML_NODES = 20000 };
 
 struct reading {
     yaml_document_t *document;
     const char *name;
     size_t nodes;
+    size_t bytes; /* of keys and scalars, with aliases expanded */
 };
 
 static enum err_code convert(struct reading *reading, int index, int depth, json_t **ret,
@@ -72,6 +71,7 @@ static enum err_code convert_pair(struct reading *reading, const yaml_node_pair_
 
     if (key->type != YAML_SCALAR_NODE)
         return complain(reading, key, ERR_INVALID, "a key must be a plain text", err);
+    reading->bytes += key->data.scalar.length;
     enum err_code code = convert(reading, pair->value, depth + 1, &value, err);
     if (code != ERR_OK)
         return code;
@@ -129,6 +129,10 @@ static enum err_code convert(struct reading *reading, int index, int depth, json
         return complain(reading, node, ERR_LIMIT, "nested too deeply", err);
     if (++reading->nodes > YAML_NODES)
         return complain(reading, node, ERR_LIMIT, "too many values (aliases?)", err);
+    if (node->type == YAML_SCALAR_NODE)
+        reading->bytes += node->data.scalar.length;
+    if (reading->bytes > YAML_BYTES)
+        return complain(reading, node, ERR_LIMIT, "too large once aliases are expanded", err);
     switch (node->type) {
     case YAML_SCALAR_NODE:
         return convert_scalar(reading, node, ret, err);
@@ -202,6 +206,9 @@ enum err_code yaml_parse(const char *bytes, size_t len, const char *name, json_t
 
     if (len > LIMIT_FILE)
         return err_set(err, ERR_LIMIT, "%s: longer than %d bytes", name, LIMIT_FILE);
+    code = yaml_check_limits(bytes, len, name, err);
+    if (code != ERR_OK)
+        return code;
     if (!yaml_parser_initialize(&parser))
         return err_set(err, ERR_SYSTEM, "%s: libyaml does not start", name);
     yaml_parser_set_input_string(&parser, (const unsigned char *)bytes, len);

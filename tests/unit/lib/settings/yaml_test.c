@@ -157,6 +157,68 @@ START_TEST(limits)
 }
 END_TEST
 
+static const struct {
+    const char *start, *repeated;
+} floods[] = {
+    { "a: ", "[" },       { "a: ", "{" },         { "a: ", "[{a: " }, { "", "- " },
+    { "", "? " },         { "a: 1\n---\n", "[" }, { "", "- &a x\n" }, { "- &a x\n", "- *a\n" },
+    { "", "%TAG ! x\n" },
+};
+
+/* The test's timeout is the bound: libyaml's loader needs minutes for some of these. */
+START_TEST(floods_are_refused_at_once)
+{
+    json_t *tree = NULL;
+    struct text yaml = text_new(LIMIT_FILE);
+    text_add(&yaml, floods[_i].start);
+    for (int i = 0; i < 100000; i++)
+        text_add(&yaml, floods[_i].repeated);
+    ck_assert_int_eq(yaml_parse(text_str(&yaml), yaml.len, "f", &tree, &err), ERR_LIMIT);
+    text_done(&yaml);
+}
+END_TEST
+
+START_TEST(long_texts_cannot_be_multiplied)
+{
+    static const char *const forms[][3] = {
+        { "- &a ", "\n", "- *a\n" },
+        { "- &a ", "\n", "- *a : 1\n" },
+        { "%TAG ! ", "\n---\n", "- !a 1\n" },
+    };
+    json_t *tree = NULL;
+    struct text yaml = text_new(LIMIT_FILE);
+    text_addf(&yaml, "%sx%0100000d%s", forms[_i][0], 0, forms[_i][1]);
+    for (int i = 0; i < 100; i++)
+        text_add(&yaml, forms[_i][2]);
+    ck_assert_int_eq(yaml_parse(text_str(&yaml), yaml.len, "f", &tree, &err), ERR_LIMIT);
+    text_done(&yaml);
+}
+END_TEST
+
+/* The root and 32 levels below it are accepted. */
+START_TEST(nesting_boundary)
+{
+    json_t *tree = NULL;
+    char yaml[100];
+    size_t depth = (size_t)_i;
+    memset(yaml, '[', depth);
+    memset(yaml + depth, ']', depth);
+    ck_assert_int_eq(yaml_parse(yaml, 2 * depth, "f", &tree, &err),
+                     depth == 33 ? ERR_OK : ERR_LIMIT);
+    json_decref(tree);
+}
+END_TEST
+
+START_TEST(deep_json_is_refused)
+{
+    static char brackets[100000];
+    json_t *tree = NULL;
+    memset(brackets, '[', sizeof(brackets) / 2);
+    memset(brackets + sizeof(brackets) / 2, ']', sizeof(brackets) / 2);
+    ck_assert_int_eq(json_parse(brackets, sizeof(brackets), "f", &tree, &err), ERR_PROTOCOL);
+}
+END_TEST
+
 /* What is written is read back as the same tree, whatever the texts look like. */
 static const char *const trees[] = {
     "{}",
@@ -203,6 +265,10 @@ int main(void)
     tcase_add_loop_test(tc, reads_documents, 0, COUNT(documents));
     tcase_add_loop_test(tc, refuses_others, 0, COUNT(bad));
     tcase_add_test(tc, limits);
+    tcase_add_loop_test(tc, floods_are_refused_at_once, 0, sizeof(floods) / sizeof(floods[0]));
+    tcase_add_loop_test(tc, long_texts_cannot_be_multiplied, 0, 3);
+    tcase_add_loop_test(tc, nesting_boundary, 33, 35);
+    tcase_add_test(tc, deep_json_is_refused);
     tcase_add_loop_test(tc, writes_and_reads_back, 0, COUNT(trees));
     tcase_add_test(tc, writes_blocks);
     suite_add_tcase(suite, tc);
