@@ -4,10 +4,12 @@
 
 #include "base/clean.h"
 #include "base/clock.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "etcd_internal.h"
 
 enum {
+    WARNING_MS = 60000,
     PAUSE_MS = 100,    /* between two rounds over all endpoints */
     LEAST_TRY_MS = 50, /* a try shorter than this is not worth it */
     LOGINS_MAX = 2,    /* per call: a token that is refused at once again will not get better */
@@ -154,6 +156,17 @@ static bool wants_login(struct etcd_call *call, const struct etcd_outcome *outco
     return left_ms(call) >= LEAST_TRY_MS;
 }
 
+/* Most callers retry without logging the reason. */
+static void warn_unexpected(const struct etcd_call *call)
+{
+    struct etcd *etcd = call->etcd;
+    const char *url = etcd_endpoint_url(etcd, call->endpoint);
+    if (url == NULL || mono_before(call->sent, etcd->next_warning))
+        return;
+    etcd->next_warning = mono_add(call->sent, WARNING_MS);
+    log_warn("etcd: unexpected response from %s%s: %s", url, call->path, call->error.text);
+}
+
 static void settle(struct etcd_call *call, struct etcd_outcome *outcome, const json_t *json,
                    const struct err *error)
 {
@@ -166,7 +179,10 @@ static void settle(struct etcd_call *call, struct etcd_outcome *outcome, const j
     }
     call->failure = outcome->failure;
     call->error = *error;
-    if (outcome->code == ERR_UNREACHABLE || outcome->code == ERR_TIMEOUT)
+    if (outcome->code == ERR_PROTOCOL)
+        warn_unexpected(call);
+    if (outcome->code == ERR_UNREACHABLE || outcome->code == ERR_TIMEOUT ||
+        outcome->code == ERR_PROTOCOL)
         endpoint_failed(call->etcd, call->endpoint);
     else if (outcome->failure == ETCD_FAIL_NO_SPACE)
         etcd_sign(call->etcd);
@@ -182,6 +198,14 @@ static void settle(struct etcd_call *call, struct etcd_outcome *outcome, const j
 
 /* --- HTTP --- */
 
+/* The error page of a proxy may quote the request. */
+static bool quotes_secret(const struct etcd_call *call, const struct http_result *result)
+{
+    if (call->login)
+        return strstr(result->body, "password") != NULL;
+    return call->etcd->token != NULL && strstr(result->body, call->etcd->token) != NULL;
+}
+
 static void on_done(void *arg, const struct http_result *result)
 {
     struct etcd_call *call = arg;
@@ -189,6 +213,9 @@ static void on_done(void *arg, const struct http_result *result)
     struct err error = { 0 };
     auto_json json_t *json = NULL;
     reply_read(result, &outcome, &json, &error);
+    if (outcome.code == ERR_PROTOCOL && quotes_secret(call, result))
+        err_set(&error, ERR_PROTOCOL, "HTTP status %d (the body may contain credentials)",
+                result->status);
     if (call->stream && outcome.code == ERR_OK) { /* a stream that ended without a line */
         outcome.code = err_set(&error, ERR_TIMEOUT, "the stream ended without an answer");
         outcome.failure = ETCD_FAIL_NO_ANSWER;

@@ -76,6 +76,7 @@ struct etcd {
     struct etcd_call *login;
     struct etcd_call *first; /* all calls */
     uint64_t requests;
+    struct mono next_warning;
     uint64_t term; /* the highest one of all answers */
     loop_fn *sign; /* NULL: nobody listens */
     void *sign_arg;

@@ -3,22 +3,45 @@
 #include "base/clean.h"
 #include "etcd_internal.h"
 
+enum { EXCERPT_MAX = 200 };
+
 static void refuse(struct etcd_outcome *ret_outcome, enum etcd_failure failure, enum err_code code)
 {
     ret_outcome->failure = failure;
     ret_outcome->code = code;
 }
 
-/* {"code": 5, "message": "etcdserver: …"}; in streams of etcd 3.5 {"grpc_code": …, "message": …}. */
-static void read_error(const json_t *json, int status, struct etcd_outcome *ret_outcome,
-                       struct err *error)
+/* The start of a body, as one line of ASCII. */
+static void excerpt(const struct http_result *result, char to[EXCERPT_MAX + 1])
 {
+    size_t len = result->body_len < EXCERPT_MAX ? result->body_len : EXCERPT_MAX;
+    memcpy(to, result->body, len);
+    for (size_t i = 0; i < len; i++)
+        if (to[i] < ' ' || to[i] > '~')
+            to[i] = ' ';
+    while (len > 0 && to[len - 1] == ' ')
+        len--;
+    to[len] = '\0';
+}
+
+/* {"code": 5, "message": "etcdserver: …"}. Streaming calls (keepalive, watch) nest it in "error",
+ * whatever the HTTP status; etcd 3.5 then names the code "grpc_code". */
+static void read_error(const json_t *json, const struct http_result *result,
+                       struct etcd_outcome *ret_outcome, struct err *error)
+{
+    while (json_is_object(json_object_get(json, "error")))
+        json = json_object_get(json, "error");
     const char *message = json_string_value(json_object_get(json, "message"));
     const json_t *code = json_object_get(json, "code");
     if (code == NULL)
         code = json_object_get(json, "grpc_code");
+    if (message == NULL && code != NULL)
+        message = json_string_value(json_object_get(json, "error"));
     if (message == NULL) {
-        err_set(error, ERR_PROTOCOL, "HTTP status %d", status);
+        char body[EXCERPT_MAX + 1];
+        excerpt(result, body);
+        err_set(error, ERR_PROTOCOL, "HTTP status %d: %s", result->status,
+                body[0] != '\0' ? body : "(empty body)");
         refuse(ret_outcome, ETCD_FAIL_PROTOCOL, ERR_PROTOCOL);
         return;
     }
@@ -53,8 +76,8 @@ void reply_read(const struct http_result *result, struct etcd_outcome *ret_outco
     auto_json json_t *json = NULL;
     struct err not_json;
     bool parsed = json_parse(result->body, result->body_len, "reply", &json, &not_json) == ERR_OK;
-    if (result->status != 200) {
-        read_error(json, result->status, ret_outcome, error);
+    if (result->status != 200 || json_object_get(json, "error") != NULL) {
+        read_error(json, result, ret_outcome, error);
     } else if (parsed) {
         read_success(json, ret_outcome, ret_json, error);
     } else {
@@ -71,9 +94,9 @@ void reply_read_line(const char *line, size_t len, struct etcd_outcome *ret_outc
         refuse(ret_outcome, ETCD_FAIL_PROTOCOL, ERR_PROTOCOL);
         return;
     }
-    const json_t *failed = json_object_get(json, "error");
-    if (failed != NULL)
-        read_error(failed, 200, ret_outcome, error);
+    const struct http_result result = { .status = 200, .body = line, .body_len = len };
+    if (json_object_get(json, "error") != NULL)
+        read_error(json, &result, ret_outcome, error);
     else
         read_success(json_object_get(json, "result"), ret_outcome, ret_json, error);
 }

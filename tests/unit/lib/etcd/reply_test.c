@@ -58,6 +58,14 @@ static const struct {
       ETCD_FAIL_LEASE_NOT_FOUND, ERR_NOT_FOUND },
     { 503, "{\"code\":14,\"message\":\"etcdserver: no leader\",\"details\":[]}",
       ETCD_FAIL_NO_LEADER, ERR_UNREACHABLE },
+    { 401, "{\"error\":{\"grpc_code\":16,\"message\":\"etcdserver: invalid auth token\"}}\n",
+      ETCD_FAIL_TOKEN, ERR_REFUSED },
+    { 400, "{\"error\":{\"code\":3,\"message\":\"etcdserver: revision of auth store is old\"}}",
+      ETCD_FAIL_TOKEN, ERR_REFUSED },
+    { 200, "{\"error\":{\"code\":14,\"message\":\"etcdserver: no leader\"}}", ETCD_FAIL_NO_LEADER,
+      ERR_UNREACHABLE },
+    { 401, "{\"error\":\"etcdserver: invalid auth token\",\"code\":16}", ETCD_FAIL_TOKEN,
+      ERR_REFUSED },
     { 503, "<html>Service Unavailable</html>", ETCD_FAIL_PROTOCOL, ERR_PROTOCOL },
     { 503, "", ETCD_FAIL_PROTOCOL, ERR_PROTOCOL },
     { 200, "", ETCD_FAIL_PROTOCOL, ERR_PROTOCOL },
@@ -76,6 +84,22 @@ START_TEST(failure)
     ck_assert_int_eq(outcome.code, errors[_i].code);
     ck_assert_str_ne(error.text, "");
     ck_assert_ptr_null(json);
+}
+END_TEST
+
+START_TEST(error_includes_the_body)
+{
+    char body[1000] = "one\ntwo\xff\n";
+    struct http_result http = answer(400, body);
+    struct etcd_outcome outcome = { 0 };
+    struct err error;
+    json_t *json = NULL;
+    reply_read(&http, &outcome, &json, &error);
+    ck_assert_str_eq(error.text, "HTTP status 400: one two");
+    memset(body, 'x', sizeof(body) - 1);
+    http = answer(400, body);
+    reply_read(&http, &outcome, &json, &error);
+    ck_assert_uint_lt(strlen(error.text), 256);
 }
 END_TEST
 
@@ -151,6 +175,7 @@ int main(void)
     tcase_add_loop_test(tcase, failure, 0, sizeof(errors) / sizeof(errors[0]));
     tcase_add_loop_test(tcase, no_answer, 0, 3);
     tcase_add_test(tcase, stream_lines);
+    tcase_add_test(tcase, error_includes_the_body);
     tcase_add_test(tcase, damaged);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
