@@ -2,11 +2,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clean.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/tags_json.h"
 #include "http/http.h"
+#include "sidecar/etcd_member/etcd_argv.h"
 #include "sidecar/sidecar_failsafe.h"
 #include "sidecar/sidecar_internal.h"
 
@@ -26,6 +28,21 @@ static enum err_code build_settings(struct sidecar *sidecar, struct err *err)
     return code;
 }
 
+/* Members may not call each other until a failover, so report these problems at startup. */
+static void warn_about_rest_tls(const struct config *config, const char *ca)
+{
+    if (config->restapi.certfile == NULL || config->ctl.insecure)
+        return;
+    auto_text struct text url = text_new(2 * LIMIT_URL);
+    text_addf(&url, "https://%s", config->restapi.connect_address);
+    if (ca == NULL)
+        log_warn("tls: the certificates of other members are not verified; set ctl.cacert");
+    else if (http_tls_name_mismatch(config->restapi.certfile, text_str(&url)))
+        log_warn("tls: restapi.certfile is not valid for restapi.connect_address %s, so other "
+                 "members will reject it. Reissue it with that host in subjectAltName.",
+                 config->restapi.connect_address);
+}
+
 static enum err_code build_tls(struct sidecar *sidecar, struct err *err)
 {
     const struct config *config = sidecar->config;
@@ -33,22 +50,26 @@ static enum err_code build_tls(struct sidecar *sidecar, struct err *err)
         .ca = config->etcd.cacert,
         .cert = config->etcd.cert,
         .key = config->etcd.key,
+        .remedy = "etcd's certificate must be issued by the configured CA (etcd3.cacert or "
+                  "pgvigil.etcd.ca) and have that host in subjectAltName.",
     };
     if (etcd_files.ca != NULL || etcd_files.cert != NULL) {
         enum err_code code = http_tls_load(&etcd_files, &sidecar->etcd_tls, err);
         if (code != ERR_OK)
             return code;
     }
-    if (config->restapi.certfile == NULL)
-        return ERR_OK;
     const char *ca = config->ctl.cacert != NULL ? config->ctl.cacert : config->restapi.cafile;
+    if (config->restapi.certfile == NULL && ca == NULL)
+        return ERR_OK;
+    warn_about_rest_tls(config, ca);
     const struct http_tls_files peer_files = {
         .ca = ca,
         .cert = config->ctl.certfile,
         .key = config->ctl.keyfile,
         .key_password = config->ctl.keyfile_password,
         .insecure = config->ctl.insecure || ca == NULL,
-        .any_name = true,
+        .remedy = "That member's restapi.certfile must be issued by ctl.cacert and have that host "
+                  "in subjectAltName. Reissue it, or set ctl.insecure to skip verification.",
     };
     return http_tls_load(&peer_files, &sidecar->peer_tls, err);
 }
@@ -60,6 +81,12 @@ static void build_etcd_client(struct sidecar *sidecar)
     for (size_t i = 0; i < config->etcd.endpoints.n && i < LIMIT_ENDPOINTS; i++)
         endpoints[i] = config->etcd.endpoints.item[i];
     sidecar->http = http_new(sidecar->loop, DEAD_PEER_MS);
+    /* A member whose URL has a host name listens on all addresses (etcd_listen_url). */
+    const struct config_member *self = etcd_argv_self(&config->managed);
+    if (self != NULL)
+        http_set_local(sidecar->http, self->client_url);
+    for (size_t i = 0; endpoints[i] != NULL; i++)
+        http_resolve_ahead(sidecar->http, endpoints[i]);
     const struct etcd_config etcd_config = { .endpoints = endpoints,
                                              .tls = sidecar->etcd_tls,
                                              .user = config->etcd.username,

@@ -1,7 +1,7 @@
 #pragma once
 /* HTTP requests on the loop: libcurl's multi interface, one call = one handle. For etcd, the peers'
  * REST and Kubernetes: proxies of the environment are ignored, redirects are not followed, names are
- * looked up beside the loop, a cancelled look-up does not block. */
+ * looked up beside the loop, and the last good addresses are used while DNS is slow or down. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -22,15 +22,25 @@ struct http *http_new(struct loop *loop, int64_t dead_peer_ms);
 /* Cancels what is under way (without `done`): handles must not be used afterwards. NULL is fine. */
 struct http *http_free(struct http *http);
 
+/* The host name and port of this URL are reached over loopback, without DNS. The certificate is still
+ * verified against the name. One URL per set; one with an IP address is left as it is. */
+void http_set_local(struct http *http, const char *url);
+/* Consulted before DNS. Returns the host's IP address (IPv6 in brackets), "" if the host is known to
+ * have none, or NULL to use DNS. The text is borrowed until the next call. */
+typedef const char *http_hosts_fn(void *arg, const char *host);
+void http_set_hosts(struct http *http, http_hosts_fn *hosts, void *arg);
+/* Resolves the URL's host now, so that its address is known if DNS fails before the first request. */
+void http_resolve_ahead(struct http *http, const char *url);
+
 struct http_tls_files {
-    const char *ca;           /* PEM; NULL: the system's */
+    const char *ca;           /* PEM, the only CAs trusted; NULL: the system's */
     const char *cert;         /* PEM with chain; NULL: none */
     const char *key;          /* PEM; NULL: it is in `cert` */
     const char *key_password; /* NULL: none */
     bool insecure;            /* accept any certificate */
-    bool any_name;            /* check the chain but not the host name */
+    const char *remedy;       /* static text, logged when verification fails; NULL: no log */
 };
-/* Errors: of file_read. Reads files: at start and reload only. */
+/* Errors: of file_read; ERR_INVALID (empty file). Reads files: at start and reload only. */
 enum err_code http_tls_load(const struct http_tls_files *files, struct http_tls **ret_tls,
                             struct err *err);
 /* The same files anew, for the requests to come. On errors everything stays. What was made of memory, and
@@ -46,6 +56,9 @@ struct http_tls_pem {
 struct http_tls *http_tls_new(const struct http_tls_pem *pem);
 /* Calls under way keep what they need, here and at a reload. NULL is fine. */
 struct http_tls *http_tls_free(struct http_tls *tls);
+
+/* True if the file holds a certificate that is not valid for the URL's host. Reads the file. */
+bool http_tls_name_mismatch(const char *cert_file, const char *url);
 
 struct http_result {
     enum err_code code; /* ERR_OK: a whole response is here, whatever its status.

@@ -15,52 +15,16 @@
 
 #include "base/clean.h"
 #include "base/limits.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "http_internal.h"
 
 enum {
-    SPARE_HANDLES = 4,     /* easy handles kept for the next call */
     KEPT_CONNECTIONS = 16, /* idle ones, all endpoints together */
-    NAME_CACHE_S = 5,      /* a pod that comes back has a new address */
+    TLS_WARNING_MS = 60000,
     CONTENT_TYPE_MAX = 128,
     RETRY_AFTER_MAX_S = 3600,
     RECEIVE_BUFFER = 4096, /* curl allocates it per transfer; our answers are small */
-};
-
-struct http {
-    struct loop *loop;
-    CURLM *multi;
-    struct source *timer;
-    struct source *defer;
-    int64_t dead_peer_ms;
-    CURL *spare[SPARE_HANDLES];
-    int spares;
-    int calls;
-    struct http_call *first;      /* all calls */
-    struct http_call *delivering; /* NULL again when its callback freed it */
-};
-
-struct http_call {
-    struct http *http;
-    struct http_call *next;
-    struct http_call *prev;
-    CURL *easy; /* NULL: it never started */
-    struct curl_slist *headers;
-    char *body;
-    size_t body_len;
-    size_t body_sent;
-    struct text response;
-    http_line_fn *line;
-    http_done_fn *done;
-    void *arg;
-    bool fresh;
-    bool released; /* the owner is gone */
-    bool lines_waiting;
-    bool finished;
-    bool delivered;
-    struct err failure; /* valid when finished */
-    bool failed;
-    int status;
 };
 
 struct watched_socket {
@@ -221,6 +185,21 @@ static enum err_code classify(const struct http_call *call, CURLcode code)
     return nonsense ? ERR_PROTOCOL : ERR_TIMEOUT;
 }
 
+/* Callers treat this like any unreachable host, but it needs an administrator, so it is logged. */
+static void fail_verification(struct http_call *call, enum err_code code)
+{
+    struct http *http = call->http;
+    struct mono now = loop_now(http->loop);
+    text_make_printable(call->detail);
+    call->failed = true;
+    err_set(&call->failure, code, "could not verify the certificate of %s:%s: %s",
+            call->target.host, call->target.port, call->detail);
+    if (call->tls_remedy == NULL || mono_before(now, http->next_tls_warning))
+        return;
+    http->next_tls_warning = mono_add(now, TLS_WARNING_MS);
+    log_warn("tls: %s. %s", call->failure.text, call->tls_remedy);
+}
+
 static void note_finished(struct http_call *call, CURLcode code)
 {
     long status = 0;
@@ -230,6 +209,12 @@ static void note_finished(struct http_call *call, CURLcode code)
     if (code == CURLE_OK)
         return;
     enum err_code failure = classify(call, code);
+    if (failure == ERR_UNREACHABLE)
+        resolver_unreachable(call->http->resolver, &call->target);
+    if (code == CURLE_PEER_FAILED_VERIFICATION) {
+        fail_verification(call, failure);
+        return;
+    }
     fail(call, failure, failure == ERR_LIMIT ? "the answer is too long" : curl_easy_strerror(code));
 }
 
@@ -343,6 +328,7 @@ struct http *http_new(struct loop *loop, int64_t dead_peer_ms)
     http->dead_peer_ms = dead_peer_ms;
     http->timer = loop_timer(loop, on_timer, http);
     http->defer = loop_defer(loop, on_defer, http);
+    http->resolver = resolver_new(loop, http_dispatch_resolved, http);
     http->multi = curl_multi_init();
     assert(http->multi != NULL);
     curl_multi_setopt(http->multi, CURLMOPT_SOCKETFUNCTION, on_socket_wanted);
@@ -362,6 +348,7 @@ struct http *http_free(struct http *http)
     for (int i = 0; i < http->spares; i++)
         curl_easy_cleanup(http->spare[i]);
     curl_multi_cleanup(http->multi);
+    resolver_free(http->resolver);
     source_free(http->timer);
     source_free(http->defer);
     free(http);
@@ -459,12 +446,8 @@ static void set_connection(CURL *easy, struct http_call *call, const struct http
     curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
     /* Not only for the exit, as its name says: without it cancelling waits for the look-up's thread. */
     curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L);
-    curl_easy_setopt(easy, CURLOPT_DNS_CACHE_TIMEOUT, (long)NAME_CACHE_S);
+    curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, call->detail);
     curl_easy_setopt(easy, CURLOPT_BUFFERSIZE, (long)RECEIVE_BUFFER);
-    curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)request->timeout_ms);
-    curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS,
-                     (long)(request->connect_timeout_ms > 0 ? request->connect_timeout_ms
-                                                            : request->timeout_ms));
     curl_easy_setopt(easy, CURLOPT_TCP_KEEPALIVE, 1L);
     curl_easy_setopt(easy, CURLOPT_TCP_KEEPIDLE, dead_peer_s > 2 ? dead_peer_s / 2 : 1L);
     curl_easy_setopt(easy, CURLOPT_TCP_KEEPINTVL, 1L);
@@ -473,6 +456,7 @@ static void set_connection(CURL *easy, struct http_call *call, const struct http
     curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, needs_new_connection(request) ? 1L : 0L);
     curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, request->fresh ? 1L : 0L);
     http_tls_apply(request->tls, easy);
+    call->tls_remedy = http_tls_remedy(request->tls);
     if (request->user != NULL) {
         curl_easy_setopt(easy, CURLOPT_HTTPAUTH, CURLAUTH_BASIC);
         curl_easy_setopt(easy, CURLOPT_USERNAME, request->user);
@@ -481,8 +465,7 @@ static void set_connection(CURL *easy, struct http_call *call, const struct http
     }
 }
 
-/* A call that cannot even start still tells its owner from the loop. */
-static void finish_at_once(struct http_call *call, enum err_code code, const char *text)
+void http_call_reject(struct http_call *call, enum err_code code, const char *text)
 {
     fail(call, code, text);
     call->finished = true;
@@ -502,7 +485,7 @@ struct http_call *http_start(struct http *http, const struct http_request *reque
     bool full = http->calls >= LIMIT_HTTP_CALLS;
     link_call(http, call);
     if (full) {
-        finish_at_once(call, ERR_LIMIT, "too many requests under way");
+        http_call_reject(call, ERR_LIMIT, "too many requests under way");
         return call;
     }
     call->body_len = request->body == NULL ? 0 : request->body_len;
@@ -516,9 +499,10 @@ struct http_call *http_start(struct http *http, const struct http_request *reque
     curl_easy_setopt(call->easy, CURLOPT_WRITEFUNCTION, on_body);
     curl_easy_setopt(call->easy, CURLOPT_WRITEDATA, call);
     curl_easy_setopt(call->easy, CURLOPT_PRIVATE, call);
-    CURLcode bad_url = curl_easy_setopt(call->easy, CURLOPT_URL, request->url);
-    if (bad_url != CURLE_OK || curl_multi_add_handle(http->multi, call->easy) != CURLM_OK)
-        finish_at_once(call, ERR_INVALID, "this request cannot be made");
+    if (curl_easy_setopt(call->easy, CURLOPT_URL, request->url) == CURLE_OK)
+        http_dispatch(call, request);
+    else
+        http_call_reject(call, ERR_INVALID, "this request cannot be made");
     return call;
 }
 
@@ -532,6 +516,8 @@ struct http_call *http_call_free(struct http_call *call)
         keep_handle(call->http, call->easy, call->failed || !call->finished);
     }
     curl_slist_free_all(call->headers);
+    curl_slist_free_all(call->addresses);
+    source_free(call->dns_wait);
     free(call->body);
     text_done(&call->response);
     free(call);

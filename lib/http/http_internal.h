@@ -2,7 +2,67 @@
 /* What the files of lib/http share; nobody else includes it. */
 #include <curl/curl.h>
 
+#include "base/text.h"
 #include "http/http.h"
+#include "resolver.h"
 
+enum { SPARE_HANDLES = 4 }; /* easy handles kept for the next call */
+
+struct http {
+    struct loop *loop;
+    CURLM *multi;
+    struct resolver *resolver;
+    struct mono next_tls_warning;
+    struct source *timer;
+    struct source *defer;
+    int64_t dead_peer_ms;
+    CURL *spare[SPARE_HANDLES];
+    int spares;
+    int calls;
+    struct http_call *first;      /* all calls */
+    struct http_call *delivering; /* NULL again when its callback freed it */
+};
+
+struct http_call {
+    struct http *http;
+    struct http_call *next;
+    struct http_call *prev;
+    CURL *easy; /* NULL: it never started */
+    struct curl_slist *headers;
+    struct curl_slist *addresses;
+    struct host_port target;
+    struct source *dns_wait; /* not NULL while the call waits for a look-up */
+    struct mono started;
+    int64_t timeout_ms;
+    int64_t connect_timeout_ms;
+    const char *tls_remedy;
+    char detail[CURL_ERROR_SIZE];
+    char *body;
+    size_t body_len;
+    size_t body_sent;
+    struct text response;
+    http_line_fn *line;
+    http_done_fn *done;
+    void *arg;
+    bool fresh;
+    bool released; /* the owner is gone */
+    bool lines_waiting;
+    bool finished;
+    bool delivered;
+    struct err failure; /* valid when finished */
+    bool failed;
+    int status;
+};
+
+/* Fails a call that was not sent; its owner is notified from the loop. */
+void http_call_reject(struct http_call *call, enum err_code code, const char *text);
+
+/* Starts the transfer, after a look-up if one is needed. */
+void http_dispatch(struct http_call *call, const struct http_request *request);
+/* The resolver's callback; `arg` is the struct http. */
+void http_dispatch_resolved(void *arg);
+
+/* http_tls_files.remedy; NULL: none. */
+const char *http_tls_remedy(const struct http_tls *tls);
 /* Sets the certificates of a request; curl copies them. */
 void http_tls_apply(const struct http_tls *tls, CURL *easy);

@@ -1,3 +1,6 @@
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/x509v3.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,7 +19,7 @@ struct http_tls {
     char *key;
     char *key_password;
     bool insecure;
-    bool any_name;
+    const char *remedy;
 };
 
 static char *copy_of(const char *pem)
@@ -40,6 +43,8 @@ static enum err_code read_pem(const char *path, char **ret_content, struct err *
         return ERR_OK;
     auto_text struct text content = text_new(LIMIT_FILE);
     enum err_code code = file_read(path, &content, err);
+    if (code == ERR_OK && content.len == 0)
+        return err_set(err, ERR_INVALID, "%s is empty; expected PEM data", path);
     if (code == ERR_OK)
         *ret_content = text_take(&content);
     return code;
@@ -101,7 +106,7 @@ enum err_code http_tls_load(const struct http_tls_files *files, struct http_tls 
 {
     struct http_tls *tls = mem_struct(struct http_tls);
     tls->insecure = files->insecure;
-    tls->any_name = files->any_name;
+    tls->remedy = files->remedy;
     tls->key_password = mem_strdup(files->key_password);
     tls->ca_file = mem_strdup(files->ca);
     tls->cert_file = mem_strdup(files->cert);
@@ -127,11 +132,37 @@ void http_tls_apply(const struct http_tls *tls, CURL *easy)
 {
     if (tls == NULL)
         return;
+    if (tls->ca != NULL) { /* libcurl would add its built-in locations */
+        curl_easy_setopt(easy, CURLOPT_CAINFO, NULL);
+        curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
+    }
     set_blob(easy, CURLOPT_CAINFO_BLOB, tls->ca);
     set_blob(easy, CURLOPT_SSLCERT_BLOB, tls->cert);
     set_blob(easy, CURLOPT_SSLKEY_BLOB, tls->key);
     if (tls->key_password != NULL)
         curl_easy_setopt(easy, CURLOPT_KEYPASSWD, tls->key_password);
     curl_easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, tls->insecure ? 0L : 1L);
-    curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, tls->insecure || tls->any_name ? 0L : 2L);
+    curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, tls->insecure ? 0L : 2L);
+}
+
+const char *http_tls_remedy(const struct http_tls *tls)
+{
+    return tls != NULL ? tls->remedy : NULL;
+}
+
+bool http_tls_name_mismatch(const char *cert_file, const char *url)
+{
+    struct host_port target;
+    if (!host_port_from_url(url, &target))
+        return false;
+    char *host = target.host + (target.host[0] == '[');
+    host[strcspn(host, "]")] = '\0';
+    BIO *file = BIO_new_file(cert_file, "r");
+    X509 *cert = file != NULL ? PEM_read_bio_X509(file, NULL, NULL, NULL) : NULL;
+    bool mismatch = cert != NULL && X509_check_ip_asc(cert, host, 0) != 1 &&
+                    X509_check_host(cert, host, 0, 0, NULL) != 1;
+    X509_free(cert);
+    BIO_free(file);
+    ERR_clear_error();
+    return mismatch;
 }

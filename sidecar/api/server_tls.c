@@ -25,6 +25,8 @@ static int give_password(char *buffer, int size, int writing, void *arg)
 
 static enum err_code apply_ca(SSL_CTX *context, const char *file, struct err *err)
 {
+    /* Loading only adds: a CA that was removed from the file would stay trusted after a reload. */
+    SSL_CTX_set_cert_store(context, X509_STORE_new());
     STACK_OF(X509_NAME) *names = SSL_load_client_CA_file(file);
     if (names == NULL || SSL_CTX_load_verify_locations(context, file, NULL) != 1) {
         sk_X509_NAME_pop_free(names, X509_NAME_free);

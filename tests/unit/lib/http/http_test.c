@@ -3,8 +3,6 @@
 #include <arpa/inet.h>
 #include <check.h>
 #include <errno.h>
-#include <netdb.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -89,7 +87,8 @@ static void answer(struct peer *peer)
     } else if (strstr(request, " /nonsense ") != NULL) {
         say(peer, "this is not HTTP at all\r\n\r\n");
     } else if (strstr(request, " /error ") != NULL) {
-        say(peer, "HTTP/1.1 503 No\r\nContent-Length: 8\r\nContent-Type: application/json\r\n\r\n"
+        say(peer, "HTTP/1.1 503 No\r\nRetry-After: 7\r\n"
+                  "Content-Length: 8\r\nContent-Type: application/json\r\n\r\n"
                   "{\"a\":1}\n");
     } else {
         say(peer, "HTTP/1.1 200 OK\r\nContent-Length: 5\r\nContent-Type: text/plain\r\n\r\nhello");
@@ -167,6 +166,7 @@ struct seen {
     char text[200]; /* lines joined by | */
     enum err_code code;
     int status;
+    int64_t retry_after_ms;
     size_t body_len;
     char body[100];
     char type[50];
@@ -219,6 +219,7 @@ static void on_done(void *arg, const struct http_result *result)
     seen->done++;
     seen->code = result->code;
     seen->status = result->status;
+    seen->retry_after_ms = result->retry_after_ms;
     seen->body_len = result->body_len;
     text_copy(seen->body, sizeof(seen->body), result->body);
     text_copy(seen->type, sizeof(seen->type), result->content_type);
@@ -260,6 +261,7 @@ START_TEST(responses)
     seen = get("/error", 1000);
     ck_assert_int_eq(seen.code, ERR_OK);
     ck_assert_int_eq(seen.status, 503);
+    ck_assert_int_eq(seen.retry_after_ms, 7000);
     ck_assert_str_eq(seen.body, "{\"a\":1}\n");
     ck_assert_int_eq(server.connections, 1);
     ck_assert_int_eq(server.requests, 2);
@@ -421,71 +423,6 @@ START_TEST(too_many)
 }
 END_TEST
 
-/* A name server that answers when the test says so: when the other end of the pipe is closed. */
-static int gate[2] = { -1, -1 };
-static atomic_int lookups;
-
-/* libcurl's look-ups come here instead of libc's. */
-int getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
-                struct addrinfo **ret_list)
-{
-    (void)hints;
-    static struct sockaddr_in6 address;
-    static struct addrinfo found;
-    char none;
-    atomic_fetch_add(&lookups, 1);
-    if (strcmp(name, "slow.test") == 0)
-        (void)!read(gate[0], &none, sizeof(none));
-    address = (struct sockaddr_in6){ .sin6_family = AF_INET6,
-                                     .sin6_addr = in6addr_loopback,
-                                     .sin6_port = htons((uint16_t)strtoul(service, NULL, 10)) };
-    found = (struct addrinfo){ .ai_family = AF_INET6,
-                               .ai_socktype = SOCK_STREAM,
-                               .ai_addrlen = sizeof(address),
-                               .ai_addr = (struct sockaddr *)&address };
-    *ret_list = &found;
-    atomic_fetch_sub(&lookups, 1);
-    return 0;
-}
-
-void freeaddrinfo(struct addrinfo *list)
-{
-    (void)list;
-}
-
-static void run_until_lookups(int n)
-{
-    struct mono end = mono_add(clock_mono(), 5000);
-    while (atomic_load(&lookups) != n) {
-        ck_assert_msg(mono_before(clock_mono(), end), "%d look-ups are under way, not %d",
-                      atomic_load(&lookups), n);
-        run_for(2);
-    }
-}
-
-/* A name server that does not answer blocks neither the loop nor the end of the call. */
-START_TEST(slow_name_server)
-{
-    char url[100];
-    (void)snprintf(url, sizeof(url), "http://slow.test:%d/ok", server.port);
-    struct seen seen = { 0 };
-    ck_assert_int_eq(pipe(gate), 0);
-    start(&seen, (struct http_request){ .url = url, .timeout_ms = 100 });
-    loop_run(loop);
-    ck_assert_int_eq(seen.code, ERR_UNREACHABLE);
-    seen = (struct seen){ 0 };
-    start(&seen, (struct http_request){ .url = url, .timeout_ms = 5000 });
-    run_until_lookups(2);
-    http_call_free(seen.call);
-    ck_assert_int_eq(get("/ok", 300).code, ERR_OK);
-    ck_assert_int_eq(atomic_load(&lookups), 2);
-    /* The look-ups that were left alone end: nothing of them is leaked. */
-    close(gate[1]);
-    run_until_lookups(0);
-    close(gate[0]);
-}
-END_TEST
-
 static struct seen post(const char *path)
 {
     struct seen seen = { 0 };
@@ -527,7 +464,6 @@ int main(void)
     tcase_add_test(tcase, free_in_line);
     tcase_add_test(tcase, cancel_and_release);
     tcase_add_test(tcase, too_many);
-    tcase_add_test(tcase, slow_name_server);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

@@ -1,0 +1,107 @@
+/* Hands a prepared call to libcurl once the address of its host is known. */
+#include "base/clean.h"
+#include "base/clock.h"
+#include "http_internal.h"
+#include "lookup.h"
+
+enum {
+    REFRESH_WAIT_MS = 100,  /* for a newer address when an older one is known */
+    REFRESH_SHARE = 4,      /* that wait takes at most a quarter of the connect timeout */
+    LOOKUP_WAIT_MS = 60000, /* for a request without a timeout */
+};
+
+/* The wait for DNS counts towards the timeouts. 0 means no timeout. */
+static long remaining_ms(const struct http_call *call, int64_t timeout_ms)
+{
+    if (timeout_ms <= 0)
+        return (long)timeout_ms;
+    int64_t left = timeout_ms - mono_diff(clock_mono(), call->started);
+    return left > 0 ? (long)left : 1L;
+}
+
+static void transfer(struct http_call *call)
+{
+    curl_easy_setopt(call->easy, CURLOPT_TIMEOUT_MS, remaining_ms(call, call->timeout_ms));
+    curl_easy_setopt(call->easy, CURLOPT_CONNECTTIMEOUT_MS,
+                     remaining_ms(call, call->connect_timeout_ms));
+    if (curl_multi_add_handle(call->http->multi, call->easy) != CURLM_OK)
+        http_call_reject(call, ERR_INVALID, "this request cannot be made");
+}
+
+/* The URL keeps its host name, so the certificate is verified against the name. */
+static void end_wait(void *arg)
+{
+    struct http_call *call = arg;
+    const struct host_port *target = &call->target;
+    struct resolution found = resolver_get(call->http->resolver, target);
+    auto_text struct text text = text_new(LOOKUP_TEXT_MAX + 2 * LIMIT_URL);
+    call->dns_wait = source_free(call->dns_wait);
+    if (found.addresses[0] == '\0') {
+        text_addf(&text, "could not resolve %s: %s", target->host, found.error);
+        http_call_reject(call, ERR_UNREACHABLE, text_str(&text));
+        return;
+    }
+    /* "+" lets the entry expire from libcurl's cache. */
+    text_addf(&text, "+%s:%s:%s", target->host, target->port, found.addresses);
+    call->addresses = curl_slist_append(NULL, text_str(&text));
+    curl_easy_setopt(call->easy, CURLOPT_RESOLVE, call->addresses);
+    transfer(call);
+}
+
+static int64_t dns_wait_ms(const struct http_call *call, bool known)
+{
+    int64_t ms = call->connect_timeout_ms > 0 ? call->connect_timeout_ms : LOOKUP_WAIT_MS;
+    if (call->timeout_ms > 0 && call->timeout_ms < ms)
+        ms = call->timeout_ms;
+    if (!known)
+        return ms;
+    return ms / REFRESH_SHARE < REFRESH_WAIT_MS ? ms / REFRESH_SHARE : REFRESH_WAIT_MS;
+}
+
+void http_dispatch(struct http_call *call, const struct http_request *request)
+{
+    struct http *http = call->http;
+    call->started = clock_mono();
+    call->timeout_ms = request->timeout_ms;
+    call->connect_timeout_ms =
+        request->connect_timeout_ms > 0 ? request->connect_timeout_ms : request->timeout_ms;
+    if (!host_port_from_url(request->url, &call->target) || !host_needs_lookup(call->target.host)) {
+        transfer(call); /* libcurl reports a malformed URL */
+        return;
+    }
+    resolver_refresh(http->resolver, &call->target);
+    struct resolution found = resolver_get(http->resolver, &call->target);
+    if (!found.pending) {
+        end_wait(call);
+        return;
+    }
+    call->dns_wait = loop_timer(http->loop, end_wait, call);
+    source_arm_in(call->dns_wait, dns_wait_ms(call, found.addresses[0] != '\0'));
+}
+
+void http_dispatch_resolved(void *arg)
+{
+    struct http *http = arg;
+    for (struct http_call *call = http->first; call != NULL; call = call->next)
+        if (call->dns_wait != NULL && !resolver_get(http->resolver, &call->target).pending)
+            end_wait(call);
+}
+
+void http_set_local(struct http *http, const char *url)
+{
+    struct host_port target;
+    if (host_port_from_url(url, &target))
+        resolver_set_local(http->resolver, &target);
+}
+
+void http_set_hosts(struct http *http, http_hosts_fn *hosts, void *arg)
+{
+    resolver_set_hosts(http->resolver, hosts, arg);
+}
+
+void http_resolve_ahead(struct http *http, const char *url)
+{
+    struct host_port target;
+    if (host_port_from_url(url, &target) && host_needs_lookup(target.host))
+        resolver_refresh(http->resolver, &target);
+}

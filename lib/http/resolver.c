@@ -1,0 +1,203 @@
+#include "resolver.h"
+
+#include <curl/curl.h>
+#include <netdb.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "lookup.h"
+
+enum {
+    NAMES_MAX = 64,
+    FRESH_MS = 5000,  /* a recreated pod has a new address */
+    SUSPECT_MS = 250, /* replaces FRESH_MS after a failed connection */
+    PROMPT_MS = 100,  /* a look-up that has run for longer is not awaited if addresses are known */
+};
+
+struct name {
+    struct resolver *resolver;
+    char host[LIMIT_URL];
+    char addresses[LOOKUP_TEXT_MAX]; /* of the last successful look-up */
+    int error;                       /* of the last look-up */
+    bool suspect;
+    struct lookup *lookup; /* NULL: none is running */
+    struct mono started, finished, used;
+};
+
+struct resolver {
+    struct loop *loop;
+    loop_fn *changed;
+    void *arg;
+    struct host_port local;
+    http_hosts_fn *hosts;
+    void *hosts_arg;
+    size_t n;
+    struct name *names[NAMES_MAX];
+};
+
+static bool copy_part(CURLU *url, CURLUPart part, char *to, size_t size)
+{
+    char *value = NULL;
+    bool ok = curl_url_get(url, part, &value, CURLU_DEFAULT_PORT) == CURLUE_OK &&
+              text_copy(to, size, value);
+    curl_free(value);
+    return ok;
+}
+
+bool host_port_from_url(const char *url, struct host_port *ret_target)
+{
+    CURLU *parsed = curl_url();
+    char scheme[sizeof("https")];
+    bool ok = curl_url_set(parsed, CURLUPART_URL, url, CURLU_GUESS_SCHEME) == CURLUE_OK &&
+              copy_part(parsed, CURLUPART_SCHEME, scheme, sizeof(scheme)) &&
+              text_starts_with(scheme, "http") &&
+              copy_part(parsed, CURLUPART_HOST, ret_target->host, sizeof(ret_target->host)) &&
+              copy_part(parsed, CURLUPART_PORT, ret_target->port, sizeof(ret_target->port));
+    curl_url_cleanup(parsed);
+    return ok;
+}
+
+bool host_needs_lookup(const char *host)
+{
+    const char *dot = strrchr(host, '.');
+    return host[0] != '[' && !text_is_address(host) &&
+           strcasecmp(dot != NULL ? dot + 1 : host, "localhost") != 0;
+}
+
+struct resolver *resolver_new(struct loop *loop, loop_fn *changed, void *arg)
+{
+    struct resolver *resolver = mem_struct(struct resolver);
+    *resolver = (struct resolver){ .loop = loop, .changed = changed, .arg = arg };
+    return resolver;
+}
+
+void resolver_free(struct resolver *resolver)
+{
+    for (size_t i = 0; i < resolver->n; i++) {
+        lookup_free(resolver->names[i]->lookup);
+        free(resolver->names[i]);
+    }
+    free(resolver);
+}
+
+void resolver_set_local(struct resolver *resolver, const struct host_port *target)
+{
+    resolver->local = *target;
+}
+
+void resolver_set_hosts(struct resolver *resolver, http_hosts_fn *hosts, void *arg)
+{
+    resolver->hosts = hosts;
+    resolver->hosts_arg = arg;
+}
+
+/* NULL: DNS decides. */
+static const char *fixed_address(const struct resolver *resolver, const struct host_port *target)
+{
+    if (strcasecmp(resolver->local.host, target->host) == 0 &&
+        strcmp(resolver->local.port, target->port) == 0)
+        return "127.0.0.1";
+    return resolver->hosts != NULL ? resolver->hosts(resolver->hosts_arg, target->host) : NULL;
+}
+
+static struct name *find(const struct resolver *resolver, const char *host)
+{
+    for (size_t i = 0; i < resolver->n; i++)
+        if (strcasecmp(resolver->names[i]->host, host) == 0)
+            return resolver->names[i];
+    return NULL;
+}
+
+/* Entries with a running look-up are not evicted, which bounds the number of threads. */
+static struct name *least_recently_used(const struct resolver *resolver)
+{
+    struct name *oldest = NULL;
+    for (size_t i = 0; i < resolver->n; i++) {
+        struct name *name = resolver->names[i];
+        if (name->lookup == NULL && (oldest == NULL || mono_before(name->used, oldest->used)))
+            oldest = name;
+    }
+    return oldest;
+}
+
+static struct name *find_or_add(struct resolver *resolver, const char *host)
+{
+    struct name *name = find(resolver, host);
+    if (name != NULL)
+        return name;
+    if (resolver->n < NAMES_MAX)
+        name = resolver->names[resolver->n++] = mem_struct(struct name);
+    else
+        name = least_recently_used(resolver);
+    if (name != NULL) {
+        *name = (struct name){ .resolver = resolver };
+        (void)text_copy(name->host, sizeof(name->host), host);
+    }
+    return name;
+}
+
+static void on_lookup(void *arg, const struct lookup_result *result)
+{
+    struct name *name = arg;
+    bool known = name->addresses[0] != '\0';
+    if (known && result->error != 0 && name->error == 0)
+        log_warn("dns: could not resolve %s: %s; using the last known address %s", name->host,
+                 gai_strerror(result->error), name->addresses);
+    if (known && result->error == 0 && name->error != 0)
+        log_info("dns: %s resolves again", name->host);
+    if (result->error == 0)
+        (void)text_copy(name->addresses, sizeof(name->addresses), result->addresses);
+    name->error = result->error;
+    name->suspect = false;
+    name->finished = clock_mono();
+    name->lookup = lookup_free(name->lookup);
+    name->resolver->changed(name->resolver->arg);
+}
+
+void resolver_refresh(struct resolver *resolver, const struct host_port *target)
+{
+    struct name *name =
+        fixed_address(resolver, target) != NULL ? NULL : find_or_add(resolver, target->host);
+    if (name == NULL)
+        return;
+    name->used = clock_mono();
+    bool recent = mono_diff(name->used, name->finished) < (name->suspect ? SUSPECT_MS : FRESH_MS);
+    if (name->lookup != NULL || (recent && name->addresses[0] != '\0'))
+        return;
+    name->started = name->used;
+    name->lookup = lookup_start(resolver->loop, name->host, on_lookup, name);
+    if (name->lookup == NULL)
+        name->error = EAI_SYSTEM;
+}
+
+struct resolution resolver_get(struct resolver *resolver, const struct host_port *target)
+{
+    const char *fixed = fixed_address(resolver, target);
+    if (fixed != NULL)
+        return (struct resolution){ .addresses = fixed, .error = "the host has no address yet" };
+    const struct name *name = find(resolver, target->host);
+    if (name == NULL)
+        return (struct resolution){ .addresses = "", .error = "too many look-ups are running" };
+    bool prompt = name->error == 0 && mono_diff(clock_mono(), name->started) < PROMPT_MS;
+    return (struct resolution){
+        .addresses = name->addresses,
+        .error = name->lookup != NULL ? "DNS has not responded yet" : gai_strerror(name->error),
+        .pending = name->lookup != NULL && (prompt || name->addresses[0] == '\0'),
+    };
+}
+
+void resolver_unreachable(struct resolver *resolver, const struct host_port *target)
+{
+    struct name *name =
+        fixed_address(resolver, target) != NULL ? NULL : find(resolver, target->host);
+    if (name == NULL)
+        return;
+    name->suspect = true;
+    /* The name was deleted and its host is gone: the address may be assigned to another host. */
+    if (name->error == EAI_NONAME || name->error == EAI_NODATA)
+        name->addresses[0] = '\0';
+}
