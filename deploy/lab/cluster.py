@@ -59,6 +59,7 @@ class Node:
         command = ["pgvigil-sidecar"] + (["--witness"] if self.witness else []) + ["/etc/pgvigil/pgvigil.yml"]
         options = ["--cap-add", "SYS_PTRACE"] if os.environ.get("LAB_TRACE") else []
         options += ["-e", f"PGVIGIL_GRACE={self.cluster.grace}"] if self.cluster.grace else []
+        options += self.cluster.docker_options
         docker("create", "--name", self.container, "--hostname", self.name, "--network", self.cluster.network,
                "--ip", self.ip, "--label", f"pgvigil={self.cluster.name}", "--shm-size", "256m",
                "-v", f"{self.volume}:{DATA}", *options, self.cluster.image, *command)
@@ -263,7 +264,8 @@ class Cluster:
     """`data` data nodes n1, n2 …, and a witness w; a network of its own. disk_mb: small disks, lost when a node stops.
     grace: the seconds from a stop to the kill that the nodes are told of, where it is not the guard's default."""
 
-    def __init__(self, name, lane=0, data=2, ttl=10, dcs=None, image=IMAGE, edit=None, disk_mb=None, grace=None):
+    def __init__(self, name, lane=0, data=2, ttl=10, dcs=None, image=IMAGE, edit=None, disk_mb=None, grace=None,
+                 docker_options=()):
         self.name = name
         self.image = image
         self.network = name
@@ -271,6 +273,7 @@ class Cluster:
         self.ttl = ttl
         self.dcs = dcs or {}
         self.edit = edit
+        self.docker_options = docker_options
         self.disk_mb = disk_mb
         self.grace = grace
         self.nodes = [Node(self, f"n{i + 1}", i + 1, False) for i in range(data)]

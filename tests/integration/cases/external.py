@@ -1,6 +1,7 @@
 """External etcd (`etcd3:`), and an etcd whose database is full (E5)."""
 import io
 import os
+import re
 import signal
 import subprocess
 import tarfile
@@ -9,7 +10,8 @@ import tempfile
 from lab.cluster import wait_for
 from lab.docker import CommandFailed, docker, run
 
-from . import case, now, within
+from . import case, now, unharmed, within
+from .fixtures import wait_renewals
 
 CERTS = "/etc/pgvigil/etcd"
 
@@ -52,7 +54,7 @@ def put_files(container, files):
 class ExternalEtcd:
     """One etcd of its own with TLS and, once they are enabled, users."""
 
-    def __init__(self, cluster, quota):
+    def __init__(self, cluster, quota, options=()):
         self.cluster = cluster
         self.container = f"{cluster.name}-etcd"
         self.ip = f"{cluster.subnet}.50"
@@ -64,7 +66,7 @@ class ExternalEtcd:
                "--name=lab", "--data-dir=/tmp/etcd", f"--listen-client-urls={self.url}",
                f"--advertise-client-urls={self.url}", f"--cert-file={CERTS}/server.pem",
                f"--key-file={CERTS}/server.key", f"--quota-backend-bytes={quota}", "--log-level=warn",
-               "--heartbeat-interval=50", "--election-timeout=500")
+               "--heartbeat-interval=50", "--election-timeout=500", *options)
         put_files(self.container, self.files)
         docker("start", self.container)
         wait_for("the external etcd", lambda: "true" in self.ctl("endpoint", "health", "-w", "json"), 30)
@@ -86,13 +88,13 @@ class ExternalEtcd:
                f"--cacert={CERTS}/ca.pem --user=root:lab-root user passwd demo --interactive=false")
 
 
-def up_external(context, quota=2 << 30, ttl=3):
+def up_external(context, quota=2 << 30, ttl=3, options=()):
     def edit(node, config):
         del config["pgvigil"]["etcd"]
         config["etcd3"] = {"hosts": [f"{node.cluster.subnet}.50:2379"], "protocol": "https",
                            "cacert": f"{CERTS}/ca.pem", "username": "demo", "password": "lab-demo"}
     cluster = context.make(ttl=ttl, edit=edit)
-    etcd = ExternalEtcd(cluster, quota)
+    etcd = ExternalEtcd(cluster, quota, options)
     etcd.protect()
     for node in cluster.data:
         put_files(node.container, {"ca.pem": etcd.files["ca.pem"]})
@@ -127,6 +129,27 @@ def external(context):
     writer.wait_writes(30, after=now() + cluster.ttl)  # an earlier commit may be of a lease that is running out (L2)
     context.settle()
     return within("write gap", gap, 3.0)  # the bound itself is the business of postmaster-killed
+
+
+def lease_warnings(node):
+    return re.findall(r"(?:WARN|ERROR) +\S+ lease: .*", node.logs())
+
+
+@case("external-etcd-token-expires")
+def token_expires(context):
+    """Tokens expire every 2 s and the auth store changes: each renewal logs in again, and none is lost."""
+    jwt = f"--auth-token=jwt,priv-key={CERTS}/server.key,sign-method=RS256,ttl=2s"
+    cluster, etcd = up_external(context, ttl=10, options=[jwt])
+    writer = context.load()
+    primary = cluster.leader()
+    postmaster, began, before = primary.postmaster(), now(), lease_warnings(primary)
+    wait_renewals(primary, 3)
+    etcd.ctl("role", "add", "another")
+    wait_renewals(primary, 3)
+    assert lease_warnings(primary) == before, lease_warnings(primary)[len(before):]
+    result = unharmed(writer, primary, postmaster, began)
+    assert context.settle() is primary
+    return result
 
 
 def said_everywhere(cluster):

@@ -1,0 +1,152 @@
+"""Members that address each other by name while DNS is down or slow."""
+import signal
+import socket
+import struct
+import threading
+
+from lab.cluster import wait_for
+from lab.docker import docker, host_path
+
+from . import case, now, unharmed
+from .external import CERTS, put_files
+from .fixtures import Authority, scratch, wait_renewals
+from .sidecar import SIDECAR
+
+
+def name_of(node):
+    return f"{node.name}.pgvigil.test"
+
+
+class NameServer:
+    """Answers for the nodes on the gateway address of the cluster's network. delay None: drops every query."""
+
+    def __init__(self, cluster):
+        self.addresses = {name_of(node): node.ip for node in cluster.nodes}
+        self.delay = 0
+        self.impaired = 0
+        self.closing = threading.Event()
+        self.socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        self.socket.bind((f"{cluster.subnet}.1", 53))
+        self.socket.settimeout(0.2)
+        self.thread = threading.Thread(target=self.serve, daemon=True)
+        self.thread.start()
+
+    def close(self):
+        self.closing.set()
+        self.thread.join()
+        self.socket.close()
+
+    def serve(self):
+        while not self.closing.is_set():
+            try:
+                query, client = self.socket.recvfrom(1500)
+            except TimeoutError:
+                continue
+            delay = self.delay
+            self.impaired += delay != 0
+            if delay is not None:
+                threading.Thread(target=self.answer, args=(query, client, delay), daemon=True).start()
+
+    def answer(self, query, client, delay):
+        labels, at = [], 12
+        while query[at]:
+            labels.append(query[at + 1:at + 1 + query[at]].decode())
+            at += 1 + query[at]
+        address = self.addresses.get(".".join(labels).lower())
+        record = b""
+        if address and query[at + 1:at + 3] == b"\0\1":  # type A
+            record = struct.pack("!HHHIH", 0xC00C, 1, 1, 5, 4) + socket.inet_aton(address)
+        header = struct.pack("!HHHHH", 0x8580 if address else 0x8583, 1, bool(record), 0, 0)
+        if not self.closing.wait(delay):
+            self.socket.sendto(query[:2] + header + query[12:at + 5] + record, client)
+
+
+def up_with_names(context, tls=False):
+    """tls: etcd gets certificates that name neither localhost nor 127.0.0.1."""
+    scheme = "https" if tls else "http"
+
+    def edit(node, config):
+        config["restapi"]["connect_address"] = f"{name_of(node)}:8008"
+        if not node.witness:
+            config["postgresql"]["connect_address"] = f"{name_of(node)}:5432"
+        etcd = config["pgvigil"]["etcd"]
+        for member, voter in zip(etcd["members"], node.cluster.voters):
+            host = name_of(voter)
+            member.update(peer_url=f"{scheme}://{host}:2380", client_url=f"{scheme}://{host}:2379",
+                          api_url=f"http://{host}:8008")
+        if tls:
+            etcd.update(ca=f"{CERTS}/ca.pem", cert=f"{CERTS}/server.pem", key=f"{CERTS}/server.key")
+
+    resolv = scratch(context) / "resolv.conf"
+    resolv.touch()
+    resolv.chmod(0o644)
+    cluster = context.make(ttl=6, edit=edit, docker_options=["-v", f"{host_path(resolv)}:/etc/resolv.conf:ro"])
+    resolv.write_text(f"nameserver {cluster.subnet}.1\n")
+    server = NameServer(cluster)
+    context.more.append(server.close)
+    if tls:
+        authority = Authority(context)
+        for node in cluster.nodes:
+            put_files(node.container, authority.issue(f"DNS:{name_of(node)},IP:{node.ip}"))
+        cluster.etcd = lambda *argv: cluster.witness.exec(
+            "etcdctl", f"--endpoints=https://{cluster.witness.ip}:2379", f"--cacert={CERTS}/ca.pem",
+            f"--cert={CERTS}/server.pem", f"--key={CERTS}/server.key", *argv)
+    cluster.start()
+    primary = cluster.wait_healthy()
+    return server, primary, next(node for node in cluster.data if node is not primary)
+
+
+@case("dns-down-standby-frozen", short=True)
+def down_and_frozen(context):
+    """DNS is down and the standby's node, the raft leader, freezes: the primary keeps its lease and takes writes."""
+    server, primary, standby = up_with_names(context)
+    writer = context.load()
+    postmaster = primary.postmaster()
+    context.cluster.move_raft_leader(standby)
+    server.delay = None
+    wait_renewals(primary, 4)  # longer than an address is cached
+    docker("pause", standby.container)
+    try:
+        wait_renewals(primary, 6)
+        writer.wait_writes(20)
+        assert primary.postmaster() == postmaster, "the primary was restarted"
+    finally:
+        docker("unpause", standby.container)
+    assert server.impaired
+    server.delay = 0
+    assert context.settle() is primary
+
+
+@case("dns-down-sidecar-restarted-tls")
+def down_and_restarted(context):
+    """A sidecar that starts without DNS reaches its own etcd over TLS and adopts the running primary."""
+    server, primary, _ = up_with_names(context, tls=True)
+    writer = context.load()
+    wait_renewals(primary, 4)
+    postmaster, began = primary.postmaster(), now()
+    server.delay = None
+    assert primary.signal(SIDECAR, signal.SIGKILL) == 1
+    wait_renewals(primary, 6)
+    result = unharmed(writer, primary, postmaster, began)
+    assert server.impaired
+    server.delay = 0
+    assert context.settle() is primary
+    return result
+
+
+@case("dns-slow-node-restarted")
+def slow(context):
+    """Every look-up takes 5 s: a restarted node starts PostgreSQL and becomes the synchronous standby again."""
+    server, primary, standby = up_with_names(context)
+    context.load()
+    postmaster = primary.postmaster()
+    server.delay = 5
+    standby.stop()
+    wait_for("the standby has left /sync", lambda: not context.cluster.sync_standbys(), 20, 0.3)
+    began = now()
+    standby.start()
+    wait_for("PostgreSQL on the restarted node", lambda: standby.sql("SELECT 1"), 30, 0.3)
+    started = now() - began
+    assert context.settle(timeout=60) is primary and primary.postmaster() == postmaster
+    assert server.impaired
+    return f"PostgreSQL after {started:.1f} s, synchronous after {now() - began:.1f} s"
