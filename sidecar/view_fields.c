@@ -87,6 +87,7 @@ static const struct field pg_fields[] = {
     AT(struct pg_view, FIELD_BOOL, rewinding),
     AT(struct pg_view, FIELD_BOOL, restoring),
     AT(struct pg_view, FIELD_UNSIGNED, start_failures),
+    AT(struct pg_view, FIELD_BOOL, fallback_due),
     AT(struct pg_view, FIELD_MONO, state_since),
     TEXT_AT(struct pg_view, upstream),
     AT(struct pg_view, FIELD_BOOL, streaming),

@@ -104,7 +104,8 @@ static bool asked_for(const struct view *view)
 {
     bool replaced = view->pg.was_primary && view->pg.clean_stop && view_other_leads(view) &&
                     history_against_leader(view) == HISTORY_SAME;
-    return view_failover_due(view) || view->orders.restart || view->orders.reinit || replaced;
+    return view_failover_due(view) || view->orders.restart || view->orders.reinit || replaced ||
+           view->pg.fallback_due;
 }
 
 /* L8: in pause nobody races, and nothing is started or stopped. What runs is looked after as ever: S5 has

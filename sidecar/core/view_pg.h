@@ -53,6 +53,7 @@ struct pg_view {
     bool rewinding;   /* PG_DOWN: a pg_rewind began here and did not end: only a clone may go on */
     bool restoring;   /* PG_DOWN: a new cluster's restored data have not come to their end */
     unsigned start_failures; /* starts in a row that ended before the server answered */
+    bool fallback_due; /* the last start failed, and a fallback configuration is yet to be tried */
     struct mono state_since;
     char upstream[LIMIT_NAME]; /* standby: member that primary_conninfo names; "" none */
     bool streaming;            /* standby: the WAL receiver streams */

@@ -145,7 +145,8 @@ static void handle_failure(void *arg)
     /* Settings that changed meanwhile have not been tried. A restored backup has another cluster's. */
     if (!json_equal(attempt, wanted) || postgres->look.found.dir.restoring)
         return;
-    if (!hba_start_failed(postgres, reason) && !revert_more(postgres, reason))
+    fallback->due = hba_start_failed(postgres, reason) || revert_more(postgres, reason);
+    if (!fallback->due)
         hba_try_again(postgres);
 }
 
@@ -247,6 +248,7 @@ void fallback_starting(struct postgres *postgres)
     fallback->attempt = wanted_parameters(postgres);
     fallback->substituted = scope_in_use(postgres) != REVERT_NONE;
     fallback->reconciled = true;
+    fallback->due = false;
 }
 
 static void record_start(struct postgres *postgres)

@@ -16,6 +16,7 @@ struct fallback {
     bool reconciled;  /* `saved` has been checked against a running server */
     bool inherited;   /* `saved` was just loaded; whether the server still runs is not known */
     bool failed;      /* a start has failed, and the guard may still report why */
+    bool due;         /* the next start uses something that has not been tried */
     struct source *patience;
     struct source *saving;
     struct mono save_after;

@@ -475,6 +475,7 @@ void postgres_fill(struct postgres *postgres, struct view *view)
     }
     pg.state_since = postgres->state_since;
     pg.start_failures = postgres->lives.failures;
+    pg.fallback_due = postgres->fallback.due;
     pg.ssn_disk = postgres->ssn_disk;
     pg.ssn_disk_names = postgres->ssn_disk_names;
     pg.pending_reload = can_reload(postgres) && (postgres->files_differ || postgres->reload_due);

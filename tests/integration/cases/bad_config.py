@@ -89,6 +89,9 @@ def probe_failing(context):
     """Members whose probe query keeps failing become unready and raise an alarm, and recover with it."""
     cluster, primary, _ = start(context)
     primary.sql("alter function pg_control_recovery rename to renamed")
+    on_all(cluster, "the new name", lambda n: n.sql("select renamed()"))
+    for node in cluster.data:  # an open session keeps its prepared statement
+        node.sql("select pg_terminate_backend(pid) from pg_stat_activity where application_name = 'pgvigil'")
     on_all(cluster, "the alarm", lambda n: "probe-failing" in n.alarms())
     assert [node.rest("/readiness")[0] for node in cluster.data] == [503, 503]
     primary.sql("alter function renamed rename to pg_control_recovery")
@@ -124,6 +127,24 @@ def typo_rewind(context):
     primary.start()
     wait_for("the clone", lambda: primary.rest("/replica")[0] == 200, 60, 0.3)
     assert "config-rejected" in primary.alarms()
+    context.settle()
+
+
+@case("config-restart-paused")
+def restart_paused(context):
+    """A requested restart falls back even in pause, and a corrected value takes effect with the next one."""
+    cluster, primary, _ = start(context)
+    set_parameters(cluster, shared_preload_libraries=TYPO)
+    assert primary.rest("/config", "PATCH", {"pause": True})[0] == 200
+    on_all(cluster, "the pause", lambda n: n.rest("/patroni")[1].get("pause"))
+    primary.rest("/restart", "POST", {}, timeout=60)
+    wait_for("the fallback", lambda: set(primary.alarms()) == {"config-rejected"}, 30)
+    context.writer.wait_writes(30)
+    patch(primary, parameters={"shared_preload_libraries": "pg_stat_statements"})
+    wait_for("a pending restart", lambda: primary.rest("/patroni")[1].get("pending_restart"), 30)
+    assert primary.rest("/restart", "POST", {}, timeout=60)[0] == 200
+    assert primary.sql("show shared_preload_libraries") == [("pg_stat_statements",)]
+    assert "config-rejected" not in primary.alarms()
     context.settle()
 
 

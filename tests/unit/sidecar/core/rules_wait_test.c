@@ -214,6 +214,18 @@ START_TEST(starting)
 }
 END_TEST
 
+START_TEST(fallback_in_pause)
+{
+    struct view view;
+    view_of_lost_postmaster(&view);
+    view.policy.pause = true;
+    view.pg.start_failures = 1;
+    DECIDES(&view, "pause", ACT_WAIT);
+    view.pg.fallback_due = true;
+    DECIDES(&view, "restart-in-place", ACT_START_PRIMARY);
+}
+END_TEST
+
 START_TEST(reload_without_session)
 {
     struct view view;
@@ -411,6 +423,7 @@ int main(void)
     tcase_add_test(tests, not_foreign);
     tcase_add_test(tests, stopping);
     tcase_add_test(tests, starting);
+    tcase_add_test(tests, fallback_in_pause);
     tcase_add_test(tests, reload_without_session);
     tcase_add_test(tests, starting_too_long);
     tcase_add_test(tests, starting_behind_another);
