@@ -316,8 +316,19 @@ data:
     SET log_min_error_statement = 'panic';
     SELECT format('CREATE ROLE %I', :'name') WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = :'name') \gexec
     ALTER ROLE :"name" LOGIN PASSWORD :'password';
-    SELECT format('CREATE DATABASE %I OWNER %I', :'db', :'name')
+    SELECT format('DROP DATABASE %I WITH (FORCE)', datname)
+      FROM pg_database d JOIN pg_db_role_setting s ON s.setdatabase = d.oid AND s.setrole = 0
+      WHERE datname = :'db' AND datconnlimit = 0 AND 'pgvigil.first=partial' = ANY (setconfig) \gexec
+    SELECT format('CREATE DATABASE %I OWNER %I CONNECTION LIMIT 0', :'db', :'name')
       WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = :'db') \gexec
+    \connect :"db"
+    SELECT current_setting('pgvigil.first', true) IS DISTINCT FROM 'done' AS due \gset
+    \if :due
+    BEGIN;
+    SELECT format('ALTER DATABASE %I SET pgvigil.first = done; ALTER DATABASE %1$I CONNECTION LIMIT %s',
+      datname, coalesce(nullif(datconnlimit, 0), -1)) FROM pg_database WHERE datname = :'db' \gexec
+    COMMIT;
+    \endif
     SQL
 
 ---
@@ -333,7 +344,8 @@ metadata:
     app.kubernetes.io/version: "0.1.0"
     helm.sh/chart: pgvigil-0.1.0
   annotations:
-    pgvigil/revision: "4182836448bb9908"
+    pgvigil/revision: "ea2d464b2020ef6b"
+    pgvigil/bootstrap: "aa9ad06c6c69b2b7"
 data:
   config.yml: |
     maximum_lag_on_failover: 1048576
@@ -628,7 +640,7 @@ metadata:
     app.kubernetes.io/version: "0.1.0"
     helm.sh/chart: pgvigil-0.1.0
   annotations: 
-    pgvigil/revision: 4182836448bb9908
+    pgvigil/revision: ea2d464b2020ef6b
     pgvigil/template: a7aca22246fb1752
 spec:
   replicas: 1
@@ -804,7 +816,7 @@ metadata:
     app.kubernetes.io/version: "0.1.0"
     helm.sh/chart: pgvigil-0.1.0
   annotations:
-    pgvigil/revision: "4182836448bb9908"
+    pgvigil/revision: "ea2d464b2020ef6b"
 spec:
   serviceName: db
   replicas: 2
@@ -976,7 +988,7 @@ spec:
             - {name: shm, mountPath: /dev/shm}
             - {name: socket, mountPath: /var/run/postgresql}
             - {name: data, mountPath: /var/lib/postgresql/data}
-            - {name: config, mountPath: /etc/pgvigil/first.sh, subPath: first.sh, readOnly: true}
+            - {name: config, mountPath: /etc/pgvigil, readOnly: true}
             - {name: app, mountPath: /etc/pgvigil/app, readOnly: true}
             - {name: run, mountPath: /etc/passwd, subPath: passwd, readOnly: true}
             - {name: run, mountPath: /etc/group, subPath: group, readOnly: true}
