@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "controller/controller_internal.h"
+#include "controller/core/hosts.h"
 #include "controller/fleet.h"
 #include "controller/values.h"
 
@@ -248,6 +249,18 @@ static void build_store(struct controller *controller, struct http_tls *tls)
     controller->store = store_new(&store);
 }
 
+static const char *member_address(void *arg, const char *host)
+{
+    struct controller *controller = arg;
+    const char *address =
+        hosts_address(&controller->pods.pods, text_str(&controller->domain), host);
+    if (address == NULL || strchr(address, ':') == NULL)
+        return address;
+    text_clear(&controller->address);
+    text_addf(&controller->address, "[%s]", address);
+    return text_str(&controller->address);
+}
+
 /* Own files of external etcd come before the release's client certificate. */
 static enum err_code build_etcd(struct controller *controller, struct err *err)
 {
@@ -256,6 +269,9 @@ static enum err_code build_etcd(struct controller *controller, struct err *err)
                                           .cert = options->etcd_cert,
                                           .key = options->etcd_key };
     controller->etcd_http = http_new(controller->loop, ETCD_DEAD_PEER_MS);
+    text_addf(&controller->domain, ".%s.%s.svc.%s", options->release, controller->ns,
+              options->cluster_domain);
+    http_set_hosts(controller->etcd_http, member_address, controller);
     if (options->etcd_ca == NULL && options->certificates != CERTIFICATES_OFF)
         return ERR_OK;
     struct http_tls *tls;
@@ -384,6 +400,8 @@ enum err_code controller_new(struct loop *loop, const struct options *options,
     controller->loop = loop;
     controller->options = options;
     controller->service = text_new(LIMIT_KUBE_NAME);
+    controller->domain = text_new(LIMIT_URL);
+    controller->address = text_new(LIMIT_URL);
     controller->cycle = loop_defer(loop, on_cycle, controller);
     controller->tick = loop_timer(loop, on_tick, controller);
     controller->end = loop_timer(loop, on_end, controller);
@@ -440,6 +458,8 @@ struct controller *controller_free(struct controller *controller)
     source_free(controller->tick);
     source_free(controller->end);
     text_done(&controller->service);
+    text_done(&controller->domain);
+    text_done(&controller->address);
     free(controller);
     return NULL;
 }

@@ -21,6 +21,8 @@ struct controller {
     const char *ns; /* Kubernetes' */
     struct http *kube_http;
     struct http *etcd_http;
+    struct text domain;  /* of the members' host names */
+    struct text address; /* the last one handed to etcd_http */
     struct kube *kube;
     struct secrets *secrets;
     struct http_tls *etcd_tls;
