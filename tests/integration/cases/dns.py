@@ -81,7 +81,8 @@ def up_with_names(context, tls=False):
     resolv.touch()
     resolv.chmod(0o644)
     cluster = context.make(ttl=6, edit=edit, docker_options=["-v", f"{host_path(resolv)}:/etc/resolv.conf:ro"])
-    resolv.write_text(f"nameserver {cluster.subnet}.1\n")
+    # With the default timeout of 5 s, a response that takes 5 s would be accepted or discarded at random.
+    resolv.write_text(f"nameserver {cluster.subnet}.1\noptions timeout:6\n")
     server = NameServer(cluster)
     context.more.append(server.close)
     if tls:

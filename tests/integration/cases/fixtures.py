@@ -1,4 +1,5 @@
 """Files, certificates and waits that the network cases share."""
+import itertools
 import pathlib
 import re
 import shutil
@@ -24,7 +25,7 @@ def wait_renewals(primary, count):
     def renewed():
         found = re.search(r"^pgvigil_lease_left_seconds\{.*\} (\S+)$", primary.rest("/metrics")[1], re.MULTILINE)
         seen.append(float(found.group(1)) if found else 0)
-        return sum(after > before for before, after in zip(seen, seen[1:])) >= count
+        return sum(after > before for before, after in itertools.pairwise(seen)) >= count
     wait_for(f"{count} lease renewals on {primary}", renewed, count * primary.cluster.ttl, 0.2)
 
 
