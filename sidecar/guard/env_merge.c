@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "sidecar/guard/env_filter.h"
+#include "base/env_filter.h"
 
 /* The entry of that name among the first `n`, else a new entry. */
 static char **entry(struct env_merge *merge, size_t n, const char *variable)

@@ -7,10 +7,10 @@
 #include <sys/wait.h>
 
 #include "base/clean.h"
+#include "base/env_filter.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "sidecar/guard/env_filter.h"
 
 enum { RETRY_MS = 50, MAX_ENV = 16, ENV_MAX_BYTES = LIMIT_FRAME * 3 / 4, LINE_MAX_BYTES = 1024 };
 

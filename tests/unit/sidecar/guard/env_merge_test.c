@@ -5,8 +5,8 @@
 #include <check.h>
 #include <stdint.h>
 
+#include "base/env_filter.h"
 #include "base/text.h"
-#include "sidecar/guard/env_filter.h"
 
 static const char *const own[] = { "PATH=/image", "A=guard",
                                    "AB=guard",    "PGVIGIL_RESTAPI_PASSWORD=x",
