@@ -78,7 +78,10 @@ static void on_poll(void *arg)
     bool another = pg->postmaster_start_us != 0 && pg->postmaster_start_us != local->old_start_us;
     if (!another && is_ending(state))
         local->until = mono_add(loop_now(local->spec.loop), local->patience_ms);
-    if (another && pg->queryable && pg->state == MEMBER_RUNNING)
+    bool up = another && pg->queryable && pg->state == MEMBER_RUNNING;
+    if (up && alarm_active(&state->alarms, ALARM_CONFIG_REJECTED))
+        end_restart(local, 503, "restart failed: running with the last working configuration");
+    else if (up)
         end_restart(local, 200, "restarted successfully");
     else if (!local->spec.orders->restart && has_failed(pg->state))
         end_restart(local, 503, "restart failed");

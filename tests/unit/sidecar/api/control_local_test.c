@@ -74,6 +74,21 @@ static void world_free(struct world *world)
     free(world);
 }
 
+START_TEST(restart_on_fallback)
+{
+    struct world *world = world_new();
+    struct http_call *call = rest_start(&world->rest, "POST /restart", "{}");
+    while (!world->orders.restart)
+        run_for(world->loop, 10);
+    alarm_raise(&world->stub.state.alarms, ALARM_CONFIG_REJECTED, "FATAL");
+    world->stub.state.postgres.postmaster_start_us += 5;
+    rest_wait(&world->rest);
+    ck_assert_int_eq(world->rest.status, 503);
+    http_call_free(call);
+    world_free(world);
+}
+END_TEST
+
 /* The answer comes when another postmaster answers queries, not before. */
 START_TEST(restart)
 {
@@ -233,6 +248,7 @@ int main(void)
     TCase *tcase = tcase_create("orders");
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, restart);
+    tcase_add_test(tcase, restart_on_fallback);
     tcase_add_test(tcase, restart_that_fails);
     tcase_add_test(tcase, restart_that_stops_slowly);
     tcase_add_test(tcase, scheduled);
