@@ -1,0 +1,60 @@
+#pragma once
+/* What the cluster knows about its WAL archive. A standby does not archive, so after a failover
+ * PostgreSQL never retries the files that the old primary had not archived. The leader therefore
+ * records its archiver's progress in etcd, and its successor archives what is left. */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "cluster/timeline.h"
+
+#define ARCHIVE_LEDGER_KEY "pgvigil/archive"
+#define ARCHIVE_REPORT_PREFIX "pgvigil/archived/"
+
+/* PostgreSQL never uses segment number 0, so it stands for the timeline's history file. */
+enum { WAL_HISTORY = 0, WAL_NAME_MAX = 64, ARCHIVE_RANGES_MAX = 32 };
+
+struct wal_file {
+    uint32_t tli;
+    uint64_t segment;
+};
+
+const char *wal_file_name(struct wal_file file, uint64_t segment_size, char ret_name[WAL_NAME_MAX]);
+/* False for anything but a segment or a history file. */
+bool wal_file_parse(const char *name, uint64_t segment_size, struct wal_file *ret_file);
+
+struct wal_range {
+    uint32_t tli;
+    uint64_t from, to; /* `to` is excluded */
+};
+
+/* The value of ARCHIVE_LEDGER_KEY, written by the leader. */
+struct archive_ledger {
+    uint32_t tli;         /* of the leader that wrote it; 0: archiving is off */
+    uint64_t since;       /* first segment that the ledger covers */
+    uint64_t next;        /* oldest segment that the leader's archiver has not archived */
+    bool history_pending; /* nor has it archived the history file of `tli` */
+    size_t n;
+    struct wal_range pending[ARCHIVE_RANGES_MAX]; /* left by earlier primaries, oldest first */
+};
+
+/* The value of ARCHIVE_REPORT_PREFIX + name, written by a former primary under its lease. */
+struct archive_report {
+    uint32_t tli;
+    uint64_t next; /* every earlier file of that timeline is archived */
+    bool busy;     /* the member is archiving the rest itself */
+};
+
+/* After a promotion to `timeline`: what the previous leader had not archived becomes pending. */
+void ledger_take_over(struct archive_ledger *ledger, const struct timeline *timeline,
+                      uint64_t segment_size);
+/* Removes files from the pending ranges. They stay pending if that would need too many ranges. */
+void ledger_remove(struct archive_ledger *ledger, struct wal_range done);
+/* The pending file that follows `after`, wrapping around. The ledger must have one. */
+struct wal_file ledger_next_pending(const struct archive_ledger *ledger, struct wal_file after);
+uint64_t ledger_count_pending(const struct archive_ledger *ledger);
+/* The oldest segment that may not be in the archive. */
+uint64_t ledger_oldest_needed(const struct archive_ledger *ledger);
+/* Whether the file is known to be archived. `timeline` is the history that this member follows. */
+bool ledger_covers(const struct archive_ledger *ledger, const struct timeline *timeline,
+                   uint64_t segment_size, struct wal_file file);
