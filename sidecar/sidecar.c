@@ -259,6 +259,8 @@ static void start_plan(struct sidecar *sidecar)
         return;
     if (decision->accepts_loss)
         publish_event(sidecar->publish, "accepted-loss", decision->reason);
+    if (decision->action == ACT_BYPASS_ARCHIVE)
+        log_warn("%s; restarting PostgreSQL without it. Check the archive", decision->reason);
     sidecar->plan_began = sidecar->view->now;
     runner_start(sidecar->runner, &plan, sidecar->view);
 }

@@ -279,6 +279,7 @@ static void fill_postgres(struct sidecar *sidecar, struct api_snapshot *shot)
         .state = facts->state,
         .role = facts->role,
         .queryable = answers(sidecar, facts),
+        .unmonitored = facts->unmonitored,
         .server_version = facts->server_version,
         .postmaster_start_us = facts->postmaster_start_us,
         .flushed = facts->location,
@@ -293,6 +294,7 @@ static void fill_postgres(struct sidecar *sidecar, struct api_snapshot *shot)
         .n_walsenders = facts->n_walsenders,
         .walsenders = shot->walsenders,
     };
+    postgres_storage(sidecar->postgres, &shot->state.storage);
     shot->state.alarms = sidecar->alarms;
 }
 

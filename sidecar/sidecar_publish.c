@@ -4,8 +4,10 @@
 
 #include "base/clean.h"
 #include "base/log.h"
+#include "cluster/archive_json.h"
 #include "cluster/member_json.h"
 #include "settings/parameters.h"
+#include "sidecar/core/alarm_conditions.h"
 #include "sidecar/patroni.h"
 #include "sidecar/sidecar_failsafe.h"
 #include "sidecar/sidecar_internal.h"
@@ -206,11 +208,25 @@ static void say_collations(struct sidecar *sidecar)
     publish_event(sidecar->publish, "collation-version", text_str(&text));
 }
 
+static void exchange_archive_keys(struct sidecar *sidecar)
+{
+    struct archiver *archiver = postgres_archiver(sidecar->postgres);
+    struct archive_keys keys = { .ledger = ledger_from_json(
+                                     cluster_value(sidecar->cluster, ARCHIVE_LEDGER_KEY)) };
+    struct cluster_key key = { .name = "" };
+    while (keys.n_reports < LIMIT_MEMBERS &&
+           cluster_next(sidecar->cluster, ARCHIVE_REPORT_PREFIX, key.name, &key))
+        keys.reports[keys.n_reports++] = archive_report_from_json(key.value);
+    archiver_update(archiver, sidecar->view, &keys);
+    publish_archive(sidecar->publish, archiver_ledger(archiver), archiver_report(archiver));
+}
+
 static void collect_alarms(struct sidecar *sidecar)
 {
     const char *trouble = postgres_facts(sidecar->postgres)->trouble;
     sidecar->alarms = *postgres_alarms(sidecar->postgres);
     alarm_raise(&sidecar->alarms, ALARM_OPERATION_FAILED, "%s", trouble);
+    alarms_from_view(&sidecar->alarms, sidecar->view, &sidecar->decision);
 }
 
 static void announce_alarms(struct sidecar *sidecar)
@@ -259,6 +275,7 @@ void sidecar_publish(struct sidecar *sidecar)
     say_one_copy(sidecar, leads);
     say_refused(sidecar);
     say_collations(sidecar);
+    exchange_archive_keys(sidecar);
     collect_alarms(sidecar);
     announce_alarms(sidecar);
 }

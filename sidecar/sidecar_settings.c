@@ -149,6 +149,7 @@ struct policy sidecar_policy(const struct sidecar *sidecar)
         .use_rewind = settings->use_pg_rewind,
         .clone_on_divergence = settings->clone_on_divergence,
         .clone_on_rewind_failure = settings->clone_on_rewind_failure,
+        .auto_reclone = settings->auto_reclone,
         .primary_start_timeout_ms = start_timeout_ms,
         .may_bootstrap = true,
     };

@@ -17,8 +17,7 @@
     X(DISK_LOW, "disk-low")                                                                        \
     X(SLOT_RETENTION, "slot-retention")                                                            \
     X(ARCHIVE_GAP, "archive-gap")                                                                  \
-    X(ARCHIVE_FAILING, "archive-failing")                                                          \
-    X(DATA_SET_ASIDE, "data-set-aside")
+    X(ARCHIVE_FAILING, "archive-failing")
 
 #define ALARM_ENUM(name, text) ALARM_##name,
 enum alarm_code { ALARM_CODES(ALARM_ENUM) ALARM_MAX };

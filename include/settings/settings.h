@@ -28,10 +28,12 @@ struct settings {
     bool failsafe_mode;
     bool pause;
     int64_t member_slots_ttl_s;
+    char *archive_ignore_before;
 
     /* postgresql.*: the store's, over which the local file goes */
     bool use_slots;
     bool use_pg_rewind;
+    bool auto_reclone;
     bool clone_on_rewind_failure; /* remove_data_directory_on_rewind_failure */
     bool clone_on_divergence;     /* remove_data_directory_on_diverged_timelines */
     struct text_list pg_hba;      /* n 0: the file is left alone */

@@ -274,6 +274,10 @@ static const struct option rows[] = {
                   "maintenance: nobody is promoted, demoted or started; the primary outlives etcd"),
     STORE_ROW("member_slots_ttl", OPTION_DURATION, member_slots_ttl_s, .fallback = "30min",
               .help = "how long the slot of an absent member is kept"),
+    STORE_ROW(
+        "archive_ignore_before", OPTION_TEXT, archive_ignore_before,
+        .help =
+            "a WAL file name; earlier files of former primaries need not be archived (clears the alarm archive-gap)"),
     IGNORED_STORE(
         "slots",
         "not built yet; PostgreSQL 17 synchronizes logical slots by itself (sync_replication_slots)"),
@@ -285,6 +289,11 @@ static const struct option rows[] = {
              .apply = OPTION_RELOAD, .help = "every member has a physical slot"),
     BOTH_ROW("postgresql.use_pg_rewind", OPTION_BOOL, use_pg_rewind, .fallback = "false",
              .apply = OPTION_LIVE, .help = "an old primary is rewound; true in a new cluster"),
+    BOTH_ROW(
+        "postgresql.auto_reclone", OPTION_BOOL, auto_reclone,
+        .fallback = "false", .apply = OPTION_LIVE,
+        .help =
+            "if pg_rewind fails or the required WAL is gone, move the data directory aside and clone; true in a new cluster"),
     BOTH_ROW("postgresql.remove_data_directory_on_rewind_failure", OPTION_BOOL,
              clone_on_rewind_failure, .fallback = "false", .apply = OPTION_LIVE,
              .help = "where pg_rewind fails, data are removed and cloned again"),

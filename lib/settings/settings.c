@@ -5,6 +5,7 @@
 
 #include "base/clean.h"
 #include "base/mem.h"
+#include "cluster/archive.h"
 #include "parameter_table.h"
 #include "json/json.h"
 
@@ -116,6 +117,12 @@ static json_t *object_at(const json_t *tree, const char *section, const char *ke
 
 static enum err_code check(const struct settings *settings, struct err *err)
 {
+    struct wal_file file;
+    if (settings->archive_ignore_before != NULL &&
+        !wal_file_parse(settings->archive_ignore_before, 1 << 24, &file))
+        return err_set(
+            err, ERR_INVALID,
+            "config: archive_ignore_before: expected the name of a WAL segment or history file, such as 00000002.history");
     if (settings->synchronous_mode == SYNC_QUORUM)
         return err_set(err, ERR_INVALID,
                        "config: synchronous_mode: quorum is not built yet: set on or off");

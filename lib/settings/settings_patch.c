@@ -57,10 +57,10 @@ json_t *settings_patch(const json_t *base, const json_t *patch, bool *ret_change
 json_t *settings_default_config(const struct config *config)
 {
     /* loop_wait + 2 * retry_timeout <= ttl, as Patroni and its tools want it. */
-    json_t *first = json_pack("{s:i, s:i, s:i, s:i, s:b, s:b, s:{s:b, s:b, s:{}}}", "ttl", 10,
+    json_t *first = json_pack("{s:i, s:i, s:i, s:i, s:b, s:b, s:{s:b, s:b, s:b, s:{}}}", "ttl", 10,
                               "loop_wait", 4, "retry_timeout", 3, "maximum_lag_on_failover",
                               1048576, "synchronous_mode", 1, "failsafe_mode", 0, "postgresql",
-                              "use_pg_rewind", 1, "use_slots", 1, "parameters");
+                              "use_pg_rewind", 1, "use_slots", 1, "auto_reclone", 1, "parameters");
     if (config->bootstrap.dcs != NULL)
         apply(first, config->bootstrap.dcs);
     if (!json_is_object(json_object_get(first, "postgresql")))

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cluster/archive_json.h"
 #include "cluster/status.h"
 #include "sidecar/act/events.h"
 #include "sidecar/act/store_txn.h"
@@ -19,7 +20,15 @@ enum {
     STATUS_MS = 1000, /* between two writes of /status */
 };
 
-enum topic { TOPIC_MEMBER, TOPIC_WITNESS, TOPIC_FAILSAFE, TOPIC_STATUS, TOPIC_MAX };
+enum topic {
+    TOPIC_MEMBER,
+    TOPIC_WITNESS,
+    TOPIC_FAILSAFE,
+    TOPIC_STATUS,
+    TOPIC_LEDGER,
+    TOPIC_REPORT,
+    TOPIC_MAX
+};
 
 /* A key and what it should be. */
 struct notice {
@@ -276,6 +285,18 @@ void publish_status(struct publish *publish, lsn_t optime)
     want(&publish->notices[TOPIC_STATUS], text_str(&value));
 }
 
+void publish_archive(struct publish *publish, const struct archive_ledger *ledger,
+                     const struct archive_report *report)
+{
+    auto_text struct text ledger_json = text_new(LIMIT_FILE), report_json = text_new(LIMIT_FILE);
+    if (ledger != NULL)
+        ledger_write(&ledger_json, ledger);
+    if (report != NULL)
+        archive_report_write(&report_json, report);
+    want(&publish->notices[TOPIC_LEDGER], ledger_json.data);
+    want(&publish->notices[TOPIC_REPORT], report_json.data);
+}
+
 void publish_event(struct publish *publish, const char *kind, const char *text)
 {
     events_add(publish->events, kind, text);
@@ -285,7 +306,7 @@ static void notice_init(struct publish *publish, enum topic topic, const char *n
 {
     struct notice *notice = &publish->notices[topic];
     *notice = (struct notice){ .publish = publish, .topic = topic, .name = mem_strdup(name) };
-    notice->under_lease = topic == TOPIC_MEMBER || topic == TOPIC_WITNESS;
+    notice->under_lease = topic == TOPIC_MEMBER || topic == TOPIC_WITNESS || topic == TOPIC_REPORT;
     notice->leader_only = !notice->under_lease;
 }
 
@@ -305,6 +326,8 @@ struct publish *publish_new(const struct publish_spec *spec)
     notice_init_self(publish, TOPIC_WITNESS, "pgvigil/witness/");
     notice_init(publish, TOPIC_FAILSAFE, "failsafe");
     notice_init(publish, TOPIC_STATUS, "status");
+    notice_init(publish, TOPIC_LEDGER, ARCHIVE_LEDGER_KEY);
+    notice_init_self(publish, TOPIC_REPORT, ARCHIVE_REPORT_PREFIX);
     publish->events = events_new(spec->loop, spec->etcd, spec->cluster);
     publish->again = loop_timer(spec->loop, flush_all, publish);
     publish->written = loop_defer(spec->loop, on_written, publish);

@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "cluster/archive.h"
 #include "cluster/lsn.h"
 #include "loop/loop.h"
 #include "sidecar/act/lease_keeper.h"
@@ -39,6 +40,9 @@ void publish_failsafe(struct publish *publish, const char *json);
 bool publish_failsafe_committed(const struct publish *publish);
 /* {"optime":N} at most once a second. LSN_NONE: leave alone. */
 void publish_status(struct publish *publish, lsn_t optime);
+/* The keys of cluster/archive.h. NULL: leave alone. */
+void publish_archive(struct publish *publish, const struct archive_ledger *ledger,
+                     const struct archive_report *report);
 /* pgvigil/witness/<self> under our lease, in place of a member key. */
 void publish_witness(struct publish *publish, const char *json);
 

@@ -52,6 +52,15 @@ static bool looks_failed(struct store_op *op, const struct store_view *store, st
     return mono_diff(now, op->failed_at) >= 1000;
 }
 
+/* The new leader holds the key and does not accept writes yet. */
+static bool is_promoting(const struct api_state *state)
+{
+    const struct peer *leader = view_peer(state->view, state->view->store.leader);
+    if (strcmp(state->view->store.leader, state->name) == 0)
+        return state->postgres.role == MEMBER_ROLE_REPLICA;
+    return leader != NULL && leader->member.role == MEMBER_ROLE_REPLICA;
+}
+
 static void on_poll(void *arg)
 {
     struct store_op *op = arg;
@@ -59,11 +68,15 @@ static void on_poll(void *arg)
     struct mono now = loop_now(op->store->spec.loop);
     if (state->view != NULL) {
         const struct store_view *store = &state->view->store;
-        if (store->leader_exists && strcmp(store->leader, op->old_leader) != 0) {
+        bool moved = store->leader_exists && strcmp(store->leader, op->old_leader) != 0;
+        /* The checkpoint before a handover can take minutes; its steps have their own deadlines. */
+        if (text_equal(state->running, action_name(ACT_HANDOVER)))
+            op->until = mono_max(op->until, mono_add(now, state->view->policy.ttl_ms));
+        if (moved && (!is_promoting(state) || !mono_before(now, op->until))) {
             end_with_success(op, store->leader);
             return;
         }
-        if (looks_failed(op, store, now)) {
+        if (!moved && looks_failed(op, store, now)) {
             store_op_endf(op, 503, "%s failed", title_of(op));
             return;
         }

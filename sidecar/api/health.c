@@ -8,6 +8,7 @@
 /* What the rows ask for, found once. */
 struct facts {
     bool holds_lock;
+    bool writable; /* and PostgreSQL is running as a primary */
     bool running;
     bool standby_ok; /* "R": a replica that runs and may serve */
     bool sync;
@@ -25,6 +26,11 @@ static bool never(const struct facts *facts)
 static bool is_leader(const struct facts *facts)
 {
     return facts->holds_lock;
+}
+
+static bool is_primary(const struct facts *facts)
+{
+    return facts->holds_lock && facts->writable;
 }
 
 static bool is_replica(const struct facts *facts)
@@ -78,10 +84,10 @@ static const struct {
     { CONTAINS, "standby_leader", never, false },
     { CONTAINS, "standby-leader", never, false },
     { CONTAINS, "leader", is_leader, false },
-    { CONTAINS, "master", is_leader, false },
-    { CONTAINS, "primary", is_leader, false },
-    { CONTAINS, "read-write", is_leader, false },
-    { EXACTLY, "/", is_leader, false },
+    { CONTAINS, "master", is_primary, false },
+    { CONTAINS, "primary", is_primary, false },
+    { CONTAINS, "read-write", is_primary, false },
+    { EXACTLY, "/", is_primary, false },
     { CONTAINS, "replica", is_replica, true },
     { PLAIN, "read-only", is_readable, true },
     { CONTAINS, "health", is_running, true },
@@ -215,6 +221,8 @@ int health_status(const struct api_state *state, const struct request *request)
     bool running = is_up(state);
     struct facts facts = {
         .holds_lock = api_holds_lock(state, request->now),
+        .writable = state->postgres.role == MEMBER_ROLE_PRIMARY &&
+                    (state->postgres.state == MEMBER_RUNNING || state->postgres.unmonitored),
         .running = running,
         .standby_ok = is_standby_ok(state, request, running),
         .sync = api_is_sync_standby(state),

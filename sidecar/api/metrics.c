@@ -191,6 +191,33 @@ static void add_alarms(struct metrics *to, const struct alarms *alarms)
         labelled(to, "pgvigil_alarm_active", "code", alarm_name(code), alarm_active(alarms, code));
 }
 
+static void add_storage(struct metrics *to, const struct storage_usage *usage)
+{
+    const struct {
+        const char *name, *help;
+        uint64_t data, wal;
+    } rows[] = {
+        { "pgvigil_disk_free_bytes", "Free space on the volume.", usage->data.free,
+          usage->wal.free },
+        { "pgvigil_disk_size_bytes", "Size of the volume.", usage->data.size, usage->wal.size },
+    };
+    for (size_t i = 0; i < 2 && usage->data.size != 0; i++) {
+        head(to, rows[i].name, "gauge", rows[i].help);
+        labelled(to, rows[i].name, "volume", "data", rows[i].data);
+        if (usage->wal.size != 0)
+            labelled(to, rows[i].name, "volume", "wal", rows[i].wal);
+    }
+    if (usage->n_slots > 0)
+        head(to, "pgvigil_slot_retained_bytes", "gauge", "WAL retained by the replication slot.");
+    for (size_t i = 0; i < usage->n_slots; i++)
+        labelled(to, "pgvigil_slot_retained_bytes", "slot", usage->slots[i].name,
+                 usage->slots[i].retained);
+    gauge(to, "pgvigil_archive_pending_files", "WAL files that this member has yet to archive.",
+          usage->archive_pending);
+    gauge(to, "pgvigil_old_data_directories",
+          "Data directories that an automatic reclone has moved aside.", usage->set_aside);
+}
+
 static void add_ours(struct metrics *to, const struct api_state *state, struct mono now)
 {
     const struct view *view = state->view;
@@ -216,6 +243,8 @@ static void add_ours(struct metrics *to, const struct api_state *state, struct m
           "Value is 1 if etcd needs a person, see /patroni, 0 otherwise.",
           state->etcd.trouble != NULL);
     add_alarms(to, &state->alarms);
+    if (!state->witness)
+        add_storage(to, &state->storage);
     number(to, "pgvigil_log_lines_dropped_total", "counter",
            "Log lines dropped because nobody read them.", state->log_lines_lost);
     add_rules(to, state);

@@ -15,6 +15,7 @@
 #include "cluster/lease.h"
 #include "cluster/member.h"
 #include "sidecar/core/decide.h"
+#include "sidecar/core/space.h"
 #include "sidecar/core/view.h"
 
 /* A key of the store with its value as it is there. */
@@ -39,6 +40,7 @@ struct api_postgres {
         state; /* as the member key publishes it; api_postgres_state() is what is said */
     enum member_role role;
     bool queryable;     /* it has answered a probe lately */
+    bool unmonitored;   /* it cannot be queried, but may still serve clients */
     int server_version; /* 170004 */
     int64_t postmaster_start_us;
     lsn_t flushed;  /* primary */
@@ -88,6 +90,7 @@ struct api_state {
     struct api_postgres postgres;
     struct api_store store;
     struct api_etcd etcd;
+    struct storage_usage storage;
 
     bool pending_restart;
     const char *pending_restart_reason; /* JSON {"guc": {"old_value": …, "new_value": …}} */

@@ -83,7 +83,7 @@ static enum await leads_still(const struct view *view, const struct step *step)
 
 static enum await primary_up(const struct view *view)
 {
-    if (!view->guard.tree_alive)
+    if (!view->guard.tree_alive || view_restore_stalled(view))
         return AWAIT_FAILED;
     return when(view->pg.state == PG_UP && !view->pg.in_recovery);
 }
@@ -107,6 +107,8 @@ enum await step_await(const struct view *view, const struct step *step,
     case STEP_KILL_TREE:
         return when(!view->guard.tree_alive);
     case STEP_REACH_LEADER:
+    case STEP_CHECK_ROOM:
+    case STEP_ARCHIVE_WAL:
         return leads_still(view, step);
     case STEP_SLOTS:
         return when(!view->pg.slots_differ);
@@ -145,6 +147,8 @@ enum await step_await(const struct view *view, const struct step *step,
     case STEP_CREATE_ROLES:
     case STEP_POST_BOOTSTRAP:
     case STEP_REMOVE_DATA:
+    case STEP_SET_ASIDE:
+    case STEP_BYPASS_ARCHIVE:
     case STEP_REWIND:
     case STEP_FOLLOW:
     case STEP_END_BLOCKERS:

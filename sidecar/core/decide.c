@@ -31,6 +31,7 @@ static const struct {
     { "store-away", rule_store_away },
     { "stopping", rule_stopping },
     { "reinit", rule_reinit },
+    { "restore-stalled", rule_restore_stalled },
     { "starting", rule_starting },
     { "release-to-successor", rule_release_to_successor },
     { "lift", rule_lift },
@@ -130,6 +131,7 @@ static const struct {
     [ACT_START_STANDBY] = { 3, 3 },
     [ACT_START_PRIMARY] = { 3, 3 },
     [ACT_RESTART] = { 1, 4 },
+    [ACT_BYPASS_ARCHIVE] = { 1, 4 },
     [ACT_ADOPT] = { 1, 7 },
     [ACT_RETAKE] = { 6, 7 }, /* the promises end soon */
     [ACT_LIFT] = { 1, 2 },

@@ -37,6 +37,7 @@
     X(SYNC_OFF, "end sync")              /* synchronous_mode went off: delete /sync */             \
     X(CLEAR_FAILOVER, "clear failover request")                                                    \
     X(RESTART, "restart") /* a person asked */                                                     \
+    X(BYPASS_ARCHIVE, "restart without restore_command")                                           \
     X(RELOAD, "reload")                                                                            \
     X(SETTLE, "settle") /* what follows a promotion: checkpoint, slots, history */
 
@@ -52,6 +53,8 @@ struct decision {
     char peer[LIMIT_NAME];     /* clone, follow, rewind: from whom; hand over: to whom, "" anyone */
     bool ask_peers;            /* a race needs the peers' positions: ask their REST API */
     bool accepts_loss;         /* a failover outside /sync that a person asked for (part 4) */
+    bool keeps_data;           /* reclone: move the old data aside instead of removing it */
+    bool needs_reinit;         /* this member cannot rejoin without an administrator */
     bool refuses; /* nobody leads, and what keeps this member from it does not pass by itself */
 };
 

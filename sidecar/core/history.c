@@ -62,10 +62,22 @@ static bool stay_out(const struct view *view, struct decision *decision,
     bool in_vain = asks && verdict == HISTORY_DIVERGED;
     if (in_vain)
         decision->peer[0] = '\0';
+    decision->needs_reinit = true;
     return say(decision, in_vain ? ACT_FOLLOW : ACT_WAIT,
-               "this member's WAL is not on the way of %s and %s: staying out; reinit this member "
-               "to replace its data",
-               view->store.leader, why);
+               "cannot follow %s: timelines %s diverged and %s%s; run \"pgvigilctl reinit %s\"",
+               view->store.leader, verdict == HISTORY_DIVERGED ? "have" : "may have", why,
+               history_room_note(view), view->self);
+}
+
+const char *history_room_note(const struct view *view)
+{
+    return view->pg.no_room ? ", and there is no space to keep the old data" : "";
+}
+
+/* If the last clone never streamed, another one would only use more space. */
+static bool may_set_aside(const struct view *view)
+{
+    return view->policy.auto_reclone && !view->pg.no_room && !view->memory.clone_unproven;
 }
 
 static bool leader_is_ready(const struct view *view)
@@ -86,16 +98,18 @@ static bool rewind_is_too_early(const struct view *view)
 
 bool history_wal_missing(const struct view *view, struct decision *decision)
 {
-    bool allowed = view->policy.clone_on_divergence || view->policy.clone_on_rewind_failure;
+    bool removes = (view->policy.clone_on_divergence || view->policy.clone_on_rewind_failure) &&
+                   !view->pg.archive;
     bool known_store = view->store.same_cluster || view->accept_restored; /* S6 */
     /* The leader removes WAL faster than a clone takes: the next one would fare no better, and load it again. */
     if (view->memory.clone_unproven)
         return false;
     if (!view->pg.wal_missing || strcmp(view->pg.upstream, view->store.leader) != 0 ||
-        view->pg.archive || !allowed || !known_store || !leader_is_ready(view) ||
+        !(removes || may_set_aside(view)) || !known_store || !leader_is_ready(view) ||
         sync_names(&view->store.sync, view->self))
         return false;
     text_into(decision->peer, view->store.leader);
+    decision->keeps_data = !removes;
     return say(decision, ACT_RECLONE,
                "%s does not have the WAL any more that comes next, and the configuration allows a "
                "clone",
@@ -139,5 +153,9 @@ bool history_mend(const struct view *view, struct decision *decision, enum histo
                    "our WAL %s that of %s and the configuration allows a "
                    "clone",
                    fact, view->store.leader);
-    return stay_out(view, decision, verdict, failed ? outcome : "use_pg_rewind is off");
+    const char *why = failed ? outcome : "use_pg_rewind is off";
+    decision->keeps_data = failed && may_set_aside(view);
+    if (decision->keeps_data)
+        return say(decision, ACT_RECLONE, "%s; moving the old data aside (auto_reclone)", why);
+    return stay_out(view, decision, verdict, why);
 }

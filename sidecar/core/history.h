@@ -25,3 +25,6 @@ bool history_wal_missing(const struct view *view, struct decision *decision);
 
 /* Copies a name into a decision's field. */
 void text_into(char to[LIMIT_NAME], const char *from);
+
+/* Part of a reason: why there is no automatic reclone, or "". */
+const char *history_room_note(const struct view *view);

@@ -27,6 +27,7 @@ enum {
     SYNC_MS = 3000,  /* commits wait while the set grows */
     PROBE_MS = 2000,
     CHECKPOINT_MS = 300000,
+    MEASURE_MS = 300000,
     READ_WAL_MS = 60000, /* as long as the recovery that follows would read it */
     UNBOUNDED = 0,       /* base backup, rewind, restore, a user's command: as long as it takes */
 };
@@ -67,6 +68,15 @@ static void add_stop(struct plan *plan, int64_t deadline_ms)
 {
     add_optional(plan, STEP_STOP_FAST, deadline_ms);
     add(plan, STEP_KILL_TREE, KILL_MS);
+}
+
+/* Clients wait for the next primary: the archiver and other WAL consumers get little time. */
+static void add_hurried_stop(struct plan *plan, const struct names *standbys)
+{
+    struct step *stop = &plan->steps[plan->n];
+    add_stop(plan, STOP_MS);
+    stop->hurry = true;
+    stop->names = *standbys;
 }
 
 /* "A restart in place as primary needs an SSN on disk that covers /sync" (S2): the start writes it. */
@@ -220,8 +230,13 @@ static void plan_handover(struct plan *plan, const struct view *view,
 {
     if (view->pg.state == PG_UP)
         add_optional(plan, STEP_CHECKPOINT, CHECKPOINT_MS);
-    add_stop(plan, STOP_MS);
-    if (decision->peer[0] != '\0' || view_ready_successor(view) != NULL) {
+    const struct peer *ready = view_ready_successor(view);
+    if (decision->peer[0] == '\0' && ready == NULL) {
+        add_stop(plan, STOP_MS);
+    } else {
+        struct names successor = { .n = 0 };
+        names_add(&successor, decision->peer[0] != '\0' ? decision->peer : ready->member.name);
+        add_hurried_stop(plan, &successor);
         struct step *received = add(plan, STEP_AWAIT_RECEIVED, RECEIVED_MS);
         received->optional = true;
         received->names = view->store.sync.standbys;
@@ -264,10 +279,13 @@ static void plan_reclone(struct plan *plan, const struct view *view,
 {
     add_leave_sync(plan, view, true);
     add_named(plan, STEP_REACH_LEADER, REACH_MS, decision->peer);
+    if (decision->keeps_data)
+        add_named(plan, STEP_CHECK_ROOM, MEASURE_MS, decision->peer);
     if (view->guard.tree_alive)
         add_stop(plan, STOP_MS);
+    add_named(plan, STEP_ARCHIVE_WAL, UNBOUNDED, decision->peer);
     add(plan, STEP_WRITE_DATA_ID, QUICK_MS);
-    add(plan, STEP_REMOVE_DATA, UNBOUNDED);
+    add(plan, decision->keeps_data ? STEP_SET_ASIDE : STEP_REMOVE_DATA, UNBOUNDED);
     add_clone(plan, view, decision);
 }
 
@@ -276,6 +294,7 @@ static void plan_rewind(struct plan *plan, const struct view *view, const struct
     add_named(plan, STEP_REACH_LEADER, REACH_MS, decision->peer);
     if (view->guard.tree_alive)
         add_stop(plan, STOP_MS);
+    add_named(plan, STEP_ARCHIVE_WAL, UNBOUNDED, decision->peer);
     add(plan, STEP_WRITE_DATA_ID, QUICK_MS);
     add_named(plan, STEP_REWIND, UNBOUNDED, decision->peer);
     add_named(plan, STEP_START_STANDBY, QUICK_MS, decision->peer);
@@ -284,9 +303,14 @@ static void plan_rewind(struct plan *plan, const struct view *view, const struct
 static void plan_restart(struct plan *plan, const struct view *view,
                          const struct decision *decision)
 {
+    if (decision->action == ACT_BYPASS_ARCHIVE) {
+        add(plan, STEP_BYPASS_ARCHIVE, QUICK_MS);
+        add_stop(plan, STOP_MS);
+        return;
+    }
     if (view_is_primary(view)) {
         add_optional(plan, STEP_CHECKPOINT, CHECKPOINT_MS);
-        add_stop(plan, STOP_MS);
+        add_hurried_stop(plan, &(struct names){ .n = 0 });
         plan_start_primary(plan, view);
         return;
     }
@@ -455,6 +479,7 @@ struct plan plan_make(const struct view *view, const struct decision *decision)
         plan_sync(&plan, view, decision);
         break;
     case ACT_RESTART:
+    case ACT_BYPASS_ARCHIVE:
         plan_restart(&plan, view, decision);
         break;
     case ACT_RELOAD:

@@ -58,11 +58,15 @@
     X(REACH_LEADER, "reach the leader") /* step.name answers as a primary: keys may outlive it */  \
     X(BASE_BACKUP, "base backup")       /* from step.name, into <data>.new, then renamed */        \
     X(REMOVE_DATA, "remove data")       /* only where the configuration or a person said so */     \
-    X(REWIND, "pg_rewind")              /* from step.name; nothing needed is success */            \
-    X(FOLLOW, "set primary_conninfo")   /* step.name ("": nobody), by reload */                    \
-    X(END_BLOCKERS, "end blocking sessions") /* max_standby_*_delay = 0 by reload (part 6) */      \
-    X(PROMOTE, "pg_promote")                 /* sent */                                            \
-    X(AWAIT_PRIMARY, "await primary")        /* not in recovery any more */                        \
+    X(CHECK_ROOM, "check free space")   /* a clone of step.name fits beside the old data */        \
+    X(SET_ASIDE, "move data aside")                                                                \
+    X(ARCHIVE_WAL, "archive pending WAL")        /* archived, or saved for a later attempt */      \
+    X(BYPASS_ARCHIVE, "disable restore_command") /* from the next start, until it streams */       \
+    X(REWIND, "pg_rewind")                       /* from step.name; nothing needed is success */   \
+    X(FOLLOW, "set primary_conninfo")            /* step.name ("": nobody), by reload */           \
+    X(END_BLOCKERS, "end blocking sessions")     /* max_standby_*_delay = 0 by reload (part 6) */  \
+    X(PROMOTE, "pg_promote")                     /* sent */                                        \
+    X(AWAIT_PRIMARY, "await primary")            /* not in recovery any more */                    \
     X(CHECKPOINT, "checkpoint")                                                                    \
     X(PROBE_FREE, "see a commit not wait") /* S2: a probe commit at `on` returned */               \
     X(SET_SSN, "set synchronous names")    /* kind and names of the step; on disk, then reload;  \
@@ -90,6 +94,7 @@ struct step {
     enum step_kind kind;
     int64_t deadline_ms; /* from its start; 0: as long as the plan may run */
     bool optional;       /* its failure is logged and the plan goes on */
+    bool hurry;          /* STOP_FAST: wait for no WAL consumer but the standbys in `names` */
     char name[LIMIT_NAME];
     enum ssn_kind ssn;  /* SET_SSN, AWAIT_SSN_SHOWN, START_PRIMARY */
     struct names names; /* WRITE_SYNC, SET_SSN, AWAIT_SYNC, START_PRIMARY, AWAIT_RECEIVED */

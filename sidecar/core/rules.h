@@ -60,6 +60,7 @@ rule_fn rule_successor_comes;
 rule_fn rule_start_standby;
 
 /* A running standby (rules_standby.c). */
+rule_fn rule_restore_stalled;
 rule_fn rule_promote;
 rule_fn rule_not_fit_to_lead;
 rule_fn rule_race;

@@ -85,3 +85,12 @@ bool rule_reload(const struct view *view, struct decision *decision)
                view->orders.reload ? "a person asked to reload"
                                    : "the files are not what settings and role ask for");
 }
+
+/* The rules for a stopped server start it again, and S7 is checked again before a promotion. */
+bool rule_restore_stalled(const struct view *view, struct decision *decision)
+{
+    if (!view_restore_stalled(view))
+        return false;
+    return say(decision, ACT_BYPASS_ARCHIVE, "restore_command has blocked recovery for %d ms",
+               (int)view->pg.restore_stalled_ms);
+}

@@ -10,6 +10,10 @@ enum { STOPPING_MAX_MS = 30000 };
 /* A start without the leader's WAL is given this long before it is told of the leader. */
 enum { STARTING_FOLLOW_MS = 1000 };
 
+/* After a backend crash, PostgreSQL gets this long to recover before a synchronous standby takes over.
+ * The postmaster alone can wait 5 s for a child to exit, and replay can take minutes. */
+enum { CRASH_RESTART_MS = 2000 };
+
 /* A5: observe always, act only with a clear head. */
 bool rule_dizzy(const struct view *view, struct decision *decision)
 {
@@ -158,16 +162,18 @@ static bool wal_is_missing(const struct view *view, struct decision *decision)
 {
     if (!view_other_leads(view) || !view->pg.wal_missing)
         return false;
+    decision->needs_reinit = true;
     if (view->memory.clone_unproven)
         return say(
             decision, ACT_WAIT,
-            "%s has removed the WAL that comes after this member's clone: staying out; raise "
-            "max_slot_wal_keep_size, then reinit this member",
-            view->store.leader);
-    return say(decision, ACT_WAIT,
-               "%s does not have the WAL any more that this member needs next%s: staying out; "
-               "reinit this member to replace its data",
-               view->store.leader, view->pg.archive ? ", nor has the archive brought it" : "");
+            "%s has removed the WAL that comes after this member's clone; raise "
+            "max_slot_wal_keep_size or enlarge its volume, then run \"pgvigilctl reinit %s\"",
+            view->store.leader, view->self);
+    return say(
+        decision, ACT_WAIT,
+        "%s does not have the WAL any more that this member needs%s%s; run \"pgvigilctl reinit %s\"",
+        view->store.leader, view->pg.archive ? ", nor has the archive" : "",
+        history_room_note(view), view->self);
 }
 
 /* It would wait for ever for the WAL up to the end that pg_rewind, or a backup, says it must reach. */
@@ -185,6 +191,13 @@ static bool reloads_without_session(const struct view *view)
                                        view->pg.ssn_disk == SSN_NAMES);
 }
 
+static int64_t start_patience_ms(const struct view *view)
+{
+    int64_t timeout_ms = view->policy.primary_start_timeout_ms;
+    bool replaceable = view->pg.crashed && sync_in_force(&view->store.sync) && !view->policy.pause;
+    return replaceable && CRASH_RESTART_MS < timeout_ms ? CRASH_RESTART_MS : timeout_ms;
+}
+
 /* A start may take as long as crash recovery takes; only where another node could lead at once is it
  * cut short after primary_start_timeout. */
 bool rule_starting(const struct view *view, struct decision *decision)
@@ -192,8 +205,8 @@ bool rule_starting(const struct view *view, struct decision *decision)
     if (!view->guard.tree_alive || view->pg.state != PG_STARTING)
         return false;
     int64_t for_ms = mono_diff(view->now, view->pg.state_since);
-    if (view->lease.owns_key && !view->pg.in_recovery &&
-        for_ms > view->policy.primary_start_timeout_ms && view_ready_successor(view) != NULL)
+    if (view->lease.owns_key && !view->pg.in_recovery && for_ms > start_patience_ms(view) &&
+        view_ready_successor(view) != NULL)
         return say(decision, ACT_RELEASE, "the primary has been starting for %d s and %s is ready",
                    (int)(for_ms / 1000), view_ready_successor(view)->member.name);
     if (starts_behind_another(view) && for_ms > STARTING_FOLLOW_MS) {

@@ -8,8 +8,8 @@
 static const struct peer *best_joiner(const struct view *view, const struct names *present);
 static const struct late *find_late(const struct memory *memory, const char *name);
 
-/* S5: judged by the primary itself: there are waiters and no flush progress for ttl. Who has flushed all
- * that there is is not the one that they wait for, or is slow to replay it (remote_apply). */
+/* S5: commits wait, and the position that they wait for (flush, or replay with remote_apply) has not
+ * advanced for ttl. */
 static bool silent(const struct view *view, const struct peer *peer)
 {
     return view->pg.waiters > 0 && mono_diff(view->now, peer->progress_at) > view->policy.ttl_ms;
@@ -181,7 +181,7 @@ static bool may_join(const struct view *view, const struct peer *peer)
         return false;
     if (sender == NULL || !sender->streaming || !sender->only_one || !sender->holds_slot)
         return false;
-    if (held_back(view, sender))
+    if (held_back(view, sender) || peer->replay_owed)
         return false;
     return sender->flush != LSN_NONE &&
            sender->flush + (lsn_t)catch_up_limit(view) >= view->pg.position;
@@ -261,4 +261,16 @@ bool sync_overlooked(const struct view *view)
             return false;
     }
     return standbys->n > 0 && view->pg.stalled_ms >= SYNC_OVERLOOKED_MS;
+}
+
+const struct peer *sync_stalled(const struct view *view)
+{
+    for (size_t i = 0; i < view->store.n_peers; i++) {
+        const struct peer *peer = &view->store.peers[i];
+        bool blocks = view->pg.waiters > 0 &&
+                      mono_diff(view->now, peer->progress_at) > view->policy.ttl_ms / 2;
+        if (names_has(&view->store.sync.standbys, peer->member.name) ? blocks : peer->replay_owed)
+            return peer;
+    }
+    return NULL;
 }

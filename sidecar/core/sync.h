@@ -41,3 +41,6 @@ lsn_t sync_confirmed(const struct view *view);
 
 /* S5: do commits wait although each standby of /sync has replayed all that there is? */
 bool sync_overlooked(const struct view *view);
+
+/* On the primary: a standby that holds up commits, or is out of the set because its replay did. NULL: none. */
+const struct peer *sync_stalled(const struct view *view);

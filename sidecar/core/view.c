@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-enum { FRESH_PRIMARY_MS = 1000 };
+enum { FRESH_PRIMARY_MS = 1000, RESTORE_PATIENCE_MS = 10000 };
 
 void memory_forget_leader(struct memory *memory)
 {
@@ -147,4 +147,11 @@ const struct peer *view_ready_successor(const struct view *view)
             best = peer;
     }
     return best;
+}
+
+bool view_restore_stalled(const struct view *view)
+{
+    if (view->lease.owns_key)
+        return view->pg.restore_stalled_ms > view->policy.ttl_ms / 3;
+    return view->pg.restore_stalled_ms > RESTORE_PATIENCE_MS && !view->policy.pause;
 }

@@ -40,6 +40,7 @@ struct policy {
     bool use_rewind;
     bool clone_on_divergence; /* remove_data_directory_on_diverged_timelines */
     bool clone_on_rewind_failure;
+    bool auto_reclone; /* otherwise, move the old data aside and clone */
     int64_t primary_start_timeout_ms;
     bool may_bootstrap; /* the configuration has a bootstrap section, or default initdb */
 };
@@ -125,3 +126,5 @@ bool view_may_have_confirmed(const struct view *view);
 bool view_fresh_primary(const struct view *view);
 /* A member of /sync other than self that looks able to take over at once. */
 const struct peer *view_ready_successor(const struct view *view);
+/* restore_command has blocked recovery for so long that a restart without it is due. */
+bool view_restore_stalled(const struct view *view);

@@ -64,6 +64,9 @@ struct pg_view {
                            in vain: divergence must be looked at */
     bool wal_missing; /* standby: the upstream does not have the WAL any more that comes next */
     bool archive;     /* a standby that does not stream reads WAL from an archive */
+    int64_t restore_stalled_ms; /* standby: restore_command has blocked recovery for this long */
+    bool crashed; /* PG_STARTING: this postmaster accepted connections before, and no longer does */
+    bool no_room; /* a recent check found no space for a clone beside the old data */
 
     /* Synchronous replication, primary only. */
     enum ssn_kind ssn;      /* as backends obey it */
@@ -72,6 +75,7 @@ struct pg_view {
     struct names ssn_disk_names;
     unsigned waiters;   /* backends that wait for SyncRep */
     int64_t stalled_ms; /* for so long each look has found waiters and the same position */
+    lsn_t waiting_for; /* bounds the oldest waiting commit; LSN_NONE: none was seen waiting twice */
     size_t n_walsenders;
     struct walsender walsenders[LIMIT_MEMBERS];
 

@@ -20,6 +20,8 @@ struct peer {
         walsender_gone; /* as primary: since when no walsender of it is seen; MONO_NEVER: is seen */
     struct mono
         progress_at; /* as primary: when it had last flushed more, or all, or nobody waited */
+    bool
+        replay_owed; /* as primary: it has not replayed a commit that waited for it (remote_apply) */
 
     bool asked;    /* its REST API was asked for this race */
     bool answered; /* and answered: the rest is fresh */

@@ -228,6 +228,8 @@ static void add_standby(struct text *conf, const struct conf_input *input)
         member_slot_name(input->config->name, slot);
     conf_add_setting(conf, "primary_conninfo", text_str(&conninfo));
     conf_add_setting(conf, "primary_slot_name", slot);
+    if (input->bypass_archive)
+        conf_add_setting(conf, "restore_command", "");
     if (role->end_blockers) {
         conf_add_setting(conf, "max_standby_archive_delay", "0");
         conf_add_setting(conf, "max_standby_streaming_delay", "0");

@@ -9,8 +9,10 @@
 #include "sidecar/postgres/place.h"
 #include "sidecar/postgres/postgres.h"
 #include "sidecar/postgres/probe.h"
+#include "sidecar/postgres/restore_watch.h"
 #include "sidecar/postgres/session.h"
 #include "sidecar/postgres/slots.h"
+#include "sidecar/postgres/storage/retention.h"
 #include "sidecar/postgres/tools.h"
 #include "sidecar/postgres/upstream.h"
 
@@ -54,6 +56,11 @@ struct postgres {
     struct look look;
     struct lives lives;
     struct upstream upstream;
+    struct restore_watch restore;
+    struct archiver *archiver;
+    struct retention *retention;
+    struct mono no_room_until; /* pg_view.no_room */
+    bool clear_orphans; /* reinit: the next clone may clear the directories of a lost PGDATA */
 
     struct text *warned;    /* what was said of the parameters */
     int binary_version;     /* of the programs that the guard runs; 0: not asked yet */
@@ -125,6 +132,7 @@ void conf_compare(struct postgres *postgres);
 void conf_adopt_disk(struct postgres *postgres);  /* the look has read postgresql.conf */
 void conf_follow_role(struct postgres *postgres); /* the probe has seen whether it is a standby */
 /* postgres_sweep.c */
+struct session *upkeep_session(struct postgres *postgres, const char *settings);
 void sweep_begin(struct postgres *postgres);
 void sweep_slots(struct postgres *postgres); /* after a round of the probe */
 /* postgres_facts.c */

@@ -181,3 +181,12 @@ bool controldata_was_primary(const struct controldata *control)
     }
     return false;
 }
+
+void controldata_redo_file(const struct controldata *control, char ret_name[WAL_NAME_MAX])
+{
+    uint64_t size = control->segment_size;
+    ret_name[0] = '\0';
+    if (size != 0)
+        wal_file_name((struct wal_file){ control->checkpoint_tli, control->redo / size }, size,
+                      ret_name);
+}

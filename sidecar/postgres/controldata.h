@@ -5,6 +5,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "cluster/archive.h"
 #include "cluster/lsn.h"
 
 /* "Database cluster state" */
@@ -51,3 +52,5 @@ uint32_t controldata_timeline(const struct controldata *control);
 bool controldata_clean(const struct controldata *control);
 /* It last ran as primary. */
 bool controldata_was_primary(const struct controldata *control);
+/* The first WAL segment that crash recovery needs; "" if the control file was not read. */
+void controldata_redo_file(const struct controldata *control, char ret_name[WAL_NAME_MAX]);

@@ -13,6 +13,7 @@
 #include "settings/settings.h"
 #include "sidecar/postgres/files.h"
 #include "sidecar/postgres/fresh.h"
+#include "sidecar/postgres/storage/spool.h"
 
 static bool exists_in(const char *directory, const char *name)
 {
@@ -61,6 +62,7 @@ void datadir_look(const struct place *place, struct datadir *ret)
             exists_in(place->data, "recovery.signal") && file_exists(place->post_bootstrap);
         dir.backup_label = exists_in(place->data, "backup_label");
         dir.rewinding = file_exists(place->rewinding);
+        spool_newest_complete(place, dir.newest_segment);
         conf_state_read(place, &dir.conf);
     }
     *ret = dir;

@@ -15,9 +15,10 @@ struct datadir {
     bool restoring; /* bootstrap.<method> made these data, and their recovery has not ended */
     /* A copy that was never started: pg_control speaks of the server it was taken of. */
     bool backup_label;
-    bool rewinding;         /* pg_rewind began and did not end: only a clone may go on */
-    char trouble[512];      /* DATA_DIR_BROKEN: what is wrong and the way out */
-    struct conf_state conf; /* what postgresql.conf says of what we write into it */
+    bool rewinding;                    /* pg_rewind began and did not end: only a clone may go on */
+    char newest_segment[WAL_NAME_MAX]; /* that is marked .ready or .done */
+    char trouble[512];                 /* DATA_DIR_BROKEN: what is wrong and the way out */
+    struct conf_state conf;            /* what postgresql.conf says of what we write into it */
 };
 
 /* Blocks: call it in the thread pool. */

@@ -41,6 +41,8 @@ struct pg_slot_fact {
     lsn_t restart_lsn;
 };
 
+enum archive_mode { ARCHIVE_OFF, ARCHIVE_ON, ARCHIVE_ALWAYS };
+
 struct pg_facts {
     /* The last answer of a living server; MONO_NEVER: none yet from this postmaster. "Too many
      * connections" and "starting up" are answers (design part 2). For the stall rule. */
@@ -70,6 +72,9 @@ struct pg_facts {
     char collations[LIMIT_REASON]; /* databases whose collations have another version here; "" */
     bool data_checksums;
     bool wal_log_hints;
+    enum archive_mode archive_mode;
+    bool archiver_failed; /* its last attempt */
+    bool unmonitored;     /* it cannot be queried, but nothing suggests that it refuses clients */
 
     enum member_state state; /* Patroni's state text */
     enum member_role role;   /* primary or replica by Postgres, not by the key */

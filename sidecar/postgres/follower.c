@@ -32,8 +32,16 @@ void follower_see(struct follower *follower, const struct pg_view *primary, stru
     /* One that has just come back tells no position before its standby's first answer. */
     if (sender == NULL || sender->flush == LSN_NONE)
         return;
-    if (sender->flush > follower->furthest || sender->flush >= primary->position)
+    /* A commit that still waits although it is flushed is a remote_apply commit. */
+    bool awaits_replay = sender->sync && sender->replay < primary->waiting_for &&
+                         primary->waiting_for <= sender->flush;
+    if (awaits_replay)
+        follower->replay_goal = primary->waiting_for;
+    if (awaits_replay ? sender->replay > follower->replayed
+                      : sender->flush > follower->furthest || sender->flush >= primary->position)
         follower->progress_at = at;
+    if (sender->replay > follower->replayed)
+        follower->replayed = sender->replay;
     if (sender->flush > follower->furthest)
         follower->furthest = sender->flush;
 }

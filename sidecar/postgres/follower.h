@@ -11,6 +11,8 @@ struct follower {
     struct mono progress_at;
     /* Flush position; LSN_NONE: none told yet. One that comes back begins further behind. */
     lsn_t furthest;
+    lsn_t replayed;    /* the same for replay */
+    lsn_t replay_goal; /* of the last commit that waited for its replay */
 };
 
 /* What was before we knew it is not known: it has made progress now. */

@@ -35,6 +35,19 @@ void op_fail_with(struct pg_op *op, enum err_code code, const struct err *err)
     op_fail(op, code, "%s", err != NULL && err->text[0] != '\0' ? err->text : err_code_name(code));
 }
 
+void op_finish(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    if (code == ERR_OK)
+        op_done(op);
+    else
+        op_fail_with(op, code, err);
+}
+
+int64_t op_elapsed_ms(const struct pg_op *op)
+{
+    return mono_diff(loop_now(op->pg->parts.loop), op->began);
+}
+
 bool op_is_late(const struct pg_op *op)
 {
     return !mono_before(loop_now(op->pg->parts.loop), op->deadline);
@@ -76,6 +89,7 @@ static void on_worked(void *arg)
     struct pg_op *op = job->op;
     op->work = source_free(op->work);
     op->flag = job->flag;
+    memcpy(op->name, job->name, sizeof(op->name));
     op->worked(op, job->code, &job->err);
     free_job(job);
 }
@@ -416,6 +430,10 @@ static const struct {
     [STEP_REACH_LEADER] = { .begin = pg_reach_leader, .writes = true },     /* the password file */
     [STEP_BASE_BACKUP] = { .begin = pg_base_backup, .writes = true },
     [STEP_REMOVE_DATA] = { .begin = pg_remove_data, .writes = true },
+    [STEP_CHECK_ROOM] = { .begin = pg_check_room },
+    [STEP_SET_ASIDE] = { .begin = pg_set_aside, .writes = true },
+    [STEP_ARCHIVE_WAL] = { .begin = pg_archive_wal, .writes = true },
+    [STEP_BYPASS_ARCHIVE] = { .begin = pg_bypass_archive },
     [STEP_REWIND] = { .begin = pg_rewind, .writes = true },
     [STEP_FOLLOW] = { .begin = pg_follow, .writes = true },
     [STEP_END_BLOCKERS] = { .begin = pg_end_blockers, .writes = true },
@@ -465,6 +483,7 @@ struct step_op *steps_postgres_start(struct steps_postgres *steps, const struct 
     op->pg = steps->postgres;
     op->step = *call->step;
     op->memory = call->memory;
+    op->began = loop_now(op->pg->parts.loop);
     op->deadline = call->deadline;
     op->done = call->done;
     op->arg = call->arg;

@@ -5,13 +5,12 @@
 #include "sidecar/postgres/conf_write.h"
 #include "sidecar/postgres/context.h"
 #include "sidecar/postgres/session.h"
+#include "sidecar/postgres/step_list.h"
 #include "sidecar/postgres/steps_postgres.h"
 #include "sidecar/step.h"
 
-struct pg_op;
 struct op_ticket;
 
-typedef void op_fn(struct pg_op *op);
 typedef void op_after_fn(struct pg_op *op, enum err_code code, const struct err *err);
 typedef void op_answer_fn(struct pg_op *op, const struct session_answer *answer);
 typedef void op_tool_fn(struct pg_op *op, const struct tool_result *result);
@@ -24,11 +23,13 @@ struct op_job {
     struct conf_files files;
     enum conf_signal signal;
     bool starting;
-    bool alone;     /* the guard holds PGDATA's lock and has no child */
-    bool flag;      /* of the work's own meaning */
-    bool own;       /* a program of PostgreSQL makes the data directory, no user's command */
-    char *text;     /* heap; owned by the job */
-    char *recovery; /* the same: settings of a new cluster's recovery */
+    bool alone;            /* the guard holds PGDATA's lock and has no child */
+    bool flag;             /* of the work's own meaning */
+    bool own;              /* a program of PostgreSQL makes the data directory, no user's command */
+    char *text;            /* heap; owned by the job */
+    char *recovery;        /* the same: settings of a new cluster's recovery */
+    char name[LIMIT_NAME]; /* like `flag`, copied to the operation after the work */
+    uint64_t number;
     enum err_code code;
     struct err err;
     enum err_code (*work)(struct op_job *job, struct err *err);
@@ -48,7 +49,7 @@ struct pg_op {
     struct postgres *pg;
     struct step step;
     struct plan_memory *memory;
-    struct mono deadline;
+    struct mono began, deadline;
     bool writes; /* in PGDATA or what will become it: all its work needs the lock (G3) */
     step_done_fn *done;
     void *arg;
@@ -77,6 +78,7 @@ struct pg_op {
     struct slot_plan slots;
     size_t index; /* which of several is being tried */
     bool flag;
+    char name[LIMIT_NAME];
     struct conf_role former; /* to go back to when writing failed */
     enum conf_signal signal;
     bool starting;
@@ -90,6 +92,7 @@ void op_done(struct pg_op *op);
 void op_fail(struct pg_op *op, enum err_code code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 void op_fail_with(struct pg_op *op, enum err_code code, const struct err *err); /* as it is */
+op_after_fn op_finish; /* op_done or op_fail_with, depending on the code */
 
 struct op_job *op_job_new(struct pg_op *op); /* new; the work gets it, or op_job_free */
 void op_work(struct pg_op *op, struct op_job *job,
@@ -118,19 +121,12 @@ void op_probe_commit(struct pg_op *op, op_answer_fn *after);
 /* Runs `fn` after `ms`; the operation's deadline ends it with a timeout instead. */
 void op_later(struct pg_op *op, int64_t ms, op_fn *fn);
 bool op_is_late(const struct pg_op *op);
+int64_t op_elapsed_ms(const struct pg_op *op);
 
 static inline const struct guard_status *op_guard(const struct pg_op *op)
 {
     return guard_client_status(op->pg->parts.guard);
 }
-
-/* The beginnings of the operations. */
-op_fn pg_start_standby, pg_start_primary, pg_stop_fast, pg_kill_tree, pg_hand_over,
-    pg_lift_deadline;
-op_fn pg_initdb, pg_adopt_new, pg_create_roles, pg_post_bootstrap, pg_reach_leader, pg_base_backup,
-    pg_remove_data, pg_rewind, pg_read_wal;
-op_fn pg_follow, pg_end_blockers, pg_set_ssn, pg_write_conf, pg_reload, pg_slots;
-op_fn pg_promote, pg_checkpoint, pg_probe_free, pg_probe_waits, pg_read_flush, pg_wake_waiters;
 
 /* step_conf.c: writes the files for postgres->role; on failure the role goes back to op->former. */
 void pg_write_files(struct pg_op *op, enum conf_signal signal, bool starting, op_after_fn *after);

@@ -52,6 +52,8 @@ struct postgres *postgres_new(const struct postgres_parts *parts)
     hba_begin(postgres);
     postgres->slots = slots_new(parts->loop, postgres->place.slots);
     sweep_begin(postgres);
+    postgres->archiver = archiver_new(postgres);
+    postgres->retention = retention_new(postgres);
     if (postgres->usable)
         look_begin(postgres);
     postgres_guard_changed(postgres);
@@ -70,6 +72,9 @@ struct postgres *postgres_free(struct postgres *postgres)
     probe_free(postgres->probe);
     slots_free(postgres->slots);
     session_free(postgres->sweeper);
+    retention_free(postgres->retention);
+    archiver_free(postgres->archiver);
+    tool_call_free(postgres->restore.tool);
     tools_free(postgres->tools);
     source_free(postgres->stale);
     text_done(postgres->warned);
@@ -426,6 +431,7 @@ static void fill_followers(struct postgres *postgres, struct view *view)
         }
         peer->walsender_gone = mono_add(follower->walsender_gone, unseen_ms);
         peer->progress_at = mono_add(follower->progress_at, unseen_ms);
+        peer->replay_owed = follower->replayed < follower->replay_goal;
     }
 }
 
@@ -481,7 +487,9 @@ void postgres_fill(struct postgres *postgres, struct view *view)
     pg.pending_reload = can_reload(postgres) && (postgres->files_differ || postgres->reload_due);
     if (pg.in_recovery)
         text_copy(pg.upstream, sizeof(pg.upstream), postgres->role.upstream);
+    pg.no_room = mono_before(view->now, postgres->no_room_until);
     view->pg = pg;
+    restore_watch_update(postgres, view);
     slots_see_members(postgres->slots, view, postgres->parts.settings->member_slots_ttl_s);
     slots_adopt(postgres->slots, &probe_state(postgres->probe)->facts);
     view->pg.slots_differ = slots_differ(postgres, view);
@@ -498,4 +506,15 @@ const struct pg_facts *postgres_facts(const struct postgres *postgres)
 const struct alarms *postgres_alarms(const struct postgres *postgres)
 {
     return &postgres->alarms;
+}
+
+struct archiver *postgres_archiver(const struct postgres *postgres)
+{
+    return postgres->archiver;
+}
+
+void postgres_storage(const struct postgres *postgres, struct storage_usage *ret_usage)
+{
+    *ret_usage = *retention_usage(postgres->retention);
+    ret_usage->archive_pending = archiver_backlog(postgres->archiver);
 }

@@ -12,9 +12,11 @@
 #include "loop/loop.h"
 #include "settings/config.h"
 #include "settings/settings.h"
+#include "sidecar/core/space.h"
 #include "sidecar/core/view.h"
 #include "sidecar/guard/guard_client.h"
 #include "sidecar/postgres/facts.h"
+#include "sidecar/postgres/storage/archiver.h"
 
 struct postgres;
 
@@ -50,6 +52,8 @@ void postgres_fill(struct postgres *postgres, struct view *view);
 const struct pg_facts *postgres_facts(const struct postgres *postgres);
 
 const struct alarms *postgres_alarms(const struct postgres *postgres);
+struct archiver *postgres_archiver(const struct postgres *postgres);
+void postgres_storage(const struct postgres *postgres, struct storage_usage *ret_usage);
 
 /* The store's `config` as the data directory keeps it (patroni-compat 1.1); NULL: it does not. Borrowed until the
  * next turn of the loop. */

@@ -126,6 +126,7 @@ void postgres_render(const struct postgres *postgres, struct conf_files *ret_fil
         .place = &postgres->place,
         .parameters = &parameters,
         .role = &postgres->role,
+        .bypass_archive = postgres->restore.bypassed,
         .server_version = postgres_version(postgres),
     };
     conf_render(&input, ret_files);

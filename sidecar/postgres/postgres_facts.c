@@ -183,6 +183,8 @@ void facts_fill(struct postgres *postgres)
     *facts = probe->facts;
     facts->answered_at = probe->answered_at;
     facts->queryable = probe->queryable && postgres->state == PG_UP;
+    facts->unmonitored =
+        postgres->state == PG_STARTING && (probe->answered || probe->stale) && !probe->view.crashed;
     facts->state = state_of(postgres);
     facts->role = role_of(postgres, probe);
     facts->clone_percent = postgres->clone_percent;

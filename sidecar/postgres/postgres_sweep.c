@@ -19,16 +19,21 @@ static void on_swept(void *arg, const struct session_answer *answer)
     probe_look(postgres->probe);
 }
 
-void sweep_begin(struct postgres *postgres)
+struct session *upkeep_session(struct postgres *postgres, const char *settings)
 {
     const struct session_options options = {
         .host = postgres->place.local_host,
         .port = &postgres->place.port,
         .config = &postgres->parts.config,
         .application_name = "pgvigil_sweep",
-        .settings = "-c statement_timeout=2500",
+        .settings = settings,
     };
-    postgres->sweeper = session_new(postgres->parts.loop, &options, NULL, NULL);
+    return session_new(postgres->parts.loop, &options, NULL, NULL);
+}
+
+void sweep_begin(struct postgres *postgres)
+{
+    postgres->sweeper = upkeep_session(postgres, "-c statement_timeout=2500");
     postgres->swept_at = (struct mono){ -SWEEP_EVERY_MS };
 }
 

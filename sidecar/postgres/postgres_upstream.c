@@ -68,6 +68,7 @@ static void ask(struct postgres *postgres)
     auto_text struct text sql = text_new(1024);
     const struct conf_target target = {
         .login = pg->rewind.username != NULL ? &pg->rewind : &pg->superuser,
+        .superuser = pg->rewind.username == NULL,
         .host = postgres->role.upstream_host,
         .port = postgres->role.upstream_port,
         .database = pg->database,

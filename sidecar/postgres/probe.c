@@ -234,6 +234,7 @@ static void fail_round(struct probe *probe, const struct session_answer *answer)
      * role must not be older than a lost session. */
     if (is_lost(answer) || state->stale)
         state->queryable = false;
+    state->view.crashed |= state->answered && strcmp(answer->sqlstate, "57P03") == 0;
     state->facts.queryable = state->queryable;
     probe->knocks++;
     log_trouble(probe, answer->err->text);
@@ -253,6 +254,7 @@ static void take_over(struct probe *probe)
     struct probe_state *next = &probe->round.next;
     next->queryable = true;
     next->answered = true;
+    next->view.crashed = false;
     next->stale = false;
     probe->stale_at = MONO_NEVER;
     next->answered_at = next->viewed_at = loop_now(probe->loop);

@@ -29,6 +29,8 @@ struct probe_state {
     struct mono answered_at; /* any word of a living server; MONO_NEVER: none */
     struct mono viewed_at;   /* when `view` was taken over; MONO_NEVER: there is none */
     uint64_t system_id;
+    int64_t oldest_waiter; /* identifies the oldest commit that waits for a standby; 0: none */
+    lsn_t oldest_waiter_lsn;
     struct pg_view view;     /* in_recovery, timeline, position, streaming, ssn, ssn_names, waiters,
                                walsenders, checkpointed: the rest is empty */
     struct pg_facts facts;   /* state, role, pending, progress are others' to fill */

@@ -13,7 +13,8 @@ const char *const probe_hello_sql =
     "SELECT current_setting('server_version_num'),"
     " (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint,"
     " (SELECT system_identifier FROM pg_control_system()),"
-    " current_setting('data_checksums'), current_setting('wal_log_hints')";
+    " current_setting('data_checksums'), current_setting('wal_log_hints'),"
+    " current_setting('archive_mode')";
 
 /* The version is the C library's or ICU's: the one that the database was made with, and this server's. */
 const char *const probe_collations_sql =
@@ -48,6 +49,8 @@ enum column {
     COL_SLOTS,
     COL_RECEIVER,
     COL_CONNINFO,
+    COL_OLDEST_WAITER,
+    COL_ARCHIVER_FAILED,
     COL_MAX
 };
 _Static_assert((int)COL_MAX == (int)PROBE_MAIN_COLUMNS, "as many as are selected");
@@ -84,7 +87,11 @@ const char *const probe_main_sql =
     "   WHERE NOT temporary),"
     " (SELECT json_build_array(status, received_tli, written_lsn, latest_end_lsn)"
     "   FROM pg_stat_get_wal_receiver() WHERE pid IS NOT NULL),"
-    " current_setting('primary_conninfo') <> ''"
+    " current_setting('primary_conninfo') <> '',"
+    " (SELECT hashtext(concat(pid, backend_xid, xact_start)) FROM pg_stat_get_activity(NULL)"
+    "   WHERE wait_event = 'SyncRep' AND application_name <> 'pgvigil_probe'"
+    "   ORDER BY xact_start, age(backend_xid) DESC, pid LIMIT 1),"
+    " (SELECT last_failed_time > coalesce(last_archived_time, '-infinity') FROM pg_stat_get_archiver())"
     " FROM (SELECT pg_is_in_recovery() AS rec OFFSET 0) AS r";
 
 static const char *column(const PGresult *result, enum column col)
@@ -111,6 +118,10 @@ void probe_read_hello(const PGresult *result, struct probe_state *ret)
     ret->system_id = strtoull(PQgetvalue(result, 0, 2), NULL, 10);
     facts->data_checksums = strcmp(PQgetvalue(result, 0, 3), "on") == 0;
     facts->wal_log_hints = strcmp(PQgetvalue(result, 0, 4), "on") == 0;
+    const char *mode = PQgetvalue(result, 0, 5);
+    facts->archive_mode = strcmp(mode, "on") == 0       ? ARCHIVE_ON
+                          : strcmp(mode, "always") == 0 ? ARCHIVE_ALWAYS
+                                                        : ARCHIVE_OFF;
 }
 
 /* ---- lists ---- */
@@ -245,6 +256,18 @@ static uint32_t read_receiver(const char *text, struct pg_facts *facts)
 
 /* ---- the round ---- */
 
+/* A commit is flushed locally before it waits, so the flush position at first sight bounds it. */
+static void read_oldest_waiter(const PGresult *result, struct probe_round *round)
+{
+    struct probe_state *next = &round->next;
+    int64_t waiter = to_number(column(result, COL_OLDEST_WAITER));
+    bool same = waiter != 0 && waiter == next->oldest_waiter;
+    if (!same)
+        next->oldest_waiter_lsn = round->position;
+    next->oldest_waiter = waiter;
+    next->view.waiting_for = same ? next->oldest_waiter_lsn : LSN_NONE;
+}
+
 static void read_primary(const PGresult *result, struct probe_round *round)
 {
     struct pg_view *view = &round->next.view;
@@ -254,6 +277,7 @@ static void read_primary(const PGresult *result, struct probe_round *round)
     round->next.facts.boundary = to_lsn(column(result, COL_INSERT));
     read_senders(column(result, COL_SENDERS), &round->next.facts, view);
     view->waiters = (unsigned)to_number(column(result, COL_WAITERS));
+    read_oldest_waiter(result, round);
     view->checkpointed = (uint32_t)to_number(column(result, COL_CHECKPOINT_TLI)) == round->timeline;
     round->next.not_streaming_since = MONO_NEVER;
 }
@@ -310,6 +334,7 @@ enum err_code probe_read_main(const PGresult *result, struct mono now, struct pr
     clear_round(ret);
     ret->in_recovery = strcmp(column(result, COL_RECOVERY), "1") == 0;
     read_slots(column(result, COL_SLOTS), facts);
+    facts->archiver_failed = strcmp(column(result, COL_ARCHIVER_FAILED), "t") == 0;
     text_copy(facts->ssn, sizeof(facts->ssn), column(result, COL_SSN));
     view->ssn = ssn_parse(facts->ssn, &view->ssn_names);
     if (ret->in_recovery)

@@ -220,6 +220,12 @@ void slots_remember(struct slots *slots, const struct slot_plan *plan, slots_don
     slots->work = loop_work(slots->loop, write_file, on_written, free_job, job);
 }
 
+bool slots_is_members(struct slots *slots, const char *name)
+{
+    const struct owner *owner = find(slots, name);
+    return owner != NULL && owner->made;
+}
+
 void slots_forget(struct slots *slots, const char *name)
 {
     struct owner *owner = find(slots, name);
@@ -237,7 +243,7 @@ bool slots_drop_soon(struct slots *slots, const char *name)
 
 /* ---- what to do ---- */
 
-static const struct pg_slot_fact *existing(const struct pg_facts *facts, const char *name)
+const struct pg_slot_fact *slots_find(const struct pg_facts *facts, const char *name)
 {
     for (size_t i = 0; i < facts->n_slots; i++)
         if (strcmp(facts->slots[i].name, name) == 0)
@@ -248,7 +254,7 @@ static const struct pg_slot_fact *existing(const struct pg_facts *facts, const c
 void slots_adopt(struct slots *slots, const struct pg_facts *facts)
 {
     for (size_t i = 0; i < slots->n; i++) {
-        const struct pg_slot_fact *slot = existing(facts, slots->owners[i].name);
+        const struct pg_slot_fact *slot = slots_find(facts, slots->owners[i].name);
         if (slots->owners[i].there && slot != NULL && slot->physical && slot->active)
             slots->owners[i].made = true;
     }
@@ -280,7 +286,7 @@ void slots_plan(const struct slots *slots, struct mono now, const struct pg_fact
     struct slot_plan plan = { .n_create = 0 };
     for (size_t i = 0; slots->read && i < slots->n; i++) {
         const struct owner *owner = &slots->owners[i];
-        const struct pg_slot_fact *slot = existing(facts, owner->name);
+        const struct pg_slot_fact *slot = slots_find(facts, owner->name);
         bool expected = is_expected(owner, now, ttl_s);
         if (slot == NULL && expected && owner->seen)
             add_create(&plan, owner->name);
@@ -304,7 +310,7 @@ void slots_plan_standby(const struct slots *slots, const struct pg_facts *facts,
     struct slot_plan plan = { .n_create = 0 };
     for (size_t i = 0; i < slots->n; i++)
         if (slots->owners[i].made || slots->owners[i].there)
-            add_drop_of_member(&plan, existing(facts, slots->owners[i].name));
+            add_drop_of_member(&plan, slots_find(facts, slots->owners[i].name));
     add_stale(facts, &plan);
     *ret_plan = plan;
 }

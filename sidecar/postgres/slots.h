@@ -57,3 +57,7 @@ void slots_remember(struct slots *slots, const struct slot_plan *plan, slots_don
 void slots_cancel(struct slots *slots);
 /* They are gone: forgotten in memory at once, on the disk with the next write. */
 void slots_forget(struct slots *slots, const char *name);
+
+bool slots_is_members(struct slots *slots, const char *name);
+/* NULL if the server has no such slot. */
+const struct pg_slot_fact *slots_find(const struct pg_facts *facts, const char *name);

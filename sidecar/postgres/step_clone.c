@@ -5,11 +5,14 @@
 
 #include "base/clean.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "base/text.h"
 #include "sidecar/postgres/files.h"
 #include "sidecar/postgres/fresh.h"
 #include "sidecar/postgres/op.h"
 #include "sidecar/postgres/options.h"
+#include "sidecar/postgres/storage/aside.h"
+#include "sidecar/postgres/storage/rewind_obstacles.h"
 
 /* A cluster that has written less WAL than this is small: its checkpoint need not be spread. */
 static const lsn_t small_cluster = (lsn_t)1 << 30;
@@ -46,7 +49,9 @@ static enum err_code take_over(struct op_job *job, struct err *err)
         code = file_remove(job->place.post_bootstrap, err);
     if (code == ERR_OK)
         code = file_remove(job->place.rewinding, err);
-    return code == ERR_OK ? fresh_adopt(&job->place, err) : code;
+    if (code == ERR_OK)
+        code = fresh_adopt(&job->place, err);
+    return code == ERR_OK ? obstacles_restore(&job->place, err) : code;
 }
 
 static void after_take_over(struct pg_op *op, enum err_code code, const struct err *err)
@@ -114,7 +119,10 @@ static void after_method(struct pg_op *op, const struct tool_result *result)
     }
     bool taken = is_base_backup(op) && strstr(result->output, "is not empty") != NULL;
     if (taken)
-        log_warn("%s -> empty it by hand if only a clone that failed has written there", err.text);
+        err_wrap(
+            &err,
+            "files of an earlier data directory are in the way; run \"pgvigilctl reinit %s --force\"",
+            op->pg->parts.config->name);
     op->index++;
     struct op_job *job = op_job_new(op);
     job->own = is_base_backup(op);
@@ -133,6 +141,7 @@ static void add_source(const struct pg_op *op, const struct config_login *login,
 {
     const struct conf_target source = {
         .login = login,
+        .superuser = login == &op->pg->parts.config->postgresql.superuser,
         .host = op->host,
         .port = op->port,
         .database = database,
@@ -184,6 +193,21 @@ static enum err_code expect(struct op_job *job, struct err *err)
     return fresh_expect(&job->place, job->text, err);
 }
 
+static enum err_code move_orphans_and_expect(struct op_job *job, struct err *err)
+{
+    auto_free char *folders = mem_strdup(job->text);
+    char *rest = folders;
+    enum err_code code = ERR_OK;
+    for (char *line; code == ERR_OK && (line = strtok_r(NULL, "\n", &rest)) != NULL;) {
+        char *slash = strrchr(line, '/');
+        if (slash == NULL)
+            continue;
+        *slash = '\0';
+        code = orphan_move_tablespace(&job->place, line, slash + 1, err);
+    }
+    return code == ERR_OK ? expect(job, err) : code;
+}
+
 /* Where --tablespace-mapping=OLD=NEW puts it. */
 static const char *mapped(const struct arguments *options, const char *location)
 {
@@ -225,7 +249,8 @@ static void after_source(struct pg_op *op, const struct tool_result *result)
     }
     arguments_done(&options);
     job->text = text_take(&folders);
-    op_work(op, job, expect, after_expect);
+    op_work(op, job, op->pg->clear_orphans ? move_orphans_and_expect : expect, after_expect);
+    op->pg->clear_orphans = false;
 }
 
 static void ask_source(struct pg_op *op)
@@ -330,7 +355,25 @@ void pg_base_backup(struct pg_op *op)
 
 static enum err_code remove_data(struct op_job *job, struct err *err)
 {
-    return fresh_remove_data(&job->place, err);
+    enum err_code code = fresh_remove_data(&job->place, err);
+    return code == ERR_OK && job->text != NULL
+               ? orphan_clear_wal(&job->place, job->text, job->number, err)
+               : code;
+}
+
+/* pg_basebackup's --waldir, or NULL. The caller frees it. */
+static char *configured_waldir(const struct pg_op *op)
+{
+    static const char option[] = "--waldir=";
+    struct arguments options = { .n = 0 };
+    const char *waldir = NULL;
+    arguments_add_options(&options, op->pg->parts.config->postgresql.basebackup, refused);
+    for (size_t i = 0; i < options.n; i++)
+        if (text_starts_with(options.item[i], option))
+            waldir = options.item[i] + strlen(option);
+    char *copy = mem_strdup(waldir);
+    arguments_done(&options);
+    return copy;
 }
 
 void pg_remove_data(struct pg_op *op)
@@ -340,5 +383,9 @@ void pg_remove_data(struct pg_op *op)
         return;
     }
     log_warn("removing %s, as was asked for", op->pg->place.data);
-    op_work(op, op_job_new(op), remove_data, after_take_over);
+    struct op_job *job = op_job_new(op);
+    job->text = configured_waldir(op);
+    job->number = op->system_id;
+    op->pg->clear_orphans = op->pg->look.found.dir.dir != DATA_DIR_VALID;
+    op_work(op, job, remove_data, after_take_over);
 }

@@ -7,6 +7,12 @@
 #include "sidecar/postgres/files.h"
 #include "sidecar/postgres/op.h"
 #include "sidecar/postgres/options.h"
+#include "sidecar/postgres/storage/rewind_obstacles.h"
+#include "sidecar/postgres/storage/spool.h"
+
+enum { AS_REWIND_ROLE, AS_SUPERUSER }; /* op->index */
+
+static void write_files(struct pg_op *op);
 
 /* After this it changes the directory, and what it leaves when it fails can only be replaced. */
 static const char point_of_no_return[] = "rewinding from last common checkpoint";
@@ -27,7 +33,13 @@ static bool source_went_away(const char *output)
  * file calls it clean, so that after a power cut nobody would write again what was lost. */
 static enum err_code end_rewind(struct op_job *job, struct err *err)
 {
-    enum err_code code = dir_sync_system(job->place.data, err);
+    char wal[LIMIT_PATH];
+    enum err_code code = obstacles_restore(&job->place, err);
+    /* pg_rewind copies the source's .ready files, which the source archives. */
+    if (code == ERR_OK)
+        code = wal_mark_done(path_join(wal, job->place.data, "pg_wal"), NULL, err);
+    if (code == ERR_OK)
+        code = dir_sync_system(job->place.data, err);
     return code == ERR_OK ? file_remove(job->place.rewinding, err) : code;
 }
 
@@ -40,6 +52,28 @@ static void after_end(struct pg_op *op, enum err_code code, const struct err *er
         op_fail_with(op, code, err);
     else
         op_done(op);
+}
+
+static void retry(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    if (code != ERR_OK)
+        op_fail_with(op, code, err);
+    else
+        write_files(op);
+}
+
+/* The rewind role is only created at bootstrap, so an adopted cluster may lack it or its grants. */
+static bool switch_to_superuser(struct pg_op *op, const char *output)
+{
+    bool denied =
+        strstr(output, "permission denied for") != NULL ||
+        (strstr(output, "connection to server") != NULL && strstr(output, "FATAL") != NULL);
+    if (!denied || op->index == AS_SUPERUSER ||
+        op->pg->parts.config->postgresql.rewind.username == NULL)
+        return false;
+    log_warn("pg_rewind: the source refused the rewind role; retrying as the superuser");
+    op->index = AS_SUPERUSER;
+    return true;
 }
 
 static void after_rewind(struct pg_op *op, const struct tool_result *result)
@@ -57,7 +91,9 @@ static void after_rewind(struct pg_op *op, const struct tool_result *result)
         op_fail(op, op->code, "%s", err.text);
         return;
     }
-    op_work(op, op_job_new(op), end_rewind, after_end);
+    bool again = op->code != ERR_OK && (switch_to_superuser(op, result->output) ||
+                                        fallback_after_recovery(op->pg, result->output));
+    op_work(op, op_job_new(op), end_rewind, again ? retry : after_end);
 }
 
 static void on_line(struct pg_op *op, const char *line)
@@ -69,12 +105,13 @@ static void on_line(struct pg_op *op, const char *line)
 static void run_rewind(struct pg_op *op)
 {
     const struct config_postgresql *pg = &op->pg->parts.config->postgresql;
-    static const char *const env[] = { "PGOPTIONS=-c statement_timeout=0", NULL };
+    bool superuser = pg->rewind.username == NULL || op->index == AS_SUPERUSER;
     struct arguments arguments = { .n = 0 };
     struct parameters parameters = { .n = 0 };
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     const struct conf_target source = {
-        .login = pg->rewind.username != NULL ? &pg->rewind : &pg->superuser,
+        .login = superuser ? &pg->superuser : &pg->rewind,
+        .superuser = superuser,
         .host = op->host,
         .port = op->port,
         .database = pg->database,
@@ -88,9 +125,10 @@ static void run_rewind(struct pg_op *op)
     arguments_add(&arguments, "--source-server=%s", text_str(&conninfo));
     if (strcmp(op->pg->place.conf_dir, op->pg->place.data) != 0)
         arguments_add(&arguments, "--config-file=%s/postgresql.conf", op->pg->place.conf_dir);
-    if (parameters_get(&parameters, "restore_command") != NULL)
+    const char *restore = parameters_get(&parameters, "restore_command");
+    if (restore != NULL && restore[0] != '\0' && !op->pg->restore.bypassed)
         arguments_add(&arguments, "--restore-target-wal");
-    op_tool(op, "pg_rewind", (const char *const *)arguments.item, env, on_line, after_rewind);
+    op_tool(op, "pg_rewind", (const char *const *)arguments.item, NULL, on_line, after_rewind);
     arguments_done(&arguments);
     parameters_done(&parameters);
 }
@@ -114,6 +152,8 @@ static enum err_code prepare(struct op_job *job, struct err *err)
         .alone = job->alone,
     };
     enum err_code code = conf_write(&write, err);
+    if (code == ERR_OK)
+        code = obstacles_remove(&job->place, err);
     return code == ERR_OK ? file_replace(job->place.rewinding, word, strlen(word), 0600, err)
                           : code;
 }
@@ -130,6 +170,12 @@ static void write_files(struct pg_op *op)
 {
     struct op_job *job = op_job_new(op);
     postgres_render(op->pg, &job->files);
+    /* The checkpoints of crash recovery would remove WAL that pg_rewind then has to read. */
+    struct text conf = text_new(LIMIT_FILE);
+    text_add(&conf, job->files.conf);
+    conf_add_setting(&conf, "wal_keep_size", "1TB");
+    free(job->files.conf);
+    job->files.conf = text_take(&conf);
     op_work(op, job, prepare, after_prepare);
 }
 

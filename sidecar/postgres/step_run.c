@@ -222,6 +222,8 @@ void pg_start_primary(struct pg_op *op)
 /* G1: only the guard's word that nothing is left counts. */
 static void wait_until_gone(struct pg_op *op)
 {
+    if (op->step.hurry)
+        pg_hurry_stop(op);
     if (op_guard(op)->child != GUARD_CHILD_NONE)
         op_later(op, POLL_MS, wait_until_gone);
     else
@@ -277,20 +279,12 @@ void pg_kill_tree(struct pg_op *op)
     op_kill(op, after_kill);
 }
 
-static void after_word(struct pg_op *op, enum err_code code, const struct err *err)
-{
-    if (code == ERR_OK)
-        op_done(op);
-    else
-        op_fail_with(op, code, err);
-}
-
 void pg_hand_over(struct pg_op *op)
 {
-    op_handed_over(op, after_word);
+    op_handed_over(op, op_finish);
 }
 
 void pg_lift_deadline(struct pg_op *op)
 {
-    op_lift(op, after_word);
+    op_lift(op, op_finish);
 }

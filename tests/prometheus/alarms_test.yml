@@ -17,7 +17,7 @@ tests:
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="slot-retention"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="archive-failing"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="archive-gap"}', values: '0x9 1x9 0x5'}
-      - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="data-set-aside"}', values: '0x9 1x9 0x5'}
+      - {series: 'pgvigil_old_data_directories{scope="demo", name="n1"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="operation-failed"}', values: '0x9 1x9 0x5'}
     promql_expr_test:
       - expr: count by (alertname, code, severity) (ALERTS{alertstate="firing"})
@@ -50,6 +50,6 @@ tests:
           - {labels: '{alertname="PgvigilSlotRetention", code="slot-retention", severity="warning"}', value: 1}
           - {labels: '{alertname="PgvigilArchiveFailing", code="archive-failing", severity="warning"}', value: 1}
           - {labels: '{alertname="PgvigilArchiveGap", code="archive-gap", severity="critical"}', value: 1}
-          - {labels: '{alertname="PgvigilDataSetAside", code="data-set-aside", severity="info"}', value: 1}
+          - {labels: '{alertname="PgvigilDataSetAside", severity="info"}', value: 1}
       - expr: count by (alertname, code, severity) (ALERTS{alertstate="firing"})
         eval_time: 21m

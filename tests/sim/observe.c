@@ -371,6 +371,8 @@ static void fill_pg(struct sim *sim, int i)
     put_name(view->upstream, pg->in_recovery ? pg->upstream : NODE_NONE);
     view->streaming = pg->connected;
     view->follow_stuck = pg->refused_us != 0 && sim->now_us - pg->refused_us > SECONDS(1);
+    view->restore_stalled_ms =
+        up && pg->restore_hung_us != 0 ? (sim->now_us - pg->restore_hung_us) / 1000 : 0;
     view->ssn = pg->ssn.kind;
     put_set(&view->ssn_names, pg->ssn.kind == SSN_NAMES ? pg->ssn.names : 0);
     view->ssn_disk = pg->ssn_disk.kind;

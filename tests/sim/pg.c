@@ -219,6 +219,10 @@ void pg_promote(struct sim *sim, int node)
     pg->promoting = true;
     pg_disconnect(sim, node);
     int64_t takes = rng_tail(&sim->rng, MS(30), MS(500));
+    if (takes % 50 == 0) { /* restore_command hangs until the server is restarted */
+        pg->restore_hung_us = sim->now_us;
+        return;
+    }
     if (!pg->blockers_ended && rng_chance(&sim->rng, 100))
         takes += rng_range(&sim->rng, SECONDS(1), SECONDS(20));
     pg_event(sim, node, takes, on_promoted, 0);
@@ -281,6 +285,7 @@ void pg_start(struct sim *sim, int node, bool as_primary)
     pg->promoting = false;
     pg->checkpointed = false;
     pg->blockers_ended = false;
+    pg->restore_hung_us = 0;
     pg->hung = rng_chance(&sim->rng, 20);
     pg->ssn = pg->ssn_disk;
     pg->flag = pg->ssn.kind != SSN_EMPTY;

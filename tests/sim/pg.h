@@ -61,6 +61,7 @@ struct pg {
     bool stop_told;
     bool promoting;
     bool blockers_ended;
+    int64_t restore_hung_us; /* since when restore_command blocks the promotion; 0: it does not */
     bool checkpointed;
     unsigned start_failures;
     int64_t since_us;

@@ -182,13 +182,13 @@ groups:
           summary: "WAL is missing from the archive on {{ $labels.name }} ({{ $labels.scope }})"
           description: "Point-in-time recovery cannot cross the gap. Take a new base backup."
       - alert: PgvigilDataSetAside
-        expr: pgvigil_alarm_active{code="data-set-aside"} == 1
+        expr: pgvigil_old_data_directories > 0
         for: 5m
         labels:
           severity: info
         annotations:
           summary: "An old data directory is using space on {{ $labels.name }} ({{ $labels.scope }})"
-          description: "Delete it once you no longer need it; pgvigilctl list has its path."
+          description: "Delete <data_dir>.old-* once you no longer need it."
       - alert: PgvigilPendingRestart
         expr: patroni_pending_restart == 1
         for: 1h

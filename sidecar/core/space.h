@@ -1,0 +1,39 @@
+#pragma once
+/* Decisions about disk space. All sizes are in bytes. */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/limits.h"
+
+struct volume {
+    uint64_t size; /* 0: not measured */
+    uint64_t free;
+};
+
+struct slot_usage {
+    char name[LIMIT_NAME];
+    uint64_t retained;
+};
+
+struct storage_usage {
+    struct volume data, wal;
+    unsigned set_aside;       /* old data directories */
+    uint64_t archive_pending; /* files */
+    size_t n_slots;
+    struct slot_usage slots[LIMIT_SLOTS];
+};
+
+/* Less than 10 % is free. `was_low` raises the threshold, so that the alarm does not flap. */
+bool space_is_low(struct volume volume, bool was_low);
+
+enum slot_pressure {
+    SLOT_FINE,
+    SLOT_WARN,    /* it retains more than half as much WAL as there is free space */
+    SLOT_RELEASE, /* it retains more WAL than there is free space */
+};
+/* `kept_anyway` is wal_keep_size: releasing a slot that retains less frees nothing. */
+enum slot_pressure space_slot_pressure(struct volume wal, uint64_t retained, uint64_t kept_anyway);
+
+/* The free space required to add `bytes` to the volume and still keep a reserve. */
+uint64_t space_required(struct volume volume, uint64_t bytes);

@@ -1,0 +1,81 @@
+#include "sidecar/postgres/restore_watch.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/log.h"
+#include "sidecar/postgres/op.h"
+#include "sidecar/postgres/processes.h"
+
+enum { PROMOTING_MS = 200, CALM_MS = 2000, ASK_MS = 2000, BYPASS_MS = 30000 };
+
+/* A promotion runs the command several times, so there the time adds up until replay advances. */
+static void on_found(void *arg, const struct tool_result *result)
+{
+    struct postgres *postgres = arg;
+    struct restore_watch *watch = &postgres->restore;
+    struct mono now = loop_now(postgres->parts.loop);
+    long pid = strtol(result->output + strcspn(result->output, "0123456789"), NULL, 10);
+    watch->tool = tool_call_free(watch->tool);
+    if (pid == 0 || watch->pid == 0 || (pid != watch->pid && !watch->promoting))
+        watch->since = now;
+    watch->pid = pid;
+    watch->stalled_ms = mono_diff(now, watch->since);
+}
+
+static void end_bypass(struct postgres *postgres, struct view *view, bool healthy)
+{
+    struct restore_watch *watch = &postgres->restore;
+    if (!healthy && !view->pg.wal_missing && mono_before(view->now, watch->useless_at))
+        return;
+    log_info("restore_command is enabled again");
+    watch->bypassed = false;
+    watch->needed = !healthy;
+    view->pg.wal_missing = false; /* the archive may have it */
+    upstream_forget(postgres);
+    conf_compare(postgres);
+}
+
+void restore_watch_update(struct postgres *postgres, struct view *view)
+{
+    struct restore_watch *watch = &postgres->restore;
+    const struct pg_view *pg = &view->pg;
+    lsn_t replayed = probe_state(postgres->probe)->facts.replayed;
+    bool healthy = pg->state == PG_UP && (!pg->in_recovery || pg->streaming);
+    bool recovers = (pg->state == PG_UP || pg->state == PG_STARTING) && pg->in_recovery && !healthy;
+    int64_t pace_ms = view->lease.owns_key ? PROMOTING_MS : CALM_MS;
+    if (!recovers || replayed != watch->replayed) {
+        watch->tool = tool_call_free(watch->tool);
+        watch->pid = watch->stalled_ms = 0;
+        watch->ask_at = mono_add(view->now, pace_ms);
+        watch->useless_at = mono_add(view->now, BYPASS_MS);
+    }
+    watch->replayed = replayed;
+    watch->promoting = view->lease.owns_key;
+    watch->needed &= !healthy;
+    watch->ask_at = mono_min(watch->ask_at, mono_add(view->now, pace_ms));
+    if (watch->bypassed)
+        end_bypass(postgres, view, healthy);
+    if (watch->needed && !watch->promoting)
+        return;
+    view->pg.restore_stalled_ms = watch->stalled_ms;
+    if (mono_before(view->now, watch->ask_at) || tools_busy(postgres->tools))
+        return;
+    watch->ask_at = mono_add(view->now, pace_ms);
+    if (!postgres_reads_archive(postgres))
+        return;
+    const char *const args[] = { "-c", FIND_RESTORE_COMMAND, postgres->place.data, NULL };
+    watch->tool =
+        tools_run(postgres->tools, &(struct tool_spec){ .program = "/bin/sh",
+                                                        .args = args,
+                                                        .deadline = mono_add(view->now, ASK_MS),
+                                                        .done = on_found,
+                                                        .arg = postgres });
+}
+
+void pg_bypass_archive(struct pg_op *op)
+{
+    op->pg->restore.bypassed = true;
+    op->pg->restore.useless_at = mono_add(loop_now(op->pg->parts.loop), BYPASS_MS);
+    op_done(op);
+}

@@ -1,0 +1,23 @@
+#pragma once
+/* Detects a restore_command that blocks recovery, and bypasses it. The startup process neither streams
+ * nor promotes while the command runs, and exits if the command is killed, so the remedy is a restart
+ * without it (rule restore-stalled). */
+#include "sidecar/core/view.h"
+
+struct postgres;
+
+struct restore_watch {
+    struct tool_call *tool;
+    struct mono ask_at;
+    bool promoting;
+    lsn_t replayed;
+    long pid;          /* of the running command; 0: none */
+    struct mono since; /* when it was first seen */
+    int64_t stalled_ms;
+    bool bypassed;          /* restore_command is left out of the configuration */
+    struct mono useless_at; /* when a bypass that has not helped ends */
+    bool needed;            /* a bypass did not help: do not repeat it, except to promote */
+};
+
+/* Once per cycle, after view->pg is filled. Sets view->pg.restore_stalled_ms. */
+void restore_watch_update(struct postgres *postgres, struct view *view);

@@ -1,0 +1,171 @@
+#include "sidecar/postgres/storage/archive_push.h"
+
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/mem.h"
+#include "sidecar/postgres/context.h"
+#include "sidecar/postgres/files.h"
+#include "sidecar/postgres/storage/spool.h"
+
+enum { QUERY_MS = 65000 }; /* a little more than the session's statement_timeout */
+
+struct archive_push {
+    struct postgres *pg;
+    struct session *session;
+    struct source *work;
+    push_done_fn *done;
+    void *arg;
+    char name[WAL_NAME_MAX];
+    bool spooled, present;
+    char *archive_command, *restore_command;
+};
+
+struct locate_job {
+    struct archive_push *push;
+    char wal[LIMIT_PATH], name[WAL_NAME_MAX];
+    bool library, always; /* archive_library is set; archive_mode is "always" */
+    bool present, queued; /* queued: PostgreSQL's archiver is responsible for it */
+};
+
+static void finish(struct archive_push *push, enum push_result result)
+{
+    session_close(push->session);
+    free(take(push->archive_command));
+    free(take(push->restore_command));
+    push->done(push->arg, result);
+}
+
+static void query(struct archive_push *push, const char *sql, int columns, session_done_fn *done)
+{
+    session_query(push->session, &(struct session_query){
+                                     .sql = sql,
+                                     .shape = columns > 0 ? SESSION_ROW : SESSION_ANY,
+                                     .columns = columns,
+                                     .deadline = mono_add(loop_now(push->pg->parts.loop), QUERY_MS),
+                                     .done = done,
+                                     .arg = push });
+}
+
+/* The server's error quotes the command, which may contain a secret, so it is not passed on. */
+static void on_ran(void *arg, const struct session_answer *answer)
+{
+    struct archive_push *push = arg;
+    if (answer->code == ERR_OK)
+        finish(push, PUSH_DONE);
+    else if (answer->code == ERR_UNREACHABLE || text_starts_with(answer->sqlstate, "57P"))
+        finish(push, PUSH_INTERRUPTED);
+    else
+        finish(push, push->present ? PUSH_FAILED : PUSH_MISSING);
+}
+
+/* The previous primary may have archived the file after its last report. */
+static void add_lookup(const struct archive_push *push, const char *path, struct text *script)
+{
+    static const char copy[] = "pg_wal/pgvigil_check";
+    text_addf(script, "rm -f %s\n", copy);
+    archive_shell_command(push->restore_command, copy, push->name, script);
+    if (push->present)
+        text_addf(script, " && cmp -s %s %s", copy, path);
+    else
+        text_addf(script, " && test -s %s", copy);
+    text_addf(script, " && status=0\nrm -f %s\n", copy);
+}
+
+static void run(struct archive_push *push)
+{
+    char spool[LIMIT_PATH];
+    auto_text struct text path = text_new(LIMIT_PATH);
+    auto_text struct text script = text_new(LIMIT_FILE);
+    auto_text struct text sql = text_new(LIMIT_HTTP_BODY);
+    if (push->spooled)
+        text_addf(&path, "../%s/%s", spool_name(&push->pg->place, spool), push->name);
+    else
+        text_addf(&path, "pg_wal/%s", push->name);
+    if (push->present && push->archive_command[0] != '\0') {
+        archive_shell_command(push->archive_command, text_str(&path), push->name, &script);
+        text_add(&script, " && exit 0\n");
+    }
+    if (push->restore_command[0] != '\0')
+        add_lookup(push, text_str(&path), &script);
+    if (script.len == 0 || script.overflow) {
+        finish(push, push->present ? PUSH_FAILED : PUSH_MISSING);
+        return;
+    }
+    text_addf(&sql, "status=1\n%sexit $status", text_str(&script));
+    auto_free char *literal = session_quote_literal(text_str(&sql));
+    text_clear(&sql);
+    text_addf(&sql, "COPY (SELECT WHERE false) TO PROGRAM %s", literal);
+    query(push, text_str(&sql), 0, on_ran);
+}
+
+static void locate(void *arg)
+{
+    struct locate_job *job = arg;
+    char path[LIMIT_PATH];
+    job->present = file_exists(path_join(path, job->wal, job->name));
+    job->queued =
+        job->present && (job->always || wal_is_ready(job->wal, job->name) ||
+                         (job->library && wal_mark_ready(job->wal, job->name, NULL) == ERR_OK));
+}
+
+static void on_located(void *arg)
+{
+    auto_free struct locate_job *job = arg;
+    struct archive_push *push = job->push;
+    push->work = source_free(push->work);
+    push->present = job->present;
+    if (job->queued)
+        finish(push, PUSH_DONE);
+    else
+        run(push);
+}
+
+static void on_settings(void *arg, const struct session_answer *answer)
+{
+    struct archive_push *push = arg;
+    if (answer->code != ERR_OK) {
+        finish(push, PUSH_INTERRUPTED);
+        return;
+    }
+    push->archive_command = mem_strdup(PQgetvalue(answer->result, 0, 0));
+    push->restore_command = mem_strdup(PQgetvalue(answer->result, 0, 1));
+    if (push->spooled) {
+        run(push);
+        return;
+    }
+    struct locate_job *job = mem_struct(struct locate_job);
+    job->push = push;
+    job->library = PQgetvalue(answer->result, 0, 2)[0] != '\0';
+    job->always = probe_state(push->pg->probe)->facts.archive_mode == ARCHIVE_ALWAYS;
+    path_join(job->wal, push->pg->place.data, "pg_wal");
+    memcpy(job->name, push->name, sizeof(job->name));
+    push->work = loop_work(push->pg->parts.loop, locate, on_located, free, job);
+}
+
+void archive_push(struct archive_push *push, const char *name, bool spooled)
+{
+    (void)text_copy(push->name, sizeof(push->name), name);
+    push->spooled = push->present = spooled;
+    query(push,
+          "SELECT nullif(current_setting('archive_command'), '(disabled)'),"
+          " current_setting('restore_command'), current_setting('archive_library', true)",
+          3, on_settings);
+}
+
+struct archive_push *archive_push_new(struct postgres *postgres, push_done_fn *done, void *arg)
+{
+    struct archive_push *push = mem_struct(struct archive_push);
+    *push = (struct archive_push){ .pg = postgres, .done = done, .arg = arg };
+    push->session = upkeep_session(postgres, "-c statement_timeout=60000 -c log_min_messages=log");
+    return push;
+}
+
+void archive_push_free(struct archive_push *push)
+{
+    session_free(push->session);
+    source_free(push->work);
+    free(push->archive_command);
+    free(push->restore_command);
+    free(push);
+}

@@ -1,0 +1,24 @@
+#pragma once
+/* Archives one WAL file that PostgreSQL's archiver does not know about.
+ *
+ * archive_command runs in the server through COPY TO PROGRAM. It therefore has the archiver's
+ * environment, directory and log, works on a standby, and does not occupy the guard's tool slot.
+ * Marking the file .ready instead would block the archiver for ever if the file is already archived
+ * and the command refuses to overwrite; that is only done for archive_library. */
+#include <stdbool.h>
+
+struct postgres;
+struct archive_push;
+
+enum push_result {
+    PUSH_DONE,
+    PUSH_FAILED,
+    PUSH_MISSING,     /* the file is not on this member, and restore_command did not find it */
+    PUSH_INTERRUPTED, /* the server could not be reached */
+};
+typedef void push_done_fn(void *arg, enum push_result result);
+
+struct archive_push *archive_push_new(struct postgres *postgres, push_done_fn *done, void *arg);
+void archive_push_free(struct archive_push *push);
+/* One at a time. The file is in the spool, or else in pg_wal. */
+void archive_push(struct archive_push *push, const char *name, bool spooled);

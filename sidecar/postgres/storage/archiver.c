@@ -1,0 +1,393 @@
+#include "sidecar/postgres/storage/archiver.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "sidecar/postgres/context.h"
+#include "sidecar/postgres/files.h"
+#include "sidecar/postgres/storage/archive_push.h"
+#include "sidecar/postgres/storage/spool.h"
+
+enum {
+    SCAN_MS = 500,
+    SCAN_IDLE_MS = 10000,  /* without archive_mode, only a leftover spool can be found */
+    REPORT_WAIT_MS = 2000, /* after a promotion, for the former primary's report */
+    RETRY_MS = 2000,
+    FAILING_S = 5, /* age of the oldest .ready file that raises the alarm, after a failure */
+    SLOW_S = 60,   /* and without one */
+    BUSY_MS =
+        15000, /* a former primary without progress for this long leaves its files to the leader */
+};
+
+/* An optional change on disk, followed by a scan. */
+struct scan_job {
+    struct archiver *archiver;
+    struct place place;
+    char save[WAL_NAME_MAX], redo[WAL_NAME_MAX], remove[WAL_NAME_MAX];
+    struct err err;
+    struct spool_question question;
+    struct wal_file writing; /* the leader's current segment before the scan; tli 0: not leading */
+    struct spool_scan scan;
+};
+
+struct archiver {
+    struct postgres *pg;
+    struct archive_push *push;
+    struct source *work;
+    struct spool_scan scan;
+    struct mono scan_at, retry_at, progress_at;
+    uint64_t segment_size;
+
+    struct archive_keys keys;
+    bool keys_known, follows, leads;
+    int64_t leader_key; /* create_revision of the key under which `ledger` is ours; 0: none */
+    struct archive_ledger ledger; /* ours, or else a copy of keys.ledger */
+    struct wal_file
+        written_to; /* end of this member's complete segments when it last was primary */
+    struct archive_report report;
+
+    bool pushing, from_spool;
+    char spooled[WAL_NAME_MAX]; /* the last attempts */
+    struct wal_file inherited;
+    bool spool_fails, spooled_done;
+    enum push_result inherited_failure;
+    struct err disk_error;
+};
+
+static const struct probe_state *probe_of(const struct archiver *archiver)
+{
+    return probe_state(archiver->pg->probe);
+}
+
+static struct mono now_of(const struct archiver *archiver)
+{
+    return loop_now(archiver->pg->parts.loop);
+}
+
+/* archive_ignore_before, as a file. Timeline 0 if it is not set. */
+static struct wal_file ignored_before(const struct archiver *archiver)
+{
+    struct wal_file file = { .tli = 0 };
+    const char *name = archiver->pg->parts.settings->archive_ignore_before;
+    if (name != NULL)
+        (void)wal_file_parse(name, archiver->segment_size, &file);
+    return file;
+}
+
+/* ---- alarms ---- */
+
+static void update_gap_alarm(struct archiver *archiver)
+{
+    const struct archive_ledger *ledger = &archiver->ledger;
+    char first[WAL_NAME_MAX];
+    if (!archiver->leads || ledger->n == 0)
+        archiver->inherited_failure = PUSH_DONE;
+    if (archiver->inherited_failure == PUSH_DONE) {
+        alarm_clear(&archiver->pg->alarms, ALARM_ARCHIVE_GAP);
+        return;
+    }
+    wal_file_name(ledger_next_pending(ledger, (struct wal_file){ 0 }), archiver->segment_size,
+                  first);
+    alarm_raise(
+        &archiver->pg->alarms, ALARM_ARCHIVE_GAP,
+        "%" PRIu64 " WAL files of a former primary, starting at %s, are not known to be in the "
+        "archive; point-in-time recovery may stop there. %s, or take a new base backup and run "
+        "\"pgvigilctl edit-config -s archive_ignore_before=%08X.history\"",
+        ledger_count_pending(ledger), first,
+        archiver->inherited_failure == PUSH_MISSING
+            ? "This member does not have them. Start the former primary"
+            : "archive_command fails for them (see the server log). Repair it",
+        ledger->tli);
+}
+
+static void update_backlog_alarm(struct archiver *archiver)
+{
+    const struct spool_scan *scan = &archiver->scan;
+    const struct pg_facts *facts = &probe_of(archiver)->facts;
+    struct alarms *alarms = &archiver->pg->alarms;
+    char spool[LIMIT_PATH];
+    if (scan->spooled == 0)
+        archiver->spool_fails = false;
+    if (archiver->disk_error.code != ERR_OK)
+        alarm_raise(alarms, ALARM_ARCHIVE_FAILING, "%s", archiver->disk_error.text);
+    else if (facts->archive_mode != ARCHIVE_OFF &&
+             scan->oldest_ready_age_s >= (facts->archiver_failed ? FAILING_S : SLOW_S))
+        alarm_raise(
+            alarms, ALARM_ARCHIVE_FAILING,
+            "WAL archiving is %s: %u files are waiting, starting at %s. pg_wal grows until they "
+            "are archived; check archive_command and the server log",
+            facts->archiver_failed ? "failing" : "slow or stuck", scan->ready, scan->oldest_ready);
+    else if (archiver->spool_fails)
+        alarm_raise(
+            alarms, ALARM_ARCHIVE_FAILING,
+            "could not archive %u WAL files from this member's time as primary; they are kept in "
+            "%s/%s and retried. Check archive_command and the server log",
+            scan->spooled, archiver->pg->place.parent, spool_name(&archiver->pg->place, spool));
+    else
+        alarm_clear(alarms, ALARM_ARCHIVE_FAILING);
+}
+
+/* ---- archiving ---- */
+
+static bool spooled_is_obsolete(const struct archiver *archiver)
+{
+    struct wal_file file;
+    char limit[WAL_NAME_MAX];
+    wal_file_name(ignored_before(archiver), archiver->segment_size, limit);
+    return strcmp(archiver->spooled, limit) < 0 ||
+           (wal_file_parse(archiver->spooled, archiver->segment_size, &file) &&
+            ledger_covers(&archiver->ledger, &probe_of(archiver)->view.timeline,
+                          archiver->segment_size, file));
+}
+
+static void on_pushed(void *arg, enum push_result result)
+{
+    struct archiver *archiver = arg;
+    struct wal_file file = archiver->inherited;
+    char name[WAL_NAME_MAX];
+    archiver->pushing = false;
+    if (result == PUSH_DONE)
+        log_info("archive: archived %s, left by a former primary",
+                 archiver->from_spool ? archiver->spooled
+                                      : wal_file_name(file, archiver->segment_size, name));
+    if (archiver->from_spool) {
+        archiver->spooled_done =
+            result == PUSH_DONE || (result == PUSH_FAILED && spooled_is_obsolete(archiver));
+        archiver->spool_fails |= result == PUSH_FAILED && !archiver->spooled_done;
+    } else if (result == PUSH_DONE) {
+        ledger_remove(&archiver->ledger,
+                      (struct wal_range){ file.tli, file.segment, file.segment + 1 });
+    } else if (result != PUSH_INTERRUPTED && archiver->inherited_failure != PUSH_MISSING) {
+        archiver->inherited_failure = result;
+    }
+    if (result == PUSH_DONE || archiver->spooled_done)
+        archiver->progress_at = now_of(archiver);
+    else
+        archiver->retry_at = mono_add(now_of(archiver), RETRY_MS);
+    archiver->scan_at = now_of(archiver);
+    postgres_changed(archiver->pg);
+}
+
+static bool former_primary_is_busy(const struct archiver *archiver)
+{
+    for (size_t i = 0; i < archiver->keys.n_reports; i++)
+        if (archiver->keys.reports[i].busy)
+            return true;
+    return false;
+}
+
+/* Files and the two sources take turns, so that one file that always fails does not block the rest. */
+static void push_next(struct archiver *archiver)
+{
+    char name[WAL_NAME_MAX];
+    bool inherits = archiver->leads && archiver->ledger.n > 0 && !former_primary_is_busy(archiver);
+    if (archiver->pushing || archiver->spooled_done || archiver->pg->state != PG_UP ||
+        mono_before(now_of(archiver), archiver->retry_at) ||
+        (!inherits && archiver->scan.spooled == 0))
+        return;
+    archiver->pushing = true;
+    archiver->from_spool = archiver->scan.spooled > 0 && !(inherits && archiver->from_spool);
+    if (archiver->from_spool) {
+        memcpy(archiver->spooled, archiver->scan.next_spooled, WAL_NAME_MAX);
+        archive_push(archiver->push, archiver->spooled, true);
+        return;
+    }
+    archiver->inherited = ledger_next_pending(&archiver->ledger, archiver->inherited);
+    archive_push(archiver->push, wal_file_name(archiver->inherited, archiver->segment_size, name),
+                 false);
+}
+
+/* ---- scanning ---- */
+
+static void scan(void *arg)
+{
+    struct scan_job *job = arg;
+    char wal[LIMIT_PATH];
+    if (job->remove[0] != '\0')
+        (void)spool_remove(&job->place, job->remove, &job->err);
+    if (job->save[0] != '\0')
+        (void)spool_save(&job->place, path_join(wal, job->place.data, "pg_wal"), job->save,
+                         job->redo, &job->err);
+    spool_scan(&job->place, &job->question, &job->scan);
+}
+
+static uint64_t lower(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static void record_progress(struct archiver *archiver, const struct scan_job *job)
+{
+    struct archive_ledger *ledger = &archiver->ledger;
+    if (job->writing.tli == 0 || job->writing.tli != probe_of(archiver)->view.timeline.tli ||
+        !archiver->leads)
+        return;
+    ledger->next = lower(job->scan.oldest_ready_segment, job->writing.segment);
+    ledger->history_pending = job->scan.history_ready;
+    if (ledger->tli == 0)
+        ledger->since = ledger->next;
+    ledger->tli = job->writing.tli;
+}
+
+static void update_report(struct archiver *archiver, const struct scan_job *job)
+{
+    uint64_t oldest = job->scan.oldest_of_timeline;
+    if (job->question.tli != archiver->written_to.tli)
+        return;
+    archiver->report.tli = archiver->written_to.tli;
+    archiver->report.next = lower(oldest, archiver->written_to.segment);
+    archiver->report.busy = oldest != UINT64_MAX;
+}
+
+static void on_scanned(void *arg)
+{
+    auto_free struct scan_job *job = arg;
+    struct archiver *archiver = job->archiver;
+    uint64_t before = archiver->ledger.next + archiver->report.next;
+    archiver->work = source_free(archiver->work);
+    archiver->scan = job->scan;
+    archiver->disk_error = job->err;
+    if (job->scan.readable) {
+        record_progress(archiver, job);
+        update_report(archiver, job);
+    }
+    push_next(archiver);
+    if (job->save[0] != '\0' && job->err.code == ERR_OK)
+        archiver->scan_at = now_of(archiver);
+    if (before != archiver->ledger.next + archiver->report.next ||
+        !mono_before(now_of(archiver), archiver->scan_at))
+        postgres_changed(archiver->pg);
+}
+
+static void start_scan(struct archiver *archiver, const struct view *view)
+{
+    enum archive_mode mode = probe_of(archiver)->facts.archive_mode;
+    bool idle = view->pg.state == PG_UP && mode == ARCHIVE_OFF;
+    struct scan_job *job = mem_struct(struct scan_job);
+    job->archiver = archiver;
+    job->place = archiver->pg->place;
+    job->question = (struct spool_question){ archiver->segment_size, archiver->written_to.tli };
+    memcpy(job->question.after, archiver->spooled, WAL_NAME_MAX);
+    if (archiver->spooled_done)
+        memcpy(job->remove, archiver->spooled, WAL_NAME_MAX);
+    archiver->spooled_done = false;
+    if (archiver->follows && mode == ARCHIVE_ON)
+        memcpy(job->save, archiver->scan.oldest_ready, WAL_NAME_MAX);
+    controldata_redo_file(&archiver->pg->look.found.control, job->redo);
+    if (archiver->leads && mode != ARCHIVE_OFF)
+        job->writing =
+            (struct wal_file){ view->pg.timeline.tli, view->pg.position / archiver->segment_size };
+    archiver->scan_at = mono_add(view->now, idle ? SCAN_IDLE_MS : SCAN_MS);
+    archiver->work = loop_work(archiver->pg->parts.loop, scan, on_scanned, free, job);
+}
+
+/* ---- the cycle ---- */
+
+/* Only a stopped primary's .done files prove archiving: a standby marks everything .done. */
+static void note_demotion(struct archiver *archiver, const struct view *view)
+{
+    struct wal_file end;
+    const struct pg_view *pg = &view->pg;
+    if (pg->state != PG_DOWN || !pg->was_primary || pg->rewinding ||
+        pg->system_id != view->store.initialize ||
+        !wal_file_parse(archiver->pg->look.found.dir.newest_segment, archiver->segment_size,
+                        &end) ||
+        end.tli != pg->timeline.tli)
+        return;
+    end.segment++;
+    if (end.tli == archiver->written_to.tli && end.segment == archiver->written_to.segment)
+        return;
+    archiver->written_to = end;
+    archiver->scan_at = archiver->progress_at = view->now;
+}
+
+static void lead(struct archiver *archiver, const struct view *view)
+{
+    struct archive_ledger *ledger = &archiver->ledger;
+    struct wal_file ignored = ignored_before(archiver);
+    archiver->leader_key = view->store.leader_create_revision;
+    if (probe_of(archiver)->facts.archive_mode == ARCHIVE_OFF)
+        *ledger = (struct archive_ledger){ .tli = 0 };
+    if (ledger->tli != 0 && ledger->tli != view->pg.timeline.tli) {
+        ledger_take_over(ledger, &view->pg.timeline, archiver->segment_size);
+        archiver->retry_at = mono_add(view->now, REPORT_WAIT_MS);
+    }
+    for (size_t i = 0; i < archiver->keys.n_reports; i++) {
+        const struct archive_report *report = &archiver->keys.reports[i];
+        ledger_remove(ledger, (struct wal_range){ report->tli, 0, report->next });
+    }
+    ledger_remove(ledger, (struct wal_range){ ignored.tli, 0, ignored.segment });
+    while (ledger->n > 0 && ledger->pending[0].tli < ignored.tli)
+        ledger_remove(ledger, (struct wal_range){ ledger->pending[0].tli, 0, UINT64_MAX });
+}
+
+void archiver_update(struct archiver *archiver, const struct view *view,
+                     const struct archive_keys *keys)
+{
+    const struct findings *found = &archiver->pg->look.found;
+    bool up = view->pg.state == PG_UP;
+    if (found->control_known)
+        archiver->segment_size = found->control.segment_size;
+    archiver->keys_known = view->store.loaded && archiver->segment_size != 0;
+    if (!archiver->keys_known)
+        return;
+    archiver->keys = *keys;
+    archiver->leads = up && view_is_primary(view) && view_self_leads(view);
+    archiver->follows = up && view->pg.in_recovery && view_other_leads(view);
+    if (archiver->leader_key == 0 || archiver->leader_key != view->store.leader_create_revision)
+        archiver->ledger = keys->ledger;
+    if (archiver->leads)
+        lead(archiver, view);
+    note_demotion(archiver, view);
+    if (archiver->spool_fails || mono_diff(view->now, archiver->progress_at) > BUSY_MS)
+        archiver->report.busy = false;
+    update_gap_alarm(archiver);
+    update_backlog_alarm(archiver);
+    if (!up)
+        archiver->scan_at = mono_min(archiver->scan_at, mono_add(view->now, SCAN_MS));
+    if (archiver->work == NULL && !mono_before(view->now, archiver->scan_at))
+        start_scan(archiver, view);
+}
+
+const struct archive_ledger *archiver_ledger(const struct archiver *archiver)
+{
+    bool in_use = archiver->ledger.tli != 0 || archiver->keys.ledger.tli != 0;
+    return archiver->leads && in_use ? &archiver->ledger : NULL;
+}
+
+const struct archive_report *archiver_report(const struct archiver *archiver)
+{
+    return archiver->report.tli != 0 && archiver->ledger.tli != 0 ? &archiver->report : NULL;
+}
+
+uint64_t archiver_backlog(const struct archiver *archiver)
+{
+    return archiver->scan.ready + archiver->scan.spooled +
+           (archiver->leads ? ledger_count_pending(&archiver->ledger) : 0);
+}
+
+bool archiver_needs(const struct archiver *archiver, lsn_t *ret_lsn)
+{
+    const struct archive_ledger *ledger = &archiver->ledger;
+    bool needs = ledger->tli != 0 && (!archiver->leads || ledger->n > 0);
+    *ret_lsn = needs ? ledger_oldest_needed(ledger) * archiver->segment_size : LSN_NONE;
+    return archiver->keys_known && (archiver->leads || archiver->follows);
+}
+
+struct archiver *archiver_new(struct postgres *postgres)
+{
+    struct archiver *archiver = mem_struct(struct archiver);
+    archiver->pg = postgres;
+    archiver->push = archive_push_new(postgres, on_pushed, archiver);
+    return archiver;
+}
+
+void archiver_free(struct archiver *archiver)
+{
+    archive_push_free(archiver->push);
+    source_free(archiver->work);
+    free(archiver);
+}

@@ -1,0 +1,246 @@
+#include "sidecar/postgres/storage/aside.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/clean.h"
+#include "base/clock.h"
+#include "base/log.h"
+#include "sidecar/postgres/files.h"
+#include "sidecar/postgres/storage/spool.h"
+#include "sidecar/postgres/storage/tree.h"
+
+static const char *aside_name(char buffer[LIMIT_PATH], const char *path)
+{
+    char at[CLOCK_ISO_MAX];
+    clock_iso(clock_wall(), at);
+    (void)snprintf(buffer, LIMIT_PATH, "%.*s" ASIDE_INFIX "%.13s%.2s%.2sZ", PLACE_MAX_PATH, path,
+                   at, at + 14, at + 17);
+    return buffer;
+}
+
+unsigned aside_count(const struct place *place)
+{
+    const char *base = strrchr(place->data, '/') + 1;
+    unsigned count = 0;
+    auto_dir DIR *dir = opendir(place->parent);
+    for (const char *name; (name = dir_next(dir)) != NULL;)
+        count += text_starts_with(name, base) && text_starts_with(name + strlen(base), ASIDE_INFIX);
+    return count;
+}
+
+static bool same_volume(const char *a, const char *b)
+{
+    struct stat sa, sb;
+    return stat(a, &sa) == 0 && stat(b, &sb) == 0 && sa.st_dev == sb.st_dev;
+}
+
+static bool can_have_sibling(const char *directory)
+{
+    char parent[LIMIT_PATH];
+    return same_volume(directory, path_join(parent, directory, "..")) && access(parent, W_OK) == 0;
+}
+
+static enum err_code move_entries(const char *from, const char *prefix, const char *to,
+                                  struct err *err)
+{
+    char source[LIMIT_PATH], target[LIMIT_PATH];
+    enum err_code code = dir_make(to, 0700, err);
+    auto_dir DIR *dir = opendir(from);
+    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
+        if (text_starts_with(name, prefix))
+            code = tree_move(path_join(source, from, name), path_join(target, to, name), err);
+    return code;
+}
+
+/* ---- directories that PGDATA links to ---- */
+
+struct linked {
+    const struct place *place;
+    char link[LIMIT_PATH];
+    char
+        prefix[32]; /* of the entries that are ours: another major version may share a tablespace */
+    uint64_t bytes; /* for check_linked: what will be added to the data volume */
+};
+typedef enum err_code linked_fn(struct linked *linked, const char *directory, struct err *err);
+
+/* An interrupted attempt may have moved the directory already. */
+static enum err_code visit(struct linked *linked, linked_fn *fn, struct err *err)
+{
+    auto_free char *directory = path_is_link(linked->link) ? realpath(linked->link, NULL) : NULL;
+    return directory == NULL || strstr(strrchr(directory, '/'), ASIDE_INFIX) != NULL
+               ? ERR_OK
+               : fn(linked, directory, err);
+}
+
+static enum err_code each_linked(struct linked *linked, linked_fn *fn, struct err *err)
+{
+    char path[LIMIT_PATH];
+    auto_text struct text version = text_new(16);
+    path_join(linked->link, linked->place->data, "pg_wal");
+    enum err_code code = visit(linked, fn, err);
+    (void)file_read(path_join(path, linked->place->data, "PG_VERSION"), &version, NULL);
+    (void)snprintf(linked->prefix, sizeof(linked->prefix), "PG_%ld_",
+                   strtol(text_str(&version), NULL, 10));
+    auto_dir DIR *dir = opendir(path_join(path, linked->place->data, "pg_tblspc"));
+    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;) {
+        path_join(linked->link, path, name);
+        code = visit(linked, fn, err);
+    }
+    return code;
+}
+
+static enum err_code require(const char *path, uint64_t bytes, struct err *err)
+{
+    struct volume volume = volume_of(path);
+    uint64_t required = space_required(volume, bytes);
+    if (volume.free >= required)
+        return ERR_OK;
+    return err_set(err, ERR_LIMIT,
+                   "a clone beside the old data needs %" PRIu64 " MB in %s, and %" PRIu64
+                   " MB are free",
+                   required >> 20, path, volume.free >> 20);
+}
+
+static enum err_code check_linked(struct linked *linked, const char *directory, struct err *err)
+{
+    if (can_have_sibling(directory) && !same_volume(directory, linked->place->parent))
+        return require(directory, tree_size(directory), err);
+    linked->bytes += tree_size(directory);
+    return ERR_OK;
+}
+
+enum err_code aside_check_room(const struct place *place, uint64_t source_bytes, struct err *err)
+{
+    char path[LIMIT_PATH];
+    struct linked linked = { .place = place };
+    uint64_t bytes =
+        source_bytes != 0 ? source_bytes : tree_size(path_join(path, place->data, "base"));
+    enum err_code code = each_linked(&linked, check_linked, err);
+    return code == ERR_OK ? require(place->parent, bytes + linked.bytes, err) : code;
+}
+
+/* Afterwards the old data directory no longer refers to the directory that the clone will use. */
+static enum err_code move_linked(struct linked *linked, const char *directory, struct err *err)
+{
+    char to[LIMIT_PATH];
+    bool sibling = can_have_sibling(directory);
+    enum err_code code = move_entries(directory, linked->prefix,
+                                      aside_name(to, sibling ? directory : linked->link), err);
+    if (code == ERR_OK)
+        code = file_remove(linked->link, err);
+    if (code != ERR_OK)
+        return code;
+    if (!sibling)
+        return dir_rename(to, linked->link, err);
+    log_warn("moved the contents of %s to %s", directory, to);
+    return symlink(to, linked->link) == 0
+               ? ERR_OK
+               : err_errno(err, errno, "could not create %s", linked->link);
+}
+
+/* The marker keeps a partly moved directory from being started. */
+enum err_code aside_move(const struct place *place, struct err *err)
+{
+    char to[LIMIT_PATH];
+    struct linked linked = { .place = place };
+    enum err_code code = file_replace(place->rewinding, "", 0, 0600, err);
+    if (code == ERR_OK)
+        code = each_linked(&linked, move_linked, err);
+    if (code == ERR_OK)
+        code = dir_rename(place->data, aside_name(to, place->data), err);
+    if (code != ERR_OK)
+        return code;
+    log_warn("moved the old data directory to %s; delete it when you no longer need it", to);
+    return file_remove(place->rewinding, err);
+}
+
+/* ---- directories whose PGDATA is lost ---- */
+
+/* Every PostgreSQL process has its data directory as working directory. */
+static enum err_code check_unused(const char *directory, const char *pattern, struct err *err)
+{
+    glob_t found = { .gl_pathc = 0 };
+    struct stat ours, theirs;
+    bool used = false;
+    if (stat(directory, &ours) == 0 && glob(pattern, GLOB_NOSORT, NULL, &found) == 0)
+        for (size_t i = 0; i < found.gl_pathc && !used; i++)
+            used = stat(found.gl_pathv[i], &theirs) == 0 && theirs.st_dev == ours.st_dev &&
+                   theirs.st_ino == ours.st_ino;
+    globfree(&found);
+    return used ? err_set(err, ERR_REFUSED,
+                          "another PostgreSQL server uses %s; configure a different directory",
+                          directory)
+                : ERR_OK;
+}
+
+/* A segment starts with XLogLongPageHeaderData, or with zeros if it was never used. */
+static bool belongs_to_wal(const char *path, const char *name, uint64_t system_id)
+{
+    enum { XLP_SYSID_OFFSET = 24 };
+    static const char *const others[] = { "archive_status", "summaries", "xlogtemp.", "RECOVERY",
+                                          "pgvigil_check",  "walg_data", ".wal-g" };
+    size_t digits = strspn(name, "0123456789ABCDEF");
+    uint64_t id = 0;
+    for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+        if (text_starts_with(name, others[i]))
+            return true;
+    if (digits != 24 || name[digits] != '\0')
+        return digits == 24 || strcmp(name + digits, ".history") == 0;
+    auto_close int fd = open(path, O_RDONLY | O_CLOEXEC);
+    return fd >= 0 && pread(fd, &id, sizeof(id), XLP_SYSID_OFFSET) >= 0 &&
+           (id == 0 || id == system_id);
+}
+
+enum err_code orphan_clear_wal(const struct place *place, const char *directory, uint64_t system_id,
+                               struct err *err)
+{
+    char path[LIMIT_PATH];
+    auto_dir DIR *dir = opendir(directory);
+    if (dir == NULL)
+        return ERR_OK;
+    enum err_code code = check_unused(directory, "/proc/[0-9]*/cwd/pg_wal", err);
+    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
+        if (!belongs_to_wal(path_join(path, directory, name), name, system_id))
+            code = err_set(
+                err, ERR_REFUSED,
+                "%s is not a WAL file of this cluster; move it away or configure a different waldir",
+                path);
+    if (code == ERR_OK)
+        code = spool_save(place, directory, NULL, SPOOL_MOVE_ANY, err);
+    rewinddir(dir);
+    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
+        code = dir_remove(path_join(path, directory, name), err);
+    return code;
+}
+
+enum err_code orphan_move_tablespace(const struct place *place, const char *directory,
+                                     const char *prefix, struct err *err)
+{
+    char to[LIMIT_PATH], inside[LIMIT_PATH];
+    bool empty = true;
+    if (dir_is_empty(directory, &empty, NULL) != ERR_OK || empty)
+        return ERR_OK;
+    enum err_code code = check_unused(directory, "/proc/[0-9]*/cwd/pg_tblspc/*", err);
+    if (code != ERR_OK)
+        return code;
+    if (can_have_sibling(directory)) {
+        aside_name(to, directory);
+    } else {
+        code = require(place->parent, tree_size(directory), err);
+        if (code == ERR_OK)
+            code = dir_make(aside_name(inside, place->data), 0700, err);
+        if (code != ERR_OK)
+            return code;
+        (void)snprintf(to, sizeof(to), "%.*s/tablespace.XXXXXX", LIMIT_PATH - 32, inside);
+        if (mkdtemp(to) == NULL)
+            return err_errno(err, errno, "could not create %s", to);
+    }
+    log_warn("moving the orphaned tablespace in %s to %s", directory, to);
+    return move_entries(directory, prefix, to, err);
+}

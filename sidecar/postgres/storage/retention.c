@@ -1,0 +1,235 @@
+#include "sidecar/postgres/storage/retention.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "settings/option.h"
+#include "sidecar/postgres/context.h"
+#include "sidecar/postgres/files.h"
+#include "sidecar/postgres/storage/aside.h"
+#include "sidecar/postgres/storage/tree.h"
+
+enum { CALM_MS = 1000, SLACK_MS = 1000, CLOSE_MS = 100, QUERY_MS = 300000, RETRY_MS = 2000 };
+static const uint64_t little_space = UINT64_C(4)
+                                     << 30; /* WAL can fill this between two calm checks */
+
+struct retention {
+    struct postgres *pg;
+    struct session *session;
+    struct source *timer, *work;
+    struct mono upkeep_at; /* the archive slot is not changed before */
+    struct storage_usage usage;
+};
+
+struct measure_job {
+    struct retention *retention;
+    struct place place;
+    struct volume data, wal;
+    unsigned set_aside;
+};
+
+static void on_executed(void *arg, const struct session_answer *answer)
+{
+    struct retention *retention = arg;
+    if (answer->code == ERR_REFUSED && !text_starts_with(answer->sqlstate, "57P")) {
+        log_warn("could not change a replication slot: %s", answer->err->text);
+        retention->upkeep_at = mono_add(loop_now(retention->pg->parts.loop), 10 * RETRY_MS);
+    }
+    session_close(retention->session);
+    probe_look(retention->pg->probe);
+}
+
+static void execute(struct retention *retention, const char *sql)
+{
+    struct mono now = loop_now(retention->pg->parts.loop);
+    retention->upkeep_at = mono_add(now, RETRY_MS);
+    session_query(retention->session, &(struct session_query){ .sql = sql,
+                                                               .deadline = mono_add(now, QUERY_MS),
+                                                               .done = on_executed,
+                                                               .arg = retention });
+}
+
+/* The new slot reserves no WAL until its member streams again. The checkpoint frees the space. */
+static void release(struct retention *retention, const struct slot_usage *slot)
+{
+    auto_text struct text sql = text_new(1024);
+    auto_free char *name = session_quote_literal(slot->name);
+    bool archive = strcmp(slot->name, ARCHIVE_SLOT) == 0;
+    log_warn("replication slot %s retains %" PRIu64 " MB of WAL and only %" PRIu64
+             " MB are free; releasing it. %s",
+             slot->name, slot->retained >> 20, retention->usage.wal.free >> 20,
+             archive ? "This member can no longer archive that WAL"
+                     : "Its member will need a new clone");
+    text_addf(&sql,
+              "SELECT pg_terminate_backend(active_pid, 150), pg_terminate_backend(active_pid)"
+              " FROM pg_replication_slots WHERE slot_name = %s AND active;"
+              "SELECT pg_drop_replication_slot(%s);"
+              "SELECT pg_create_physical_replication_slot(%s, %s); CHECKPOINT",
+              name, name, name, archive ? "true" : "false");
+    execute(retention, text_str(&sql));
+}
+
+static void maintain_archive_slot(struct retention *retention, const struct pg_facts *facts)
+{
+    const struct pg_slot_fact *slot = slots_find(facts, ARCHIVE_SLOT);
+    auto_text struct text sql = text_new(256);
+    char position[LSN_TEXT_MAX];
+    lsn_t needed;
+    if (!archiver_needs(retention->pg->archiver, &needed))
+        return;
+    if (slot != NULL && (needed == LSN_NONE || slot->restart_lsn == LSN_NONE))
+        text_add(&sql, "SELECT pg_drop_replication_slot('" ARCHIVE_SLOT "')");
+    else if (slot == NULL && needed != LSN_NONE && facts->in_recovery)
+        text_add(&sql, "SELECT pg_create_physical_replication_slot('" ARCHIVE_SLOT "', true)");
+    else if (slot != NULL && slot->restart_lsn < needed &&
+             (!facts->in_recovery || slot->restart_lsn < facts->replayed))
+        text_addf(&sql, "SELECT pg_replication_slot_advance('" ARCHIVE_SLOT "', '%s')",
+                  lsn_format(needed, position));
+    if (sql.len > 0)
+        execute(retention, text_str(&sql));
+}
+
+static uint64_t wal_keep_size(const struct postgres *postgres)
+{
+    struct parameters parameters = { .n = 0 };
+    int64_t mb = 0;
+    postgres_parameters(postgres, true, &parameters);
+    const char *value = parameters_get(&parameters, "wal_keep_size");
+    if (value != NULL)
+        (void)option_parse_unit(value, "MB", &mb);
+    parameters_done(&parameters);
+    return (uint64_t)mb << 20;
+}
+
+static void check_slot(struct retention *retention, const struct slot_usage *slot, bool ours)
+{
+    struct volume wal = retention->usage.wal;
+    if (space_slot_pressure(wal, slot->retained, 0) ==
+        SLOT_FINE) /* saves building the parameters */
+        return;
+    enum slot_pressure pressure =
+        space_slot_pressure(wal, slot->retained, wal_keep_size(retention->pg));
+    if (pressure != SLOT_FINE)
+        alarm_raise(
+            &retention->pg->alarms, ALARM_SLOT_RETENTION,
+            "replication slot %s retains %" PRIu64 " MB of WAL, and %" PRIu64 " MB are free. %s",
+            slot->name, slot->retained >> 20, wal.free >> 20,
+            !ours
+                ? "It can fill the volume; restart its consumer, drop it, or set max_slot_wal_keep_size"
+            : strcmp(slot->name, ARCHIVE_SLOT) == 0
+                ? "It will be released before the volume fills; repair WAL archiving"
+                : "It will be released before the volume fills; start its member to avoid a new clone");
+    if (pressure == SLOT_RELEASE && ours && !session_busy(retention->session))
+        release(retention, slot);
+}
+
+/* True if one of our slots holds WAL back. */
+static bool check_slots(struct retention *retention, const struct pg_facts *facts)
+{
+    lsn_t end = facts->in_recovery ? facts->received : facts->location;
+    bool holds = false;
+    for (size_t i = 0; i < facts->n_slots; i++) {
+        const struct pg_slot_fact *slot = &facts->slots[i];
+        struct slot_usage *usage = &retention->usage.slots[retention->usage.n_slots++];
+        bool member = slot->physical && slots_is_members(retention->pg->slots, slot->name);
+        bool ours = member || strcmp(slot->name, ARCHIVE_SLOT) == 0;
+        bool reserves = slot->restart_lsn != LSN_NONE;
+        memcpy(usage->name, slot->name, sizeof(usage->name));
+        usage->retained = reserves && slot->restart_lsn < end ? end - slot->restart_lsn : 0;
+        holds |= (member && reserves && !slot->active) ||
+                 (ours && usage->retained > retention->usage.wal.free / 8);
+        check_slot(retention, usage, ours);
+    }
+    return holds;
+}
+
+static void check_space(struct retention *retention)
+{
+    const struct storage_usage *usage = &retention->usage;
+    struct alarms *alarms = &retention->pg->alarms;
+    bool was_low = alarm_active(alarms, ALARM_DISK_LOW);
+    bool data_low = space_is_low(usage->data, was_low);
+    struct volume volume = data_low ? usage->data : usage->wal;
+    if (space_is_low(volume, was_low))
+        alarm_raise(alarms, ALARM_DISK_LOW,
+                    "the volume of %s%s has %" PRIu64 " of %" PRIu64
+                    " MB free, and PostgreSQL stops when it is full. "
+                    "Enlarge it or free space%s; never delete files in pg_wal",
+                    retention->pg->place.data, data_low ? "" : "/pg_wal", volume.free >> 20,
+                    volume.size >> 20,
+                    usage->set_aside > 0 ? " (old data directories are kept as *" ASIDE_INFIX "*)"
+                                         : "");
+    else
+        alarm_clear(alarms, ALARM_DISK_LOW);
+}
+
+static void measure(void *arg)
+{
+    struct measure_job *job = arg;
+    char path[LIMIT_PATH];
+    job->data = volume_of(job->place.parent);
+    job->wal = volume_of(path_join(path, job->place.data, "pg_wal"));
+    job->set_aside = aside_count(&job->place);
+}
+
+static void on_measured(void *arg)
+{
+    auto_free struct measure_job *job = arg;
+    struct retention *retention = job->retention;
+    struct postgres *postgres = retention->pg;
+    const struct pg_facts *facts = &probe_state(postgres->probe)->facts;
+    bool up = postgres->state == PG_UP;
+    retention->work = source_free(retention->work);
+    retention->usage =
+        (struct storage_usage){ .data = job->data, .wal = job->wal, .set_aside = job->set_aside };
+    check_space(retention);
+    alarm_clear(&postgres->alarms, ALARM_SLOT_RETENTION);
+    if (up && check_slots(retention, facts) && job->wal.free < little_space) {
+        probe_look(postgres->probe);
+        postgres_changed(postgres);
+        source_arm_in(retention->timer, CLOSE_MS);
+    } else if (up && job->wal.free < little_space / 4) {
+        source_arm_loosely(retention->timer, CLOSE_MS, 2 * CLOSE_MS);
+    } else {
+        source_arm_loosely(retention->timer, CALM_MS, SLACK_MS);
+    }
+    if (up && !session_busy(retention->session) &&
+        !mono_before(loop_now(postgres->parts.loop), retention->upkeep_at))
+        maintain_archive_slot(retention, facts);
+}
+
+static void on_timer(void *arg)
+{
+    struct retention *retention = arg;
+    struct measure_job *job = mem_struct(struct measure_job);
+    job->retention = retention;
+    job->place = retention->pg->place;
+    retention->work = loop_work(retention->pg->parts.loop, measure, on_measured, free, job);
+}
+
+struct retention *retention_new(struct postgres *postgres)
+{
+    struct retention *retention = mem_struct(struct retention);
+    retention->pg = postgres;
+    retention->session = upkeep_session(postgres, NULL);
+    retention->timer = loop_timer(postgres->parts.loop, on_timer, retention);
+    if (postgres->usable)
+        source_arm_in(retention->timer, 0);
+    return retention;
+}
+
+void retention_free(struct retention *retention)
+{
+    session_free(retention->session);
+    source_free(retention->timer);
+    source_free(retention->work);
+    free(retention);
+}
+
+const struct storage_usage *retention_usage(const struct retention *retention)
+{
+    return &retention->usage;
+}

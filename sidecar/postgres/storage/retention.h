@@ -1,0 +1,15 @@
+#pragma once
+/* Watches free space, and limits the WAL that pgvigil's own replication slots retain. Users' slots only
+ * raise an alarm, which is why this does not use max_slot_wal_keep_size. */
+#include "sidecar/core/space.h"
+
+/* On a standby, retains the WAL that the primary has not archived. */
+#define ARCHIVE_SLOT "pgvigil_archive"
+
+struct postgres;
+struct retention;
+
+struct retention *retention_new(struct postgres *postgres);
+void retention_free(struct retention *retention);
+/* Everything but archive_pending. */
+const struct storage_usage *retention_usage(const struct retention *retention);

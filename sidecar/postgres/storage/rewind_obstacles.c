@@ -1,0 +1,89 @@
+#include "sidecar/postgres/storage/rewind_obstacles.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/text.h"
+#include "sidecar/postgres/files.h"
+#include "sidecar/postgres/storage/tree.h"
+
+static const char *kept_path(char buffer[LIMIT_PATH], const struct place *place)
+{
+    (void)snprintf(buffer, LIMIT_PATH, "%.*s.rewind-kept", PLACE_MAX_PATH, place->data);
+    return buffer;
+}
+
+static bool is_servers_directory(const char *name)
+{
+    return strcmp(name, "base") == 0 || strcmp(name, "global") == 0 ||
+           (text_starts_with(name, "pg_") && strchr(name, '.') == NULL &&
+            strcmp(name, "pg_log") != 0);
+}
+
+/* Crash recovery may need the content, for example of an included configuration file. */
+static enum err_code replace_by_copy(const char *path, const char *kept, struct err *err)
+{
+    char copy[LIMIT_PATH + 8];
+    struct stat st;
+    (void)snprintf(copy, sizeof(copy), "%s.copy", path);
+    bool copied =
+        stat(path, &st) == 0 && S_ISREG(st.st_mode) && file_copy(path, copy, NULL) == ERR_OK;
+    enum err_code code = dir_rename(path, kept, err);
+    return code == ERR_OK && copied ? dir_rename(copy, path, err) : code;
+}
+
+/* LIMIT_PATH bounds the recursion, here and in restore. */
+static enum err_code clear(const char *directory, const char *kept, struct err *err)
+{
+    char path[LIMIT_PATH], to[LIMIT_PATH];
+    struct stat st;
+    enum err_code code = dir_make(kept, 0700, err);
+    auto_dir DIR *dir = opendir(directory);
+    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;) {
+        if (is_servers_directory(name) || lstat(path_join(path, directory, name), &st) != 0)
+            continue;
+        path_join(to, kept, name);
+        if (S_ISDIR(st.st_mode)) {
+            (void)chmod(path, st.st_mode | S_IRWXU);
+            code = clear(path, to, err);
+        } else if (S_ISLNK(st.st_mode) || access(path, W_OK) != 0) {
+            code = replace_by_copy(path, to, err);
+        }
+    }
+    (void)rmdir(kept); /* if it is empty */
+    return code;
+}
+
+static enum err_code restore(const char *kept, const char *directory, struct err *err)
+{
+    char from[LIMIT_PATH], path[LIMIT_PATH];
+    struct stat st;
+    auto_dir DIR *dir = opendir(kept);
+    enum err_code code = dir == NULL ? ERR_OK : dir_make(directory, 0700, err);
+    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;) {
+        path_join(path, directory, name);
+        if (lstat(path_join(from, kept, name), &st) == 0 && S_ISDIR(st.st_mode)) {
+            code = restore(from, path, err);
+            continue;
+        }
+        code = dir_remove(path, err);
+        if (code == ERR_OK)
+            code = dir_rename(from, path, err);
+    }
+    (void)rmdir(kept);
+    return code;
+}
+
+enum err_code obstacles_remove(const struct place *place, struct err *err)
+{
+    char kept[LIMIT_PATH];
+    return clear(place->data, kept_path(kept, place), err);
+}
+
+enum err_code obstacles_restore(const struct place *place, struct err *err)
+{
+    char kept[LIMIT_PATH];
+    return restore(kept_path(kept, place), place->data, err);
+}

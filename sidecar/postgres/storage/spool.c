@@ -1,0 +1,220 @@
+#include "sidecar/postgres/storage/spool.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/clean.h"
+#include "base/clock.h"
+#include "sidecar/postgres/files.h"
+#include "sidecar/postgres/storage/tree.h"
+
+enum { SEGMENT_NAME_LEN = 24 };
+
+const char *spool_name(const struct place *place, char ret_name[LIMIT_PATH])
+{
+    auto_text struct text name = text_new(LIMIT_PATH - 1);
+    for (const char *c = strrchr(place->data, '/') + 1; *c != '\0'; c++) {
+        bool plain = isalnum((unsigned char)*c) || strchr("._-", *c) != NULL;
+        text_addf(&name, plain ? "%c" : "+%02x", (unsigned char)*c);
+    }
+    text_add(&name, ".unarchived");
+    (void)text_copy(ret_name, LIMIT_PATH, text_str(&name));
+    return ret_name;
+}
+
+/* The subshell keeps the command's traps from protecting the shell that PostgreSQL waits for.
+ * pgBackRest's asynchronous mode only pushes files that are marked .ready. */
+void archive_shell_command(const char *command, const char *path, const char *name, struct text *to)
+{
+    text_add(to, "(export PGBACKREST_ARCHIVE_ASYNC=n\n");
+    for (const char *c = command; *c != '\0'; c++) {
+        if (c[0] != '%' || c[1] == '\0' || strchr("pfr%", c[1]) == NULL) {
+            text_add_bytes(to, c, 1);
+            continue;
+        }
+        c++;
+        text_add(to, *c == 'p'   ? path
+                     : *c == 'f' ? name
+                     : *c == 'r' ? "000000000000000000000000"
+                                 : "%");
+    }
+    text_add(to, "\n)");
+}
+
+static const char *spool_path(char buffer[LIMIT_PATH], const struct place *place)
+{
+    char name[LIMIT_PATH];
+    return path_join(buffer, place->parent, spool_name(place, name));
+}
+
+static const char *status_path(char buffer[LIMIT_PATH], const char *wal, const char *name,
+                               const char *suffix)
+{
+    char relative[WAL_NAME_MAX + 32];
+    (void)snprintf(relative, sizeof(relative), "archive_status/%s%s", name, suffix);
+    return path_join(buffer, wal, relative);
+}
+
+static DIR *open_status(const char *wal)
+{
+    char path[LIMIT_PATH];
+    return opendir(status_path(path, wal, "", ""));
+}
+
+/* The next file with this suffix whose name PostgreSQL's archiver would accept. */
+static bool next_file(DIR *dir, const char *suffix, char ret_name[WAL_NAME_MAX])
+{
+    for (const char *entry; (entry = dir_next(dir)) != NULL;) {
+        size_t len = strlen(entry) - strnlen(entry, strlen(suffix));
+        if (len < 16 || len > 40 || strcmp(entry + len, suffix) != 0 ||
+            strspn(entry, "0123456789ABCDEF.history.backup.partial") < len)
+            continue;
+        (void)snprintf(ret_name, WAL_NAME_MAX, "%.*s", (int)len, entry);
+        return true;
+    }
+    return false;
+}
+
+static void keep_first(char first[WAL_NAME_MAX], const char *name)
+{
+    if (first[0] == '\0' || strcmp(name, first) < 0)
+        (void)text_copy(first, WAL_NAME_MAX, name);
+}
+
+static void note_file(const struct spool_question *question, const char *name, bool ready,
+                      struct spool_scan *scan)
+{
+    struct wal_file file;
+    if (question->segment_size == 0 || !wal_file_parse(name, question->segment_size, &file))
+        return;
+    if (file.tli == question->tli && file.segment < scan->oldest_of_timeline)
+        scan->oldest_of_timeline = file.segment;
+    if (ready && file.segment == WAL_HISTORY)
+        scan->history_ready = true;
+    else if (ready && file.segment < scan->oldest_ready_segment)
+        scan->oldest_ready_segment = file.segment;
+}
+
+/* pg_wal comes first, so that a file that is being saved is seen at least once. */
+void spool_scan(const struct place *place, const struct spool_question *question,
+                struct spool_scan *ret_scan)
+{
+    char wal[LIMIT_PATH], path[LIMIT_PATH], name[WAL_NAME_MAX], first[WAL_NAME_MAX] = "";
+    struct spool_scan scan = { .oldest_ready_segment = UINT64_MAX,
+                               .oldest_of_timeline = UINT64_MAX };
+    struct stat st;
+    auto_dir DIR *status = open_status(path_join(wal, place->data, "pg_wal"));
+    scan.readable = status != NULL;
+    for (; next_file(status, ".ready", name); scan.ready++) {
+        keep_first(scan.oldest_ready, name);
+        note_file(question, name, true, &scan);
+    }
+    if (scan.ready > 0 && stat(status_path(path, wal, scan.oldest_ready, ".ready"), &st) == 0)
+        scan.oldest_ready_age_s = clock_wall().ms / 1000 - st.st_mtime;
+    auto_dir DIR *spool = opendir(spool_path(path, place));
+    for (; next_file(spool, "", name); scan.spooled++) {
+        keep_first(strcmp(name, question->after) > 0 ? scan.next_spooled : first, name);
+        note_file(question, name, false, &scan);
+    }
+    if (scan.next_spooled[0] == '\0')
+        memcpy(scan.next_spooled, first, sizeof(first));
+    *ret_scan = scan;
+}
+
+void spool_newest_complete(const struct place *place, char ret_name[WAL_NAME_MAX])
+{
+    static const char *const suffixes[] = { ".ready", ".done" };
+    char wal[LIMIT_PATH], name[WAL_NAME_MAX];
+    ret_name[0] = '\0';
+    for (size_t i = 0; i < 2; i++) {
+        auto_dir DIR *status = open_status(path_join(wal, place->data, "pg_wal"));
+        while (next_file(status, suffixes[i], name))
+            if (strlen(name) == SEGMENT_NAME_LEN && strcmp(name, ret_name) > 0)
+                memcpy(ret_name, name, sizeof(name));
+    }
+}
+
+bool wal_is_ready(const char *wal, const char *name)
+{
+    char path[LIMIT_PATH];
+    return file_exists(status_path(path, wal, name, ".ready"));
+}
+
+static enum err_code mark_done(const char *wal, const char *name, struct err *err)
+{
+    char ready[LIMIT_PATH], done[LIMIT_PATH];
+    if (!wal_is_ready(wal, name))
+        return ERR_OK;
+    return dir_rename(status_path(ready, wal, name, ".ready"),
+                      status_path(done, wal, name, ".done"), err);
+}
+
+enum err_code wal_mark_done(const char *wal, const char *name, struct err *err)
+{
+    char next[WAL_NAME_MAX];
+    if (name != NULL)
+        return mark_done(wal, name, err);
+    enum err_code code = ERR_OK;
+    auto_dir DIR *status = open_status(wal);
+    while (code == ERR_OK && next_file(status, ".ready", next))
+        code = mark_done(wal, next, err);
+    return code;
+}
+
+enum err_code wal_mark_ready(const char *wal, const char *name, struct err *err)
+{
+    char path[LIMIT_PATH];
+    enum err_code code = file_remove(status_path(path, wal, name, ".done"), err);
+    return code == ERR_OK ? file_replace(status_path(path, wal, name, ".ready"), "", 0, 0600, err)
+                          : code;
+}
+
+/* A copy is preferred because pg_rewind may read segments before the redo point. A hard link would be
+ * overwritten when PostgreSQL recycles the segment. */
+static enum err_code save(const struct place *place, const char *wal, const char *name,
+                          const char *redo, struct err *err)
+{
+    char spool[LIMIT_PATH], from[LIMIT_PATH], to[LIMIT_PATH];
+    if (!file_exists(path_join(from, wal, name)))
+        return mark_done(wal, name, err);
+    enum err_code code = dir_make(spool_path(spool, place), 0700, err);
+    if (code != ERR_OK)
+        return code;
+    path_join(to, spool, name);
+    struct volume volume = volume_of(spool);
+    bool move =
+        strlen(name) == SEGMENT_NAME_LEN && strcmp(name, redo) < 0 && volume.free < volume.size / 2;
+    if (!move || dir_rename(from, to, NULL) != ERR_OK)
+        code = volume.free >= space_required(volume, tree_size(from))
+                   ? file_copy(from, to, err)
+                   : err_set(
+                         err, ERR_LIMIT,
+                         "no space in %s for the unarchived WAL file %s; repair archive_command or "
+                         "enlarge the volume",
+                         spool, name);
+    return code == ERR_OK ? mark_done(wal, name, err) : code;
+}
+
+enum err_code spool_save(const struct place *place, const char *wal, const char *name,
+                         const char *redo, struct err *err)
+{
+    char next[WAL_NAME_MAX];
+    if (name != NULL)
+        return save(place, wal, name, redo, err);
+    enum err_code code = ERR_OK;
+    auto_dir DIR *status = open_status(wal);
+    while (code == ERR_OK && next_file(status, ".ready", next))
+        code = save(place, wal, next, redo, err);
+    return code;
+}
+
+enum err_code spool_remove(const struct place *place, const char *name, struct err *err)
+{
+    char spool[LIMIT_PATH], path[LIMIT_PATH];
+    enum err_code code = file_remove(path_join(path, spool_path(spool, place), name), err);
+    (void)rmdir(spool); /* succeeds after the last file */
+    return code;
+}

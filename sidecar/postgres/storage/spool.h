@@ -1,0 +1,48 @@
+#pragma once
+/* WAL files that wait to be archived: those marked .ready in pg_wal, and those in the spool,
+ * <data>.unarchived. A standby deletes .ready files at a restartpoint, and a rewind or clone replaces
+ * pg_wal, so a former primary saves them in the spool.
+ * Everything but spool_name and archive_shell_command blocks: thread pool only. */
+#include "base/text.h"
+#include "cluster/archive.h"
+#include "sidecar/postgres/place.h"
+
+/* The spool's directory name. It is safe to substitute for %p without quoting. */
+const char *spool_name(const struct place *place, char ret_name[LIMIT_PATH]);
+/* archive_command or restore_command with %p and %f substituted, to be run in PGDATA. */
+void archive_shell_command(const char *command, const char *path, const char *name,
+                           struct text *to);
+
+struct spool_question {
+    uint64_t segment_size;
+    uint32_t tli;             /* for oldest_of_timeline */
+    char after[WAL_NAME_MAX]; /* for next_spooled */
+};
+
+struct spool_scan {
+    bool readable; /* archive_status could be read */
+    unsigned ready, spooled;
+    char oldest_ready[WAL_NAME_MAX];
+    int64_t oldest_ready_age_s;
+    uint64_t oldest_ready_segment; /* UINT64_MAX: none */
+    bool history_ready;
+    char next_spooled[WAL_NAME_MAX]; /* the first after question.after, wrapping around */
+    uint64_t oldest_of_timeline;     /* ready or spooled; UINT64_MAX: none */
+};
+
+void spool_scan(const struct place *place, const struct spool_question *question,
+                struct spool_scan *ret_scan);
+/* The newest segment that is marked .ready or .done; "" if there is none. */
+void spool_newest_complete(const struct place *place, char ret_name[WAL_NAME_MAX]);
+
+/* Saves a .ready file of the directory `wal` in the spool and marks it .done. When space is short, a
+ * segment whose name sorts before `redo` is moved instead of copied. NULL `name`: all .ready files. */
+#define SPOOL_MOVE_ANY "G" /* as `redo`: sorts after every segment */
+enum err_code spool_save(const struct place *place, const char *wal, const char *name,
+                         const char *redo, struct err *err);
+enum err_code spool_remove(const struct place *place, const char *name, struct err *err);
+
+/* NULL `name`: all .ready files. */
+enum err_code wal_mark_done(const char *wal, const char *name, struct err *err);
+enum err_code wal_mark_ready(const char *wal, const char *name, struct err *err);
+bool wal_is_ready(const char *wal, const char *name);

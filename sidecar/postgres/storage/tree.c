@@ -1,0 +1,91 @@
+#include "sidecar/postgres/storage/tree.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/sendfile.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+
+#include "base/clean.h"
+#include "base/limits.h"
+#include "sidecar/postgres/files.h"
+
+const char *dir_next(DIR *dir)
+{
+    const struct dirent *entry;
+    while (dir != NULL && (entry = readdir(dir)) != NULL)
+        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
+            return entry->d_name;
+    return NULL;
+}
+
+struct volume volume_of(const char *path)
+{
+    struct statvfs st;
+    if (statvfs(path, &st) != 0)
+        return (struct volume){ .size = 0 };
+    return (struct volume){ (uint64_t)st.f_blocks * st.f_frsize,
+                            (uint64_t)st.f_bavail * st.f_frsize };
+}
+
+bool path_is_link(const char *path)
+{
+    struct stat st;
+    return lstat(path, &st) == 0 && S_ISLNK(st.st_mode);
+}
+
+/* LIMIT_PATH bounds the recursion, here and in tree_move. */
+uint64_t tree_size(const char *path)
+{
+    char child[LIMIT_PATH];
+    struct stat st;
+    if (lstat(path, &st) != 0)
+        return 0;
+    uint64_t size = (uint64_t)st.st_blocks * 512;
+    auto_dir DIR *dir = S_ISDIR(st.st_mode) ? opendir(path) : NULL;
+    for (const char *name; (name = dir_next(dir)) != NULL;)
+        size += tree_size(path_join(child, path, name));
+    return size;
+}
+
+static bool copy_content(const char *from, const char *to)
+{
+    auto_close int in = open(from, O_RDONLY | O_CLOEXEC);
+    if (in < 0)
+        return false;
+    auto_close int out = open(to, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+    if (out < 0)
+        return false;
+    for (ssize_t sent; (sent = sendfile(out, in, NULL, 1 << 24)) != 0;)
+        if (sent < 0 && errno != EINTR)
+            return false;
+    /* PostgreSQL recycles a WAL segment by renaming and then overwriting it. */
+    return fsync(out) == 0 && file_exists(from);
+}
+
+enum err_code file_copy(const char *from, const char *to, struct err *err)
+{
+    char temporary[LIMIT_PATH + 8];
+    (void)snprintf(temporary, sizeof(temporary), "%s.tmp", to);
+    if (copy_content(from, temporary))
+        return dir_rename(temporary, to, err);
+    enum err_code code = err_errno(err, errno, "could not copy %s to %s", from, to);
+    (void)unlink(temporary);
+    return code;
+}
+
+enum err_code tree_move(const char *from, const char *to, struct err *err)
+{
+    char source[LIMIT_PATH], target[LIMIT_PATH];
+    if (dir_rename(from, to, NULL) == ERR_OK)
+        return ERR_OK;
+    auto_dir DIR *dir = path_is_link(from) ? NULL : opendir(from);
+    enum err_code code = dir != NULL ? dir_make(to, 0700, err) : file_copy(from, to, err);
+    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
+        code = tree_move(path_join(source, from, name), path_join(target, to, name), err);
+    if (code == ERR_OK && remove(from) != 0)
+        return err_errno(err, errno, "could not remove %s", from);
+    return code;
+}

@@ -1,0 +1,102 @@
+/* Decisions about disk space, automatic reclones, and servers that are stuck. */
+#include "sidecar/core/await.h"
+#include "sidecar/core/space.h"
+#include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
+
+static struct view view;
+
+START_TEST(disk_space)
+{
+    const struct volume volume = { 1000, 110 };
+    ck_assert(!space_is_low(volume, false) && space_is_low(volume, true));
+    ck_assert_int_eq(space_slot_pressure(volume, 55, 16), SLOT_FINE);
+    ck_assert_int_eq(space_slot_pressure(volume, 56, 16), SLOT_WARN);
+    ck_assert_int_eq(space_slot_pressure(volume, 111, 16), SLOT_RELEASE);
+    ck_assert_int_eq(space_slot_pressure(volume, 111, 128), SLOT_FINE);
+    ck_assert_int_eq(space_slot_pressure((struct volume){ 0 }, 111, 16), SLOT_FINE);
+    ck_assert_uint_eq(space_required(volume, 300), 400);
+    ck_assert_uint_eq(space_required(volume, 10), 50);
+}
+END_TEST
+
+START_TEST(failed_rewind_keeps_the_data)
+{
+    view_of_stopped(&view);
+    view.pg.rewinding = view.policy.auto_reclone = true;
+    PLANS(
+        &view, ACT_RECLONE,
+        "reach the leader:b, check free space:b, archive pending WAL:b, write data id, move data aside, base backup:b, start standby:b");
+    view.pg.no_room = true;
+    ck_assert(DECIDES(&view, "rewind-stopped", ACT_WAIT).needs_reinit);
+    view.pg.no_room = false;
+    view.memory.clone_unproven = true;
+    ck_assert(DECIDES(&view, "rewind-stopped", ACT_WAIT).needs_reinit);
+}
+END_TEST
+
+START_TEST(missing_wal_keeps_the_data)
+{
+    view_of_standby(&view);
+    view.pg.streaming = false;
+    view.pg.wal_missing = view.policy.auto_reclone = true;
+    DECIDES(&view, "idle", ACT_WAIT); /* S2: /sync still names it */
+    view.store.sync.standbys.n = 0;
+    ck_assert(DECIDES(&view, "rewind-running", ACT_RECLONE).keeps_data);
+    view.policy.clone_on_rewind_failure = true;
+    ck_assert(!DECIDES(&view, "rewind-running", ACT_RECLONE).keeps_data);
+}
+END_TEST
+
+START_TEST(hung_restore_command)
+{
+    view_of_standby(&view);
+    view.pg.restore_stalled_ms = VIEW_TTL_MS / 2;
+    DECIDES(&view, "idle", ACT_WAIT);
+    view.pg.restore_stalled_ms = 2 * VIEW_TTL_MS;
+    PLANS(&view, ACT_BYPASS_ARCHIVE, "disable restore_command, fast stop?, kill");
+    view.policy.pause = true;
+    DECIDES(&view, "idle", ACT_WAIT);
+    view_of_leader(&view);
+    view.pg.in_recovery = true;
+    view.pg.restore_stalled_ms = VIEW_TTL_MS / 2;
+    DECIDES(&view, "restore-stalled", ACT_BYPASS_ARCHIVE);
+    ck_assert_int_eq(step_await(&view, &(struct step){ .kind = STEP_AWAIT_PRIMARY }, NULL),
+                     AWAIT_FAILED);
+}
+END_TEST
+
+START_TEST(slow_crash_restart)
+{
+    view_of_leader(&view);
+    view.pg.state = PG_STARTING;
+    view.pg.state_since = mono_add(view.now, -2001);
+    DECIDES(&view, "starting", ACT_WAIT);
+    view.pg.crashed = true;
+    DECIDES(&view, "starting", ACT_RELEASE);
+    view.policy.pause = true;
+    DECIDES(&view, "starting", ACT_WAIT);
+    view.policy.pause = false;
+    view.pg.state_since = mono_add(view.now, -1000);
+    DECIDES(&view, "starting", ACT_WAIT);
+    view.policy.primary_start_timeout_ms = 0;
+    DECIDES(&view, "starting", ACT_RELEASE);
+    view.policy.primary_start_timeout_ms = 300000;
+    view.pg.state_since = mono_add(view.now, -5000);
+    view.store.sync = (struct sync_state){ .exists = false }; /* a standby may lack commits */
+    DECIDES(&view, "starting", ACT_WAIT);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("core/self_healing");
+    TCase *tests = tcase_create("self_healing");
+    tcase_add_test(tests, disk_space);
+    tcase_add_test(tests, failed_rewind_keeps_the_data);
+    tcase_add_test(tests, missing_wal_keeps_the_data);
+    tcase_add_test(tests, hung_restore_command);
+    tcase_add_test(tests, slow_crash_restart);
+    suite_add_tcase(suite, tests);
+    return suite_run(suite);
+}
