@@ -60,6 +60,10 @@ class Node:
         options = ["--cap-add", "SYS_PTRACE"] if os.environ.get("LAB_TRACE") else []
         options += ["-e", f"PGVIGIL_GRACE={self.cluster.grace}"] if self.cluster.grace else []
         options += self.cluster.docker_options
+        if self.cluster.shared:
+            docker("volume", "create", "--label", f"pgvigil={self.cluster.name}", "--opt", "type=tmpfs",
+                   "--opt", "device=tmpfs", "--opt", "o=uid=999,gid=999", f"{self.cluster.name}-shared")
+            options += ["-v", f"{self.cluster.name}-shared:/shared"]
         docker("create", "--name", self.container, "--hostname", self.name, "--network", self.cluster.network,
                "--ip", self.ip, "--label", f"pgvigil={self.cluster.name}", "--shm-size", "256m",
                "-v", f"{self.volume}:{DATA}", *options, self.cluster.image, *command)
@@ -238,6 +242,11 @@ class Node:
         """The active alarms as {code: message}."""
         return {a["code"]: a["message"] for a in self.rest("/patroni")[1]["pgvigil"].get("alarms", [])}
 
+    def metric(self, name, label=""):
+        """A value of /metrics; `label` is like 'slot="n1"'. None if there is no such sample."""
+        found = re.search(rf"^{name}{{.*{label}}} (\S+)$", self.rest("/metrics")[1], re.MULTILINE)
+        return float(found.group(1)) if found else None
+
     def etcd_metric(self, name):
         """What its etcd member says of itself."""
         with urllib.request.urlopen(f"http://{self.ip}:2379/metrics", timeout=2) as answer:
@@ -262,10 +271,11 @@ class Node:
 
 class Cluster:
     """`data` data nodes n1, n2 …, and a witness w; a network of its own. disk_mb: small disks, lost when a node stops.
-    grace: the seconds from a stop to the kill that the nodes are told of, where it is not the guard's default."""
+    grace: the seconds from a stop to the kill that the nodes are told of, where it is not the guard's default.
+    shared: all nodes mount one volume at /shared."""
 
     def __init__(self, name, lane=0, data=2, ttl=10, dcs=None, image=IMAGE, edit=None, disk_mb=None, grace=None,
-                 docker_options=()):
+                 docker_options=(), shared=False):
         self.name = name
         self.image = image
         self.network = name
@@ -276,6 +286,7 @@ class Cluster:
         self.docker_options = docker_options
         self.disk_mb = disk_mb
         self.grace = grace
+        self.shared = shared
         self.nodes = [Node(self, f"n{i + 1}", i + 1, False) for i in range(data)]
         self.nodes.append(Node(self, "w", 9, True))
         self.voters = [self.nodes[0], self.nodes[1], self.nodes[-1]]

@@ -70,7 +70,7 @@ def without_wal(context, **postgresql):
 @case("old-primary-away-for-too-long")
 def away_for_too_long(context):
     """Nobody has the WAL any more that it needs to become consistent: it says so, and reinit mends it as it starts."""
-    cluster, old = without_wal(context)
+    cluster, old = without_wal(context, auto_reclone=False)
     words = wait_for("the reason in REST", lambda: "does not have the WAL any more" in reason(old) and reason(old), 60, 0.2)
     assert old.rest("/patroni")[1]["state"] == "starting"
     status, body = old.rest("/reinitialize", "POST", {}, timeout=30)

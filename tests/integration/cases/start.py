@@ -127,10 +127,10 @@ def foreign(context):
     return reason[:90]
 
 
-def diverge(context, postgresql=None, before=lambda cluster: None):
+def diverge(context, postgresql=None, before=lambda cluster: None, **options):
     """A primary that has commits of its own is killed while its standby is cut off; it comes back and has diverged.
     before(cluster) is called on the healthy cluster."""
-    cluster = context.up(ttl=3, dcs={"postgresql": postgresql or {}})
+    cluster = context.up(ttl=3, dcs={"postgresql": postgresql or {}}, **options)
     before(cluster)
     writer = context.load()
     old = cluster.leader()
@@ -184,7 +184,7 @@ def diverged_rewind_interrupted(context):
     def hold_rewind(cluster):
         for node in cluster.data:
             node.exec("sh", "-c", f"printf '#!/bin/sh\\nexec tail -f /dev/null\\n' >{BIN}/pg_rewind", user="root")
-    cluster, old = diverge(context, before=hold_rewind)
+    cluster, old = diverge(context, {"auto_reclone": False}, before=hold_rewind)
     wait_for("pg_rewind runs", lambda: old.pids(r"^tail -f /dev/null"), 60)
     old.kill()
     old.start()
@@ -205,7 +205,7 @@ def diverged_rewind_fails(context):
     def break_rewind(cluster):
         for node in cluster.data:
             node.exec("chmod", "a-x", f"{BIN}/pg_rewind", user="root")
-    cluster, old = diverge(context, before=break_rewind)
+    cluster, old = diverge(context, {"auto_reclone": False}, before=break_rewind)
     reason = wait_for("the reason in REST", lambda: "pg_rewind failed" in said(old) and said(old), 60)
     stays_down(old)
     old.exec("test", "-f", f"{DATA}/pg/data/PG_VERSION")
