@@ -15,7 +15,9 @@ static enum member_state state_of(const struct postgres *postgres)
     case PG_UP:
         return MEMBER_RUNNING;
     case PG_STARTING:
-        return MEMBER_STARTING;
+        return postgres->lives.answered && probe_state(postgres->probe)->stale
+                   ? MEMBER_STATE_UNKNOWN
+                   : MEMBER_STARTING;
     case PG_STOPPING:
         return MEMBER_STOPPING;
     case PG_DOWN:
