@@ -10,8 +10,8 @@
 #include "sidecar/postgres/processes.h"
 
 enum {
-    SENDERS_MS = 500,   /* a healthy consumer has confirmed everything by then */
-    ARCHIVER_MS = 1000, /* and a healthy archiver has finished */
+    SENDERS_MS = 400,  /* a healthy consumer has confirmed everything by then */
+    ARCHIVER_MS = 800, /* and a healthy archiver has finished */
     ROUND_MS = 100,
     ARCHIVER_ROUNDS = 3, /* its share after a long checkpoint */
 };

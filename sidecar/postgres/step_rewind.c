@@ -83,7 +83,9 @@ static void after_rewind(struct pg_op *op, const struct tool_result *result)
     if (op->code != ERR_OK && source_went_away(result->output))
         err.code = op->code = ERR_UNREACHABLE;
     op->err = err;
-    bool touched = strstr(result->output, point_of_no_return) != NULL;
+    bool touched =
+        strstr(result->output, point_of_no_return) != NULL &&
+        strstr(result->output, "could not fetch file list") == NULL; /* still only reading */
     /* Else the guard did not start it at all. */
     bool cut_short = result->code == ERR_CANCELLED || result->code == ERR_TIMEOUT;
     if (op->code != ERR_OK && (touched || cut_short)) {

@@ -27,6 +27,7 @@ struct scan_job {
     struct archiver *archiver;
     struct place place;
     char save[WAL_NAME_MAX], redo[WAL_NAME_MAX], remove[WAL_NAME_MAX];
+    uint64_t received; /* for wal_mark_received; 0: not due */
     struct err err;
     struct spool_question question;
     struct wal_file writing; /* the leader's current segment before the scan; tli 0: not leading */
@@ -43,6 +44,7 @@ struct archiver {
 
     struct archive_keys keys;
     bool keys_known, follows, leads;
+    bool marked;        /* wal_mark_received has run since this standby began to stream */
     int64_t leader_key; /* create_revision of the key under which `ledger` is ours; 0: none */
     struct archive_ledger ledger; /* ours, or else a copy of keys.ledger */
     struct wal_file
@@ -211,6 +213,9 @@ static void scan(void *arg)
     if (job->save[0] != '\0')
         (void)spool_save(&job->place, path_join(wal, job->place.data, "pg_wal"), job->save,
                          job->redo, &job->err);
+    if (job->received != 0)
+        wal_mark_received(path_join(wal, job->place.data, "pg_wal"), job->question.segment_size,
+                          job->received);
     spool_scan(&job->place, &job->question, &job->scan);
 }
 
@@ -276,6 +281,10 @@ static void start_scan(struct archiver *archiver, const struct view *view)
     archiver->spooled_done = false;
     if (archiver->follows && mode == ARCHIVE_ON)
         memcpy(job->save, archiver->scan.oldest_ready, WAL_NAME_MAX);
+    bool streams = archiver->follows && mode == ARCHIVE_ON && view->pg.streaming;
+    if (streams && !archiver->marked)
+        job->received = view->pg.position / archiver->segment_size;
+    archiver->marked = streams;
     controldata_redo_file(&archiver->pg->look.found.control, job->redo);
     if (archiver->leads && mode != ARCHIVE_OFF)
         job->writing =
@@ -348,6 +357,9 @@ void archiver_update(struct archiver *archiver, const struct view *view,
     update_backlog_alarm(archiver);
     if (!up)
         archiver->scan_at = mono_min(archiver->scan_at, mono_add(view->now, SCAN_MS));
+    if (view->pg.streaming && !archiver->marked &&
+        probe_of(archiver)->facts.archive_mode == ARCHIVE_ON && archiver->follows)
+        archiver->scan_at = view->now;
     if (archiver->work == NULL && !mono_before(view->now, archiver->scan_at))
         start_scan(archiver, view);
 }

@@ -172,6 +172,17 @@ enum err_code wal_mark_ready(const char *wal, const char *name, struct err *err)
                           : code;
 }
 
+void wal_mark_received(const char *wal, uint64_t segment_size, uint64_t end)
+{
+    char done[LIMIT_PATH];
+    struct wal_file file;
+    auto_dir DIR *dir = opendir(wal);
+    for (const char *name; (name = dir_next(dir)) != NULL;)
+        if (wal_file_parse(name, segment_size, &file) && file.segment < end &&
+            !wal_is_ready(wal, name) && !file_exists(status_path(done, wal, name, ".done")))
+            (void)file_replace_soon(done, "", 0, 0600, NULL);
+}
+
 /* A copy is preferred because pg_rewind may read segments before the redo point. A hard link would be
  * overwritten when PostgreSQL recycles the segment. */
 static enum err_code save(const struct place *place, const char *wal, const char *name,

@@ -46,3 +46,6 @@ enum err_code spool_remove(const struct place *place, const char *name, struct e
 enum err_code wal_mark_done(const char *wal, const char *name, struct err *err);
 enum err_code wal_mark_ready(const char *wal, const char *name, struct err *err);
 bool wal_is_ready(const char *wal, const char *name);
+/* On a standby: marks the segments before `end` that have no status as .done. pg_basebackup and pg_rewind
+ * leave such segments, and after a promotion PostgreSQL would archive them a second time. */
+void wal_mark_received(const char *wal, uint64_t segment_size, uint64_t end);

@@ -28,6 +28,7 @@ def add_tablespace(cluster, primary):
         node.exec("install", "-d", "-o", "postgres", "/space", user="root")
     primary.sql("create tablespace space location '/space'")
     primary.sql("create table spaced tablespace space as select 42 as n", options="-c synchronous_commit=remote_apply")
+    primary.sql("checkpoint", timeout=30)
 
 
 @case("slot-would-fill-disk", short=True)
