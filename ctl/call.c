@@ -72,7 +72,7 @@ bool ctl_rest_any(struct ctl *ctl, const struct ctl_cluster *cluster, const char
 {
     const json_t *leader =
         cluster->leader != NULL ? ctl_cluster_member(cluster, cluster->leader) : NULL;
-    text_add(said, "no member to ask");
+    text_add(said, "the cluster has no registered members");
     if (leader != NULL && ask(ctl, leader, method, path, body, said))
         return true;
     size_t i;

@@ -123,12 +123,11 @@ static enum err_code load_store(struct ctl *ctl, struct ctl_cluster *cluster, st
     if (keys.code == ERR_OK)
         return ERR_OK;
     bool silent = keys.code == ERR_UNREACHABLE || keys.code == ERR_TIMEOUT;
-    return err_set(err, keys.code, "cannot read the cluster from etcd: %s%s", keys.error,
-                   silent
-                       ? " (no quorum? pgvigilctl -d http://NODE:8008 list tells what a node saw "
-                         "last; pgvigilctl recover-quorum looks at each node, and asks "
-                         "before it changes anything)"
-                       : "");
+    return err_set(
+        err, keys.code, "cannot read the cluster from etcd: %s%s", keys.error,
+        silent
+            ? " (etcd may have no quorum; run pgvigilctl doctor. pgvigilctl -d http://NODE:8008 list shows the last known state; use recover-quorum only after permanent loss)"
+            : "");
 }
 
 /* ---- from a member ---------------------------------------------------------------------------- */

@@ -90,7 +90,7 @@ static enum err_code name_cluster(struct ctl *ctl, struct err *err)
     else if (args->n_names > 0 && args->rest == NULL)
         ctl->scope = mem_strdup(args->names[0]);
     if (ctl->scope == NULL && args->rest == NULL)
-        return err_set(err, ERR_INVALID, "which cluster? Give --scope NAME");
+        return err_set(err, ERR_INVALID, "no cluster name specified; use --scope NAME");
     struct text prefix = text_new(LIMIT_PATH);
     text_addf(&prefix, "%s%s/", config != NULL ? config->namespace_ : "/service/",
               ctl->scope != NULL ? ctl->scope : "");
@@ -106,7 +106,7 @@ enum err_code ctl_open(struct ctl *ctl, struct err *err)
         return code;
     if (ctl->config == NULL && args->endpoints == NULL && args->rest == NULL)
         return err_set(err, ERR_INVALID,
-                       "where is the cluster? Give -c FILE, -e ENDPOINTS with --scope, or -d URL");
+                       "no cluster specified; use -c FILE, -e ENDPOINTS with --scope, or -d URL");
     ctl->loop = loop_new();
     ctl->http = http_new(ctl->loop, DEAD_PEER_MS);
     code = load_tls(ctl, err);
@@ -121,7 +121,7 @@ enum err_code ctl_open(struct ctl *ctl, struct err *err)
     if (args->rest == NULL)
         connect_etcd(ctl);
     if (ctl->etcd == NULL && args->rest == NULL)
-        return err_set(err, ERR_INVALID, "no etcd endpoint is configured: give -e or -d");
+        return err_set(err, ERR_INVALID, "no etcd endpoint is configured; use -e or -d");
     return ERR_OK;
 }
 

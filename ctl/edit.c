@@ -72,7 +72,7 @@ enum err_code ctl_parse_all(const char *name, struct text *yaml, json_t **ret, s
 {
     const char *bytes = text_str(yaml);
     if (bytes[strspn(bytes, " \t\r\n")] == '\0')
-        return err_set(err, ERR_INVALID, "%s: empty: write {} to remove every setting", name);
+        return err_set(err, ERR_INVALID, "%s: input is empty; use {} to remove all settings", name);
     return yaml_parse(bytes, yaml->len, name, ret, err);
 }
 

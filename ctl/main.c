@@ -16,32 +16,33 @@ static const struct {
     bool names; /* it may be told names: members, or a revision */
 } verbs[] = {
     { "list", ctl_verb_list, "[-e] [-t] [-f FORMAT] [-W | -w SECONDS]",
-      "members, roles, lags and alarms" },
-    { "history", ctl_verb_history, "[-f FORMAT]", "who led since when, and why" },
+      "Show members, roles, replication lag and alarms" },
+    { "history", ctl_verb_history, "[-f FORMAT]", "Show the history of failovers and switchovers" },
     { "switchover", ctl_verb_switchover, "[--leader NAME] [--candidate NAME] [--scheduled TIME]",
-      "hand the primary over to a standby" },
-    { "failover", ctl_verb_failover, "--candidate NAME", "make a member primary, leader or not" },
+      "Switch the primary role to a standby" },
+    { "failover", ctl_verb_failover, "--candidate NAME",
+      "Promote a standby, even if the cluster has no leader" },
     { "restart", ctl_verb_restart,
       "[MEMBER…] [-r ROLE] [--any] [--pending] [--scheduled TIME] [--pg-version V] [--timeout S]",
-      "restart Postgres", true },
-    { "reload", ctl_verb_reload, "[MEMBER…] [-r ROLE]", "read configurations again", true },
+      "Restart PostgreSQL", true },
+    { "reload", ctl_verb_reload, "[MEMBER…] [-r ROLE]", "Reload configuration files", true },
     { "reinit", ctl_verb_reinit, "MEMBER… [--from-leader] [--wait]",
-      "throw a standby's data away and clone it again", true },
+      "Delete a standby's data and clone it again", true },
     { "flush", ctl_verb_flush, "[MEMBER…] [-r ROLE] restart|switchover",
-      "forget a restart or a switchover that was scheduled", true },
-    { "pause", ctl_verb_pause, "[--wait]", "no automatic failover from now on" },
-    { "resume", ctl_verb_resume, "[--wait]", "end the pause" },
-    { "show-config", ctl_verb_show_config, "", "the dynamic settings" },
+      "Cancel a scheduled restart or switchover", true },
+    { "pause", ctl_verb_pause, "[--wait]", "Disable automatic failover (maintenance mode)" },
+    { "resume", ctl_verb_resume, "[--wait]", "Enable automatic failover again" },
+    { "show-config", ctl_verb_show_config, "", "Show the dynamic configuration" },
     { "edit-config", ctl_verb_edit_config,
       "[-s KEY=VALUE]… [-p PARAMETER=VALUE]… [--apply FILE] [--replace FILE] [-q]",
-      "change the dynamic settings" },
+      "Change the dynamic configuration" },
     { "recover-quorum", ctl_verb_recover_quorum, "[--member NAME]",
-      "when two of three nodes are lost for good: checks, explains, asks" },
+      "Rebuild etcd after permanent loss of quorum (may lose commits; asks first)" },
     { "accept", ctl_verb_accept, "MEMBER [--dead OTHER]…",
-      "accept that etcd was restored from a backup", true },
+      "Allow promotion after etcd was restored or replaced", true },
     { "rollout", ctl_verb_rollout, "[REVISION] [--wait] [--timeout S]",
-      "Kubernetes: how far the roll to a chart's revision is; fails until it is done", true },
-    { "version", ctl_verb_version, "[MEMBER…]", "versions of this program and of the members",
+      "Show the progress of a Kubernetes rollout; exits with 1 until it is complete", true },
+    { "version", ctl_verb_version, "[MEMBER…]", "Show the versions of pgvigilctl and the members",
       true },
 };
 
@@ -107,7 +108,8 @@ enum { N_OPTIONS = sizeof(long_options) / sizeof(long_options[0]) - 1 };
 /* Of one verb, or (NULL) of all. */
 static int print_help(const char *verb)
 {
-    puts("Usage: pgvigilctl [OPTIONS] VERB [CLUSTER] [ARGUMENTS]\n\nVerbs:");
+    puts("Usage: pgvigilctl [OPTIONS] SUBCOMMAND [CLUSTER] [ARGUMENTS]\n\n"
+         "Subcommands:");
     for (size_t i = 0; i < N_VERBS; i++) {
         if (verb != NULL && strcmp(verbs[i].name, verb) != 0)
             continue;
@@ -115,20 +117,20 @@ static int print_help(const char *verb)
         if (verbs[i].arguments[0] != '\0')
             printf("                  %s\n", verbs[i].arguments);
     }
-    puts("\nWhere the cluster is (one of):\n"
+    puts("\nConnection options (use one of -c, -e and -d):\n"
          "  -c, --config-file FILE   a member's configuration, or patronictl's own\n"
          "                           (PGVIGILCTL_CONFIG_FILE, else\n"
          "                           PATRONICTL_CONFIG_FILE, else /etc/pgvigil/pgvigil.yml)\n"
-         "  -e, --endpoints LIST     etcd endpoints, with commas; with --scope\n"
+         "  -e, --endpoints LIST     comma-separated etcd endpoints; requires --scope\n"
          "  -d, --rest URL           any member's REST API: http://host:8008\n"
          "      --scope NAME         the cluster's name\n"
-         "  -k, --insecure           accept any certificate\n\n"
-         "Others (a subcommand rejects options that it does not support):\n"
+         "  -k, --insecure           do not verify TLS certificates\n\n"
+         "Other options (a subcommand rejects options that it does not support):\n"
          "  -f, --format FORMAT      pretty, tsv, json, yaml\n"
-         "      --force              ask nothing\n"
-         "      --wait               until it is done\n"
+         "      --force              do not ask for confirmation\n"
+         "      --wait               wait for completion\n"
          "      --version, --help\n\n"
-         "Exit status: 0 done, 1 failed, 2 wrong usage.");
+         "Exit status: 0 success, 1 failure, 2 usage error.");
     return CTL_OK;
 }
 
@@ -147,7 +149,7 @@ static bool read_format(const char *text, enum ctl_format *ret)
             *ret = names[i].format;
             return true;
         }
-    fprintf(stderr, "Error: no such format: %s (pretty, tsv, json, yaml)\n", text);
+    fprintf(stderr, "Error: unknown format: %s (pretty, tsv, json, yaml)\n", text);
     return false;
 }
 
@@ -315,7 +317,7 @@ int main(int argc, char **argv)
     bool given[N_OPTIONS] = { false };
     int end = parse(&ctl.args, given, argc, argv);
     if (end == CTL_USAGE + 1)
-        fputs("pgvigilctl --help tells more\n", stderr);
+        fputs("Try \"pgvigilctl --help\" for more information.\n", stderr);
     if (end != 0)
         return end - 1;
     log_open("pgvigilctl", LOG_LEVEL_ERROR, false);
@@ -332,6 +334,6 @@ int main(int argc, char **argv)
             return print_help(verbs[i].name);
         return check_usage(&ctl.args, given) ? run(&ctl, verbs[i].run, verbs[i].names) : CTL_USAGE;
     }
-    fprintf(stderr, "Error: no such verb: %s (see --help)\n", ctl.args.verb);
+    fprintf(stderr, "Error: unknown subcommand: %s (see --help)\n", ctl.args.verb);
     return CTL_USAGE;
 }

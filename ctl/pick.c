@@ -18,8 +18,8 @@ bool ctl_take_cluster_name(struct ctl *ctl, bool names)
     }
     if (names || args->n_names == 0)
         return true;
-    ctl_fail("%s: the cluster is %s, and %s takes no names of members", args->names[0],
-             ctl->scope != NULL ? ctl->scope : "the one of -d", args->verb);
+    ctl_fail("unexpected argument %s: the cluster is %s, and %s does not take member names",
+             args->names[0], ctl->scope != NULL ? ctl->scope : "selected by -d", args->verb);
     return false;
 }
 
@@ -53,7 +53,7 @@ static bool add_named(struct ctl *ctl, const struct ctl_cluster *cluster, const 
         return true;
     }
     ctl_fail(member == NULL ? "%s is not a member of cluster %s"
-                            : "%s does not have the role that was asked for in cluster %s",
+                            : "%s does not have the requested role in cluster %s",
              name, ctl->scope);
     return false;
 }
@@ -71,7 +71,7 @@ static bool ask_names(struct ctl *ctl, const struct ctl_cluster *cluster, json_t
     text_add(&names, "Which member");
     auto_free char *answer = ctl_ask(text_str(&names), "");
     if (answer[0] == '\0') {
-        ctl_fail("no member was named");
+        ctl_fail("no member specified");
         return false;
     }
     return add_named(ctl, cluster, answer, list);
@@ -83,7 +83,7 @@ bool ctl_pick_members(struct ctl *ctl, const struct ctl_cluster *cluster, json_t
     json_t *list = json_array();
     bool good = is_role(args->role);
     if (!good)
-        ctl_fail("no such role: %s (leader, primary, replica, standby, any)", args->role);
+        ctl_fail("unknown role: %s (leader, primary, replica, standby, any)", args->role);
     for (size_t i = 0; good && i < args->n_names; i++)
         good = add_named(ctl, cluster, args->names[i], list);
     if (good && args->n_names == 0 && strcmp(args->verb, "reinit") == 0 && !args->force)

@@ -234,5 +234,5 @@ void recover_print(const struct recover_survey *survey)
     json_decref(table.rows);
     for (size_t i = 0; i < survey->n; i++)
         if (survey->words[i].says[0] != '\0')
-            printf(" %s says: %s\n", survey->words[i].name, survey->words[i].says);
+            printf(" %s reports: %s\n", survey->words[i].name, survey->words[i].says);
 }

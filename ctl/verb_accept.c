@@ -37,17 +37,16 @@ static void explain(struct ctl *ctl, const char *base)
     auto_json json_t *body = NULL;
     if (answer.code == ERR_OK &&
         json_parse(answer.body, strlen(answer.body), "status", &body, NULL) == ERR_OK)
-        printf("It says: %s\n", ctl_text(json_object_get(body, "pgvigil"), "reason"));
+        printf("Member status: %s\n", ctl_text(json_object_get(body, "pgvigil"), "reason"));
     ctl_answer_done(&answer);
     puts(
-        "\nTo be done only where it says that etcd is not the one that it knows, was set back, or\n"
-        "knows no cluster (which this member's data then become).\n"
-        "To accept means: /sync as it is in etcd now may be old, so a member that it names may\n"
-        "lack commits that were acknowledged after the backup. Accept on the member that has the\n"
-        "newest data (see its timeline and positions in `pgvigilctl list` and GET /patroni), and\n"
-        "on the others only once that one is primary. It asks every other member whether it runs\n"
-        "as primary, by failsafe_mode or pause: this etcd may know nothing of it. A member that\n"
-        "does not answer, and whose Postgres you know to be down for good: --dead NAME.\n");
+        "\nUse this command only if the member reports that etcd was replaced, restored or is empty.\n"
+        "If etcd is empty, this member's data becomes the cluster's data.\n"
+        "The /sync key may be outdated: a member listed there may lack commits acknowledged after\n"
+        "the backup. Run accept first on the member with the newest data (compare timelines and\n"
+        "LSNs in `pgvigilctl list`), and on the others only after it has become primary.\n"
+        "All other members are checked for a primary still running in failsafe mode or paused.\n"
+        "Use --dead NAME for an unreachable member whose PostgreSQL is permanently down.\n");
 }
 
 static char *body_of(const struct ctl_args *args)
@@ -65,13 +64,13 @@ static char *body_of(const struct ctl_args *args)
 int ctl_verb_accept(struct ctl *ctl)
 {
     if (ctl->args.n_names != 1) {
-        ctl_fail("accept needs the name of one member");
+        ctl_fail("accept requires exactly one member name");
         return CTL_USAGE;
     }
     const char *name = ctl->args.names[0];
     auto_free char *base = member_url(ctl, name);
     if (base == NULL)
-        return ctl_fail("the address of %s is not known: give -d http://HOST:8008", name);
+        return ctl_fail("the address of %s is unknown; specify -d http://HOST:8008", name);
     auto_free char *url = ctl_url(base, "/pgvigil/accept");
     if (!ctl->args.force) {
         explain(ctl, base);

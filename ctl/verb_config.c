@@ -23,7 +23,7 @@ int ctl_verb_show_config(struct ctl *ctl)
         return ctl_fail("%s", err.text);
     int status = CTL_OK;
     if (cluster.config == NULL) {
-        status = ctl_fail("the cluster has no config yet");
+        status = ctl_fail("the cluster has no dynamic configuration yet");
     } else {
         auto_text struct text text = text_new(LIMIT_HTTP_BODY);
         if (ctl->args.format == CTL_JSON)

@@ -191,13 +191,14 @@ static void print_service_info(const struct ctl_cluster *cluster)
     /* Only of a member that was asked (-d): cut off, it tells what it heard last. */
     const json_t *asked = json_object_get(cluster->cluster, "pgvigil");
     if (text_starts_with(ctl_text(asked, "rule"), "store-"))
-        printf(" As %s saw it last: %s\n", ctl_text(asked, "member"), ctl_text(asked, "reason"));
+        printf(" Last state known to %s: %s\n", ctl_text(asked, "member"),
+               ctl_text(asked, "reason"));
     size_t i;
     json_t *witness;
     json_array_foreach (json_object_get(cluster->cluster, "witness"), i, witness) {
         json_t *voter = json_object_get(witness, "voter");
         printf(" Witness: %s%s\n", ctl_text(witness, "name"),
-               json_is_false(voter) ? " (no voter)" : "");
+               json_is_false(voter) ? " (non-voting)" : "");
     }
     ctl_alarms_print(json_object_get(cluster->cluster, "members"));
 }

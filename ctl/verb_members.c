@@ -302,7 +302,7 @@ int ctl_verb_reinit(struct ctl *ctl)
     struct ctl_cluster cluster;
     json_t *members = NULL;
     if (ctl->args.n_names == 0 && ctl->args.force)
-        return ctl_fail("name the members that are to be cloned again");
+        return ctl_fail("specify the members to reinitialize");
     if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
         return ctl_fail("%s", err.text);
     int status = CTL_FAILED;
@@ -365,7 +365,7 @@ int ctl_verb_flush(struct ctl *ctl)
     const char *what = args->n_names > 0 ? args->names[--args->n_names] : "";
     bool restart = strcmp(what, "restart") == 0;
     if (!restart && strcmp(what, "switchover") != 0) {
-        ctl_fail("flush what? The last word is restart or switchover");
+        ctl_fail("the last argument of flush must be restart or switchover");
         return CTL_USAGE;
     }
     if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)

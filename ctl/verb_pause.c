@@ -42,7 +42,7 @@ static int wait_for_notice(struct ctl *ctl, bool pause)
         source_arm_in(timer, 500);
         loop_run(ctl->loop);
     }
-    return ctl_fail("not every member has recognized it");
+    return ctl_fail("timed out waiting for all members to apply the change; run pgvigilctl doctor");
 }
 
 static int toggle(struct ctl *ctl, bool pause)

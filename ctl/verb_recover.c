@@ -31,34 +31,34 @@ static void explain_data(const struct recover_survey *survey)
 {
     const struct sync_state *sync = &survey->sync;
     if (!survey->sync_known) {
-        puts(" /sync could not be read: whether a survivor has every commit is not known.");
+        puts(" Could not read /sync: the surviving members may lack acknowledged commits.");
         return;
     }
     if (!sync_in_force(sync)) {
-        puts(" Synchronous mode was off: commits of the last moments may be lost.");
+        puts(" Synchronous mode was off: the most recent commits may be lost.");
         return;
     }
     for (size_t i = 0; i < survey->n; i++) {
         const struct recover_word *word = &survey->words[i];
         if (word->rest && word->pgdata && sync_names(sync, word->name)) {
-            printf(" %s is named in /sync as of then: it has every commit that was acknowledged\n"
-                   " up to that state of etcd.\n",
-                   word->name);
+            printf(
+                " %s is listed in /sync: it has every commit acknowledged up to that etcd revision.\n",
+                word->name);
             return;
         }
     }
-    puts(" Nobody who is named in /sync answers: acknowledged commits will be LOST unless the\n"
+    puts(" No member listed in /sync is reachable: acknowledged commits will be LOST unless the\n"
          " member that has them is started first.");
 }
 
 static void explain_loss(const struct recover_survey *survey, const struct recover_word *best)
 {
-    printf("\nThe quorum is lost. %s would found a new one%s; the others join it empty, as\n"
-           "learners. What etcd committed and %s has not seen is gone.\n",
-           best->name, best->data ? " out of its own data" : " with nothing in it", best->name);
+    printf("\netcd has lost quorum. %s will start a new etcd cluster%s; the other members will\n"
+           "join as learners. etcd updates that %s has not received will be lost.\n",
+           best->name, best->data ? " from its own data" : " without data", best->name);
     explain_data(survey);
-    puts("\nDo this only if the other members will NOT come back with their old data: a second\n"
-         "quorum beside the first would be two clusters. Stop or erase them first.\n");
+    puts("\nContinue only if the other members will NOT return with their old data: they could\n"
+         "form a second quorum and cause split brain. Stop or erase them first.\n");
 }
 
 static bool confirm(struct ctl *ctl, const struct recover_word *chosen, bool joins)
@@ -66,8 +66,8 @@ static bool confirm(struct ctl *ctl, const struct recover_word *chosen, bool joi
     if (ctl->args.force)
         return true;
     auto_free char *answer =
-        ctl_ask(joins ? "Type the name of the member that is to join the others"
-                      : "Type the name of the member that is to found the new quorum",
+        ctl_ask(joins ? "Type the name of the member that will rejoin the etcd cluster"
+                      : "Type the name of the member that will start the new etcd cluster",
                 "");
     if (strcmp(answer, chosen->name) == 0)
         return true;
@@ -123,15 +123,15 @@ static int wait_for_quorum(struct ctl *ctl, const struct recover_word *chosen, b
         source_arm_in(timer, 1000);
         loop_run(ctl->loop);
         if (has_formed(ctl, url, joins ? chosen : NULL, &last)) {
-            printf(joins ? "Success: %s votes with the others.\n"
+            printf(joins ? "Success: %s has rejoined as a voting member.\n"
                          : "Success: %s has formed a quorum. Erased members join it when they "
                            "start.\n",
                    chosen->name);
             return CTL_OK;
         }
     } while (mono_before(clock_mono(), until));
-    return ctl_fail("%s does not vote in a quorum after %d s: see its log and GET %s", chosen->name,
-                    FORM_WAIT_MS / 1000, url);
+    return ctl_fail("%s is still not a voting member after %d s; check its log and GET %s",
+                    chosen->name, FORM_WAIT_MS / 1000, url);
 }
 
 /* There is a quorum: who is to join it and gives up etcd data of its own. NULL as in choose(). */
@@ -142,8 +142,7 @@ static const struct recover_word *choose_joining(const struct recover_survey *su
     const struct recover_word *second = recover_second_quorum(survey);
     if (second != NULL && named == NULL) {
         ctl_fail(
-            "There are TWO quorums: %s sees another leader than %s. Say with --member which of "
-            "the two gives up its own and joins the other",
+            "There are TWO quorums: %s and %s report different etcd leaders. Use --member to select the member that discards its etcd data and joins the other quorum",
             second->name, leading->name);
         return NULL;
     }
@@ -152,8 +151,8 @@ static const struct recover_word *choose_joining(const struct recover_survey *su
         *ret_status = CTL_OK;
         return NULL;
     }
-    printf("\nThere is %s quorum without %s. Its own etcd data would be given up and it would\n"
-           "join the others.\n\n",
+    printf("\nThere is %s quorum without %s. It will discard its etcd data and\n"
+           "rejoin the other members.\n\n",
            second != NULL ? "another" : "a", named->name);
     return named;
 }
@@ -166,7 +165,8 @@ static const struct recover_word *choose(struct ctl *ctl, const struct recover_s
     const struct recover_word *named = wish != NULL ? recover_find(survey, wish) : NULL;
     *ret_status = CTL_FAILED;
     if (wish != NULL && (named == NULL || !named->rest)) {
-        ctl_fail(named == NULL ? "%s is no configured member" : "the sidecar of %s does not answer",
+        ctl_fail(named == NULL ? "%s is not a configured member"
+                               : "the sidecar of %s does not answer",
                  wish);
         return NULL;
     }
@@ -174,14 +174,13 @@ static const struct recover_word *choose(struct ctl *ctl, const struct recover_s
         return choose_joining(survey, named, ret_status);
     const struct recover_word *best = recover_best(survey);
     if (best == NULL) {
-        ctl_fail("no member answers that has data of etcd or of Postgres: start the nodes first");
+        ctl_fail("no reachable member has etcd or PostgreSQL data; start the members first");
         return NULL;
     }
     if (count_able(survey) > survey->n / 2 && !ctl->args.force) {
-        ctl_fail("%zu of %zu members answer and have their etcd data: that is a quorum, which "
-                 "forms by itself once their etcd runs and reaches the others. Look at their logs "
-                 "(--force: order a new one all the same)",
-                 count_able(survey), survey->n);
+        ctl_fail(
+            "%zu of %zu members are reachable and have etcd data. Quorum returns automatically once their etcd processes can connect; check their logs, or use --force to rebuild etcd anyway",
+            count_able(survey), survey->n);
         return NULL;
     }
     if (named != NULL && named != best)

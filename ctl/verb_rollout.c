@@ -56,9 +56,9 @@ static void tell(const struct rollout *rollout, char *said, size_t size)
 {
     auto_text struct text line = text_new(size - 1);
     if (rollout->code != ERR_OK)
-        text_addf(&line, "cannot ask etcd: %s", rollout->error);
+        text_addf(&line, "could not read from etcd: %s", rollout->error);
     else if (rollout->value == NULL)
-        text_add(&line, "no controller has told of a roll yet");
+        text_add(&line, "the controller has not reported a rollout yet");
     else
         text_addf(&line, "revision %s: %s", ctl_text(rollout->value, "revision"),
                   ctl_text(rollout->value, "text"));
@@ -86,7 +86,7 @@ static int follow(struct rollout *rollout)
         if (!args->wait)
             return CTL_FAILED;
         if (!mono_before(clock_mono(), end))
-            return ctl_fail("the roll is not done after %s s", args->timeout);
+            return ctl_fail("the rollout did not complete within %s s", args->timeout);
         ctl_pause(rollout->ctl, LOOK_MS);
     }
 }
@@ -94,7 +94,8 @@ static int follow(struct rollout *rollout)
 int ctl_verb_rollout(struct ctl *ctl)
 {
     if (ctl->etcd == NULL)
-        return ctl_fail("rollout reads etcd: give --endpoints or a configuration file");
+        return ctl_fail(
+            "rollout requires access to etcd; specify --endpoints or a configuration file");
     struct rollout rollout = { .ctl = ctl };
     int status = follow(&rollout);
     json_decref(rollout.value);

@@ -179,10 +179,10 @@ const char *api_restart_mismatch(const struct api_state *state, const json_t *bo
 {
     const char *role = text_of(body, "role");
     if (role[0] != '\0' && strcmp(role, member_role_name(state->postgres.role)) != 0)
-        return "the role is another one";
+        return "the role does not match";
     const char *version = text_of(body, "postgres_version");
     if (version[0] != '\0' && version_number(version) <= state->postgres.server_version)
-        return "Postgres is of that version already";
+        return "PostgreSQL is already at the requested version";
     if (json_object_get(body, "restart_pending") != NULL && !state->pending_restart)
         return "no restart is pending";
     return NULL;
@@ -374,7 +374,7 @@ static struct reply judge_switchover(const struct api_state *state, const struct
         (void)iso_normal(text_of(body, "scheduled_at"), order->schedule);
     if (!text_copy(order->leader, sizeof(order->leader), wish.leader) ||
         !text_copy(order->member, sizeof(order->member), wish.candidate))
-        return reply_text(400, "a name is too long");
+        return reply_text(400, "leader or candidate name is too long");
     return reply;
 }
 
@@ -438,9 +438,10 @@ struct reply api_pgvigil_delete(const struct api_state *state, const struct requ
     if (!text_starts_with(request->path, prefix) || *member == '\0' || strchr(member, '/') != NULL)
         return reply_html(501, "Unsupported method");
     if (state->view == NULL || !api_holds_lock(state, request->now))
-        return reply_text(503, "I am not the leader, can not remove a member");
+        return reply_text(503,
+                          "only the leader can remove a member; send the request to the leader");
     struct reply reply = reply_order(API_MEMBER_REMOVE);
     if (!text_copy(reply.order.member, sizeof(reply.order.member), member))
-        return reply_text(400, "the name is too long");
+        return reply_text(400, "member name is too long");
     return reply;
 }

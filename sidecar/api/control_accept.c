@@ -52,19 +52,19 @@ static void on_judge(void *arg)
     if (accept->pending == NULL)
         return;
     if (state->view == NULL || !state->view->store.loaded || !state->view->store.reachable) {
-        end(accept, 503, "etcd does not answer here: there is nothing to accept yet");
+        end(accept, 503, "etcd is unreachable from this member; retry when it is available");
         return;
     }
     if (!accept_judge(state->view, accept->answers, accept->list.n, why)) {
-        log_warn("accept: %s -> refused", why);
+        log_warn("accept refused: %s", why);
         end(accept, 409, why);
         return;
     }
     auto_text struct text dead = text_new(LIMIT_LOG_LINE);
     list_dead(accept, &dead);
-    log_warn("accept: a person accepts the etcd that is there, id and revision%s%s -> this node "
-             "may lead again",
-             dead.len > 0 ? "; down for good, it was said: " : "", text_str(&dead));
+    log_warn(
+        "accept: administrator accepted the current etcd cluster ID and revision%s%s; this member can be promoted again",
+        dead.len > 0 ? "; declared permanently down: " : "", text_str(&dead));
     end(accept, 200, "accepted");
     accept->spec.accepted(accept->spec.arg);
 }

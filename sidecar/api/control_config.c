@@ -54,7 +54,7 @@ static void on_swapped(void *arg, const struct etcd_txn_result *result)
         return;
     }
     if (!result->succeeded) {
-        store_op_end(op, 409, "config was changed by somebody else in the meantime");
+        store_op_end(op, 409, "the configuration was modified concurrently; retry the request");
         return;
     }
     auto_free char *value = compact(op->value);
@@ -86,7 +86,7 @@ static void on_read(void *arg, const struct etcd_range_result *result)
         return;
     }
     if (result->n_kvs == 0) {
-        store_op_end(op, 503, "there is no config in the store");
+        store_op_end(op, 503, "the config key does not exist in etcd");
         return;
     }
     const struct etcd_kv *kv = &result->kvs[0];

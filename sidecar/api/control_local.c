@@ -144,9 +144,9 @@ static bool is_outdated(const struct control_local *local, const struct api_stat
 static const char *why_not(const struct control_local *local, const struct api_state *state)
 {
     if (is_outdated(local, state))
-        return "Postgres has been restarted since";
+        return "PostgreSQL was restarted after it was scheduled";
     if (clock_wall().ms - local->due.ms > SCHEDULE_LATE_MS)
-        return "it is too late";
+        return "the scheduled time was missed";
     if (api_paused(state))
         return "the cluster is paused";
     return api_restart_mismatch(state, local->schedule);
@@ -164,11 +164,11 @@ static void on_alarm(void *arg)
     const char *reason = why_not(local, state);
     forget_schedule(local);
     if (reason != NULL) {
-        log_info("rest: scheduled restart, but %s -> dropped", reason);
+        log_info("rest: scheduled restart canceled: %s", reason);
         wake(local); /* the member key shows none any more */
         return;
     }
-    log_info("rest: scheduled restart is due -> restart");
+    log_info("rest: scheduled restart is due; restarting PostgreSQL");
     start_restart(local, local->schedule_timeout_ms);
 }
 

@@ -18,12 +18,13 @@ static bool may_remove(struct store_op *op, const struct cluster_key *key)
     else if (key->lease != 0)
         store_op_endf(
             op, 409,
-            "%s is alive, or was less than ttl ago: stop it, and ask again when its key is "
-            "gone",
+            "%s is still registered; stop it and retry when its member key has expired (ttl)",
             op->candidate);
     else if (sync_in_force(sync) && names_has(&sync->standbys, op->candidate))
-        store_op_endf(op, 409, "/sync names %s: it may hold commits that nobody else has",
-                      op->candidate);
+        store_op_endf(
+            op, 409,
+            "%s is listed in /sync and may hold the only copy of some commits; retry when it is no longer a synchronous standby",
+            op->candidate);
     else
         return true;
     return false;
@@ -42,11 +43,11 @@ static void end_removed(struct store_op *op, bool had_keys)
     bool had_slot =
         store->spec.drop_slot != NULL && store->spec.drop_slot(store->spec.arg, op->candidate);
     if (!had_keys && !had_slot) {
-        store_op_endf(op, 404, "no member %s, and no slot that was made for it", op->candidate);
+        store_op_endf(op, 404, "no member or replication slot found for %s", op->candidate);
         return;
     }
-    log_info("rest: a person says that %s is gone for good -> %s", op->candidate,
-             had_slot ? "its slot goes" : "its keys are removed, it had no slot");
+    log_info("rest: administrator removed member %s; %s", op->candidate,
+             had_slot ? "dropping its replication slot" : "it had no replication slot");
     store_changed(store);
     store_op_endf(op, 200, "%s is removed", op->candidate);
 }
@@ -58,7 +59,8 @@ static void on_deleted(void *arg, const struct etcd_txn_result *result)
         store_op_endf(op, 503, "cannot remove the keys of %s: %s", op->candidate,
                       result->outcome.error);
     } else if (!result->succeeded) {
-        store_op_endf(op, 409, "%s has come back, or another node leads by now", op->candidate);
+        store_op_endf(op, 409, "%s was not removed: it has rejoined or the leader has changed",
+                      op->candidate);
     } else {
         auto_free char *key = store_op_member_key(op);
         auto_free char *data = data_key(op);

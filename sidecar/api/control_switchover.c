@@ -232,7 +232,7 @@ static void on_cleared(void *arg, const struct etcd_txn_result *result)
         return;
     }
     if (!result->succeeded) {
-        store_op_end(op, 409, "the failover key was changed by somebody else in the meantime");
+        store_op_end(op, 409, "the failover key was modified concurrently; retry the request");
         return;
     }
     store_op_wrote(op, "failover", "{}", result->outcome.header.revision);

@@ -163,7 +163,7 @@ static void add_patroni(struct metrics *to, const struct api_state *state)
 
 static void add_rules(struct metrics *to, const struct api_state *state)
 {
-    head(to, "pgvigil_rule_total", "counter", "How often each rule has decided.");
+    head(to, "pgvigil_rule_total", "counter", "Number of decisions made by each rule.");
     for (size_t i = 0; i < state->n_rules; i++) {
         const char *rule = decide_rule_name(i);
         if (rule == NULL)
@@ -224,29 +224,31 @@ static void add_ours(struct metrics *to, const struct api_state *state, struct m
     int64_t left =
         state->lease != NULL && state->lease->owns_key ? lease_left_ms(state->lease, now) : 0;
     head(to, "pgvigil_lease_left_seconds", "gauge",
-         "How long the leader key is still ours without another renewal, 0 if it is not.");
+         "Time until the leader lease expires unless renewed, 0 if this member is not the leader.");
     text_addf(&to->text, "pgvigil_lease_left_seconds{%s} %" PRId64 ".%03" PRId64 "\n", to->labels,
               left / 1000, left % 1000);
-    gauge(to, "pgvigil_one_copy",
-          "Value is 1 while commits are acknowledged with one copy only in synchronous mode.",
-          api_one_copy(state, now));
-    gauge(to, "pgvigil_store_reachable", "Value is 1 if etcd has answered lately, 0 otherwise.",
+    gauge(
+        to, "pgvigil_one_copy",
+        "Value is 1 while commits are acknowledged without a synchronous standby although synchronous mode is on.",
+        api_one_copy(state, now));
+    gauge(to, "pgvigil_store_reachable", "Value is 1 if etcd is reachable, 0 otherwise.",
           view != NULL && view->store.reachable);
     gauge(to, "pgvigil_guard_connected", "Value is 1 if the guard is connected, 0 otherwise.",
           view != NULL && view->guard.connected);
     gauge(to, "pgvigil_sync_waiters", "Backends that wait for a synchronous standby.",
           view != NULL ? view->pg.waiters : 0);
     if (state->etcd.managed)
-        gauge(to, "pgvigil_etcd_voter", "Value is 1 if this pod's etcd member votes, 0 otherwise.",
+        gauge(to, "pgvigil_etcd_voter",
+              "Value is 1 if the local etcd member is a voting member, 0 otherwise.",
               state->etcd.voter);
     gauge(to, "pgvigil_etcd_trouble",
-          "Value is 1 if etcd needs a person, see /patroni, 0 otherwise.",
+          "Value is 1 if etcd requires manual intervention (see GET /patroni), 0 otherwise.",
           state->etcd.trouble != NULL);
     add_alarms(to, &state->alarms);
     if (!state->witness)
         add_storage(to, &state->storage);
     number(to, "pgvigil_log_lines_dropped_total", "counter",
-           "Log lines dropped because nobody read them.", state->log_lines_lost);
+           "Log lines dropped because the log output was blocked.", state->log_lines_lost);
     add_rules(to, state);
 }
 

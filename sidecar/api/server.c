@@ -162,8 +162,9 @@ static enum err_code make_context(struct api_server *server, struct err *err)
     fill_tls(&server->spec.settings, &info);
     server->context = lws_create_context(&info);
     if (server->context == NULL)
-        return err_set(err, ERR_SYSTEM,
-                       "REST: libwebsockets does not start: is its libuv plugin installed?");
+        return err_set(
+            err, ERR_SYSTEM,
+            "REST: could not initialize libwebsockets; check that its libuv plugin is installed");
     server->vhost = lws_create_vhost(server->context, &info);
     if (server->vhost == NULL)
         return err_set(err, ERR_INVALID, "REST: TLS cannot be set up with %s",
@@ -255,8 +256,9 @@ enum err_code api_server_reload(struct api_server *server, const struct api_sett
     if (!text_equal(old->host, settings->host) || old->port != settings->port ||
         (old->certfile == NULL) != (settings->certfile == NULL) ||
         old->verify_client != settings->verify_client)
-        return err_set(err, ERR_REFUSED,
-                       "restapi: another address, TLS on or off and verify_client need a restart");
+        return err_set(
+            err, ERR_REFUSED,
+            "restapi: changing listen or verify_client, or turning TLS on or off, requires a sidecar restart");
     struct api_settings copy = server_settings_copy(settings);
     if (copy.certfile != NULL) {
         enum err_code code = server_tls_check(&copy, err);
@@ -264,7 +266,7 @@ enum err_code api_server_reload(struct api_server *server, const struct api_sett
             code = server_tls_apply(server->tls, &copy, err);
         if (code != ERR_OK) {
             server_settings_done(&copy);
-            return err_wrap(err, "restapi, the old certificate stays");
+            return err_wrap(err, "restapi: keeping the previous certificate");
         }
     }
     server_settings_done(&server->spec.settings);

@@ -88,7 +88,7 @@ bool connections_make_room(struct api_server *server)
     if (goes == NULL)
         return false;
     struct lws *wsi = goes->wsi;
-    log_debug("rest: %d connections -> the one that has sent nothing whole for longest is closed",
+    log_debug("rest: limit of %d connections reached; closing the longest idle connection",
               LIMIT_API_CONNECTIONS);
     goes->exchange = exchange_free(goes->exchange);
     connection_close(goes);

@@ -272,7 +272,7 @@ static void give_order(struct exchange *exchange, struct reply *reply)
     char address[64] = "";
     lws_get_peer_simple(exchange->wsi, address, sizeof(address));
     if (is_news(order.kind))
-        log_info("rest: %s, asked by %s -> start", api_order_name(order.kind), address);
+        log_info("rest: %s requested by %s", api_order_name(order.kind), address);
     op->run(op->arg, &order, pending);
     exchange->late = exchange->pending != NULL;
     /* Else libwebsockets would not rest as long as a next request waits. */
@@ -425,8 +425,9 @@ void api_pending_reply_header(struct api_pending *pending, int status, const cha
     struct exchange *exchange = pending->exchange;
     bool json = body[0] == '{' || body[0] == '[';
     if (is_news(pending->kind))
-        log_info("rest: %s -> %d %.200s%s", api_order_name(pending->kind), status,
-                 json ? status_word(status) : body, exchange != NULL ? "" : " (nobody waits)");
+        log_info("rest: %s returned %d %.200s%s", api_order_name(pending->kind), status,
+                 json ? status_word(status) : body,
+                 exchange != NULL ? "" : " (client disconnected)");
     if (exchange != NULL) {
         struct reply reply = reply_text(status, body);
         if (json)

@@ -204,7 +204,7 @@ static void add_lease(json_t *object, const struct api_state *state, struct mono
     json_object_set_new(object, "lease_left_ms", json_integer(left));
     if (api_one_copy(state, now))
         add_text(object, "warning",
-                 "commits are acknowledged with one copy only: no synchronous standby");
+                 "no synchronous standby: commits are acknowledged without being replicated");
 }
 
 /* S6: whether a second primary may stand beside this one is asked before a person's accept. */
@@ -227,7 +227,7 @@ json_t *status_pgvigil(const struct api_state *state, struct mono now)
         json_object_set_new(object, "witness", json_true());
     if (state->decision == NULL) {
         add_text(object, "rule", "starting");
-        add_text(object, "reason", "nothing was decided yet");
+        add_text(object, "reason", "the sidecar is starting");
     } else {
         add_text(object, "rule", state->decision->rule);
         add_text(object, "action", action_name(state->decision->action));

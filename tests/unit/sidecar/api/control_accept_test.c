@@ -132,7 +132,7 @@ END_TEST
 START_TEST(etcd_away)
 {
     stub.view.store.reachable = false;
-    refused(NULL, 503, "nothing to accept yet");
+    refused(NULL, 503, "etcd is unreachable");
 }
 END_TEST
 

@@ -176,7 +176,7 @@ static const struct {
     { LEADER, PLAIN, "DELETE /pgvigil/members/", NULL, 501, NULL },
     { LEADER, PLAIN, "DELETE /pgvigil/members/c/d", NULL, 501, NULL },
     { STANDBY, PLAIN, "DELETE /pgvigil/members/c", NULL, 503,
-      "I am not the leader, can not remove a member" },
+      "only the leader can remove a member; send the request to the leader" },
     { LEADER, PLAIN, "POST /pgvigil/potato", NULL, 501, NULL },
     { LEADER, PLAIN, "POST /potato", NULL, 501, NULL },
     { LEADER, PLAIN, "PUT /switchover", "{}", 501, NULL },

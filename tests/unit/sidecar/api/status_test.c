@@ -272,7 +272,7 @@ START_TEST(one_copy_is_said)
     has_line(reply.body, "pgvigil_one_copy{scope=\"demo\",name=\"a\"} 1\n");
     reply_done(&reply);
     reply = api_stub_ask(&stub, "GET /patroni", NULL);
-    ck_assert_ptr_nonnull(strstr(reply.body, "with one copy only"));
+    ck_assert_ptr_nonnull(strstr(reply.body, "no synchronous standby"));
     reply_done(&reply);
 }
 END_TEST
