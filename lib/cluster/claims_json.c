@@ -45,7 +45,7 @@ static enum err_code read_timeline(struct json_reader reader, struct timeline *t
     if (code != ERR_OK)
         return code;
     if (tli <= 0 || tli > UINT32_MAX)
-        return err_set(err, ERR_PROTOCOL, "%s: timeline: not one", reader.name);
+        return err_set(err, ERR_PROTOCOL, "%s: timeline: out of range", reader.name);
     if (json_array_size(history) > LIMIT_TIMELINES)
         return err_set(err, ERR_LIMIT, "%s: more than %d timelines", reader.name, LIMIT_TIMELINES);
     timeline->tli = (uint32_t)tli;

@@ -20,8 +20,8 @@ static enum err_code read_schedule(struct failover *failover, const char *text, 
         return ERR_OK;
     if (!text_copy(failover->scheduled_text, sizeof(failover->scheduled_text), text) ||
         iso_parse(text, &failover->scheduled_at) != ISO_OK)
-        return err_set(err, ERR_PROTOCOL, "failover: scheduled_at: not a time with zone: %.40s",
-                       text);
+        return err_set(err, ERR_PROTOCOL,
+                       "failover: scheduled_at: not a timestamp with time zone: %.40s", text);
     failover->scheduled = true;
     return ERR_OK;
 }

@@ -113,11 +113,11 @@ void lease_take(struct lease *lease, const struct lease_taken *taken)
 
 static const char *const verdict_names[] = {
     [LEASE_COUNTS] = "counts",
-    [LEASE_NO_ANSWER] = "no answer",
-    [LEASE_TERM_MOVED] = "etcd elected a raft leader meanwhile",
-    [LEASE_LATE] = "too late",
-    [LEASE_GONE] = "lease gone",
-    [LEASE_KEY_LOST] = "key lost",
+    [LEASE_NO_ANSWER] = "no response",
+    [LEASE_TERM_MOVED] = "etcd elected a raft leader during the renewal",
+    [LEASE_LATE] = "response arrived too late",
+    [LEASE_GONE] = "lease expired or revoked",
+    [LEASE_KEY_LOST] = "leader key lost",
 };
 _Static_assert(sizeof(verdict_names) / sizeof(verdict_names[0]) == LEASE_VERDICT_MAX,
                "every verdict has a name");

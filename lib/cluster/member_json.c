@@ -70,7 +70,7 @@ static enum err_code read_positions(struct json_reader reader, struct member *me
     if (code != ERR_OK)
         return code;
     if (timeline < 0 || timeline > UINT32_MAX)
-        return err_set(err, ERR_PROTOCOL, "%s: timeline: not one", reader.name);
+        return err_set(err, ERR_PROTOCOL, "%s: timeline: out of range", reader.name);
     member->timeline = (uint32_t)timeline;
     member->has_receive_lsn = member->receive_lsn != LSN_NONE;
     return ERR_OK;

@@ -50,7 +50,7 @@ static enum err_code read_object(struct json_reader reader, struct sync_state *s
     if (code != ERR_OK)
         return code;
     if (quorum < 0 || quorum > INT_MAX)
-        return err_set(err, ERR_PROTOCOL, "sync: quorum: not a count");
+        return err_set(err, ERR_PROTOCOL, "sync: quorum: out of range");
     if (!text_copy(sync->leader, sizeof(sync->leader), leader))
         return err_set(err, ERR_LIMIT, "sync: leader: longer than %d bytes", LIMIT_NAME - 1);
     sync->quorum = (int)quorum;

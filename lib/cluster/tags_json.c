@@ -148,7 +148,7 @@ enum err_code tags_check(const json_t *object, struct err *err)
     for (size_t i = 0; code == ERR_OK && i < sizeof(switches) / sizeof(switches[0]); i++)
         code = check_kind(object, switches[i], is_truth, "true or false", err);
     for (size_t i = 0; code == ERR_OK && i < sizeof(priorities) / sizeof(priorities[0]); i++)
-        code = check_kind(object, priorities[i], is_priority, "a whole number from 0 on", err);
+        code = check_kind(object, priorities[i], is_priority, "a non-negative integer", err);
     return code;
 }
 

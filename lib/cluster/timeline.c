@@ -59,7 +59,7 @@ static enum err_code add_line(struct timeline *timeline, const char *line, struc
     if (*line == '\0' || *line == '\n' || *line == '#')
         return ERR_OK;
     if (!take_entry(line, &entry))
-        return err_set(err, ERR_PROTOCOL, "history of timeline %u: not an entry: %.60s",
+        return err_set(err, ERR_PROTOCOL, "history of timeline %u: invalid entry: %.60s",
                        timeline->tli, line);
     if (!follows(timeline, &entry))
         return err_set(err, ERR_PROTOCOL, "history of timeline %u: timeline %u is out of order",
@@ -75,7 +75,7 @@ enum err_code timeline_parse(uint32_t tli, const char *text, struct timeline *re
 {
     struct timeline timeline = { .tli = tli };
     if (tli == 0)
-        return err_set(err, ERR_PROTOCOL, "there is no timeline 0");
+        return err_set(err, ERR_PROTOCOL, "invalid timeline 0");
     for (const char *line = text; line != NULL;) {
         enum err_code code = add_line(&timeline, line, err);
         if (code != ERR_OK)

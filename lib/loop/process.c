@@ -188,14 +188,14 @@ static enum err_code open_input(const char *input, int *ret_fd, struct err *err)
     if (input == NULL) {
         int fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
         if (fd < 0)
-            return err_errno(err, errno, "open /dev/null");
+            return err_errno(err, errno, "could not open /dev/null");
         *ret_fd = fd;
         return ERR_OK;
     }
     auto_close int fd = memfd_create("input", MFD_CLOEXEC);
     size_t len = strlen(input);
     if (fd < 0 || write(fd, input, len) != (ssize_t)len || lseek(fd, 0, SEEK_SET) != 0)
-        return err_errno(err, errno, "hold a child's input");
+        return err_errno(err, errno, "could not buffer the input of a child process");
     *ret_fd = take_fd(&fd);
     return ERR_OK;
 }
@@ -280,7 +280,7 @@ enum err_code process_start(struct loop *loop, const struct process_spec *spec,
     pid_t pid = 0;
     int failed = spawn(spec, input, write_end, &pid);
     if (failed != 0)
-        return err_errno(err, failed, "start %s", spec->argv[0]);
+        return err_errno(err, failed, "could not start %s", spec->argv[0]);
     int pid_fd = pidfd_open(pid, 0);
     if (pid_fd < 0)
         return give_up_child(pid, errno, err);

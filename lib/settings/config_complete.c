@@ -20,11 +20,11 @@ static enum err_code check_name(const char *what, const char *name, struct err *
     for (const char *c = name; *c != '\0'; c++)
         if ((unsigned char)*c <= ' ' || *c == 0x7f || strchr("/,\"'\\:", *c) != NULL)
             return err_set(err, ERR_INVALID,
-                           "%s: %s: a name has no blanks, slashes, commas, colons or quotes", what,
-                           name);
+                           "%s: %s: must not contain spaces, slashes, commas, colons or quotes",
+                           what, name);
     /* Both have a meaning in synchronous_standby_names. */
     if (strcmp(name, "*") == 0 || strcasecmp(name, SSN_NOBODY_NAME) == 0)
-        return err_set(err, ERR_INVALID, "%s: %s is taken: choose another", what, name);
+        return err_set(err, ERR_INVALID, "%s: %s is reserved; choose another name", what, name);
     return ERR_OK;
 }
 
@@ -36,11 +36,10 @@ static void warn_name(const char *name, struct text *warnings)
     while (*c != '\0' && (unsigned char)*c < 0x80)
         c++;
     if (*c != '\0')
-        text_addf(
-            warnings,
-            "name: %s: letters beyond ASCII: PostgreSQL escapes them, and the member is never "
-            "synchronous\n",
-            name);
+        text_addf(warnings,
+                  "name: %s: PostgreSQL escapes non-ASCII characters, so this member "
+                  "cannot become a synchronous standby; use an ASCII name\n",
+                  name);
 }
 
 /* "/service/scope/": one slash between and around, however many were written. */
@@ -156,12 +155,14 @@ static enum err_code check_address(const char *what, const char *address, bool r
         return err_set(err, ERR_INVALID, "%s: expected host:port, not %s", what, address);
     if (reachable && (host[0] == '\0' || strcmp(host, "*") == 0 || strcmp(host, "0.0.0.0") == 0 ||
                       strcmp(host, "::") == 0 || strchr(host, ',') != NULL))
-        return err_set(err, ERR_INVALID, "%s: %s: name the address under which others reach it",
-                       what, address);
+        return err_set(err, ERR_INVALID,
+                       "%s: %s: must be one address that other members can connect to", what,
+                       address);
     /* "fd00::1:5432" is an address as well. */
     if (strchr(host, ':') != NULL && strchr(address, '[') == NULL)
-        return err_set(err, ERR_INVALID, "%s: %s: an IPv6 address has brackets here: [::1]:port",
-                       what, address);
+        return err_set(err, ERR_INVALID,
+                       "%s: %s: enclose an IPv6 address in brackets, as in [::1]:port", what,
+                       address);
     return ERR_OK;
 }
 
@@ -185,7 +186,7 @@ static enum err_code check_pair(const char *section, const char *username, const
 {
     if ((username == NULL) != (password == NULL))
         return err_set(err, ERR_INVALID,
-                       "%s.authentication: give username and password, or neither", section);
+                       "%s.authentication: set both username and password, or neither", section);
     return ERR_OK;
 }
 
@@ -201,11 +202,11 @@ static enum err_code check_header(const char *name, const char *value, struct er
     static const char token[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
                                 "!#$%&'*+-.^_`|~";
     if (name[0] == '\0' || name[strspn(name, token)] != '\0')
-        return err_set(err, ERR_INVALID, "restapi: extra header \"%s\": not a header's name", name);
+        return err_set(err, ERR_INVALID, "restapi: extra header \"%s\": invalid header name", name);
     for (const char *c = value; *c != '\0'; c++)
         if ((unsigned char)*c < ' ' || *c == 0x7f)
             return err_set(err, ERR_INVALID,
-                           "restapi: extra header %s: a value is one line of text", name);
+                           "restapi: extra header %s: the value must be one line of text", name);
     return ERR_OK;
 }
 
@@ -283,7 +284,7 @@ static enum err_code complete_api(struct config *config, struct err *err)
 static enum err_code check_absolute(const char *what, const char *path, struct err *err)
 {
     if (path[0] != '/')
-        return err_set(err, ERR_INVALID, "%s: %s: give an absolute path", what, path);
+        return err_set(err, ERR_INVALID, "%s: %s: must be an absolute path", what, path);
     if (strlen(path) >= LIMIT_PATH / 2)
         return err_set(err, ERR_INVALID, "%s: longer than %d bytes", what, LIMIT_PATH / 2);
     return ERR_OK;
@@ -329,11 +330,10 @@ static enum err_code check_local_address(const struct config_postgresql *pg, str
     if (pg->use_unix_socket || !config_split_address(pg->listen, 5432, hosts, &port) ||
         config_local_address(hosts, local))
         return ERR_OK;
-    return err_set(
-        err, ERR_INVALID,
-        "postgresql.listen: %s: a name alone is not enough, it would have to be looked up to reach "
-        "our own server: add localhost, or give an address",
-        pg->listen);
+    return err_set(err, ERR_INVALID,
+                   "postgresql.listen: %s: local connections must not depend on DNS; add "
+                   "localhost or an IP address",
+                   pg->listen);
 }
 
 static enum err_code complete_postgresql(struct config *config, struct err *err)
@@ -351,7 +351,7 @@ static enum err_code complete_postgresql(struct config *config, struct err *err)
     strip_slashes(pg->data_dir);
     if (strrchr(pg->data_dir, '/') == pg->data_dir)
         return err_set(err, ERR_INVALID,
-                       "postgresql.data_dir: %s: give a subdirectory of the volume, such as "
+                       "postgresql.data_dir: %s: must be a subdirectory of the volume, such as "
                        "/var/lib/postgresql/data/pgdata",
                        pg->data_dir);
     copy_login(&pg->rewind, &pg->superuser);
@@ -365,7 +365,8 @@ static enum err_code complete_state(struct config *config, struct err *err)
     if (data == NULL)
         data = config->managed.data_dir;
     if (config->state_dir == NULL && data == NULL)
-        return err_set(err, ERR_INVALID, "pgvigil.state_dir: give a directory for our own state");
+        return err_set(err, ERR_INVALID,
+                       "pgvigil.state_dir: must be set when no data directory is configured");
     if (config->state_dir == NULL) {
         struct text path = text_new(LIMIT_PATH);
         text_addf(&path, "%.*s/pgvigil", (int)(strrchr(data, '/') - data), data);
@@ -407,8 +408,8 @@ static void warn_open_api(const struct config_restapi *api, struct text *warning
         strcmp(host, "localhost") == 0)
         return;
     text_addf(warnings,
-              "restapi: %s without restapi.authentication: whoever reaches this port may order "
-              "switchovers and restarts and change the settings\n",
+              "restapi: %s without restapi.authentication: any client that reaches "
+              "this port can request switchovers and restarts and change the settings\n",
               api->listen);
 }
 
@@ -420,7 +421,8 @@ static void warn_tags(const json_t *tags, struct text *warnings)
         const json_t *value = json_object_get(tags, without[i]);
         if (value != NULL && !json_is_null(value) && !json_is_false(value))
             text_addf(warnings,
-                      "tags.%s: has no effect, not built: every standby streams from the leader\n",
+                      "tags.%s: has no effect (not implemented); every standby streams from "
+                      "the leader\n",
                       without[i]);
     }
 }
@@ -444,7 +446,8 @@ enum err_code config_complete(struct config *config, bool witness, struct text *
         code = complete_postgresql(config, err);
     if (code == ERR_OK && witness && config->managed.name == NULL)
         code = err_set(err, ERR_INVALID,
-                       "pgvigil.etcd: a witness runs an etcd member: name it among the members");
+                       "pgvigil.etcd: a witness runs an etcd member; add it to "
+                       "pgvigil.etcd.members");
     if (code == ERR_OK)
         code = complete_state(config, err);
     if (code == ERR_OK && tags_from_json(config->tags, &tags, err) != ERR_OK)

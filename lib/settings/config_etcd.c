@@ -68,12 +68,12 @@ static enum err_code find_self(struct config *config, struct err *err)
             if (managed->name == NULL)
                 managed->name = mem_strdup(name);
             if (managed->data_dir == NULL || managed->data_dir[0] != '/')
-                return err_set(err, ERR_INVALID, "pgvigil.etcd.data_dir: give an absolute path");
+                return err_set(err, ERR_INVALID, "pgvigil.etcd.data_dir: must be an absolute path");
             return ERR_OK;
         }
     if (managed->name != NULL)
-        return err_set(err, ERR_INVALID, "pgvigil.etcd.name: %s is none of pgvigil.etcd.members",
-                       name);
+        return err_set(err, ERR_INVALID,
+                       "pgvigil.etcd.name: %s is not listed in pgvigil.etcd.members", name);
     return ERR_OK;
 }
 
@@ -85,7 +85,7 @@ static enum err_code read_members(struct config *config, struct text *warnings, 
     enum err_code code = ERR_OK;
 
     if (json_array_size(managed->tree) == 0 || json_array_size(managed->tree) > LIMIT_MEMBERS)
-        return err_set(err, ERR_INVALID, "pgvigil.etcd.members: name 1 to %d members",
+        return err_set(err, ERR_INVALID, "pgvigil.etcd.members: must list 1 to %d members",
                        LIMIT_MEMBERS);
     json_array_foreach (managed->tree, i, member) {
         if (code == ERR_OK)
@@ -97,7 +97,8 @@ static enum err_code read_members(struct config *config, struct text *warnings, 
         code = find_self(config, err);
     if (code == ERR_OK && managed->n != 3)
         text_addf(warnings,
-                  "pgvigil.etcd.members: %zu members: three are what survives the loss of one\n",
+                  "pgvigil.etcd.members: %zu members; three are recommended, to tolerate "
+                  "the loss of one\n",
                   managed->n);
     return code;
 }
@@ -144,11 +145,11 @@ static enum err_code read_external(struct config_etcd *etcd, struct err *err)
     else if (etcd->hosts.n == 0 && etcd->url != NULL)
         code = add_host(etcd, etcd->url, err);
     if (code == ERR_OK && etcd->endpoints.n == 0)
-        code = err_set(err, ERR_INVALID, "etcd3: give hosts: a list of host:port");
+        code = err_set(err, ERR_INVALID, "etcd3: set hosts to a list of host:port");
     if (code == ERR_OK && etcd->cert == NULL && etcd->key != NULL)
-        code = err_set(err, ERR_INVALID, "etcd3: a key without a cert");
+        code = err_set(err, ERR_INVALID, "etcd3: key requires cert");
     if (code == ERR_OK && (etcd->username == NULL) != (etcd->password == NULL))
-        code = err_set(err, ERR_INVALID, "etcd3: give username and password, or neither");
+        code = err_set(err, ERR_INVALID, "etcd3: set both username and password, or neither");
     return code;
 }
 
@@ -169,14 +170,14 @@ enum err_code config_complete_etcd(struct config *config, struct text *warnings,
                     json_object_get(config->tree, "etcd3") != NULL;
     if (external && config->managed.tree != NULL)
         return err_set(err, ERR_INVALID,
-                       "etcd3 and pgvigil.etcd: either etcd is external or it is managed: remove "
-                       "one of the two");
+                       "etcd3 and pgvigil.etcd: etcd cannot be both external and managed; "
+                       "remove one of the two");
     if (external)
         return read_external(&config->etcd, err);
     if (config->managed.tree == NULL)
         return err_set(err, ERR_INVALID,
-                       "no store: give etcd3.hosts (external etcd) or pgvigil.etcd.members "
-                       "(managed)");
+                       "etcd is not configured; set etcd3.hosts (external etcd) or "
+                       "pgvigil.etcd.members (managed)");
     enum err_code code = read_members(config, warnings, err);
     if (code == ERR_OK)
         use_members(config);

@@ -10,8 +10,8 @@ static void warn_ignored(const char *path, const json_t *method, struct text *wa
     static const struct {
         const char *key, *why;
     } ignored[] = {
-        { "keep_data", "it begins with an empty place" },
-        { "no_leader", "a standby is made while there is a leader" },
+        { "keep_data", "the command always starts with an empty directory" },
+        { "no_leader", "a standby is created only while the cluster has a leader" },
     };
     for (size_t i = 0; i < sizeof(ignored) / sizeof(ignored[0]); i++)
         if (json_is_true(json_object_get(method, ignored[i].key)))
@@ -28,8 +28,8 @@ static void warn_place(const char *path, const json_t *method, const char *data_
     if (json_is_true(json_object_get(method, "no_params")) && command != NULL &&
         strstr(command, text_str(&place)) == NULL)
         text_addf(warnings,
-                  "%s.command: has to fill %s, is not told so with no_params, and does not name it "
-                  "(pgbackrest: --pg1-path=%s)\n",
+                  "%s.command: must write to %s, but no_params omits that path; add it to "
+                  "the command (pgbackrest: --pg1-path=%s)\n",
                   path, text_str(&place), text_str(&place));
 }
 

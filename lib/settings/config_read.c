@@ -63,7 +63,7 @@ static enum err_code read_directory(const char *path, json_t **ret_tree, struct 
     enum err_code code = ERR_OK;
     int n = scandir(path, &entries, is_yaml, by_name);
     if (n < 0)
-        return err_errno(err, errno, "read directory %s", path);
+        return err_errno(err, errno, "could not read directory %s", path);
     for (int i = 0; i < n; i++) {
         if (code == ERR_OK)
             code = merge_file(path, entries[i]->d_name, tree, err);
@@ -71,7 +71,7 @@ static enum err_code read_directory(const char *path, json_t **ret_tree, struct 
     }
     free(entries);
     if (code == ERR_OK && n == 0)
-        code = err_set(err, ERR_NOT_FOUND, "%s: no *.yml in it", path);
+        code = err_set(err, ERR_NOT_FOUND, "%s: contains no *.yml files", path);
     if (code == ERR_OK)
         *ret_tree = take(tree);
     return code;

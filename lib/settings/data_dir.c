@@ -31,16 +31,16 @@ const char *settings_why_fixed(const char *data_dir)
         len--;
     (void)snprintf(path, sizeof(path), "%.*s", (int)len, data_dir);
     if (is_mount_point(path)) /* an unmounted one would look empty, too */
-        return "is itself a mount point: make PGDATA a subdirectory of the volume "
-               "(postgresql.data_dir), move what is in it there";
+        return "is a mount point; move its contents to a subdirectory of the volume and "
+               "set postgresql.data_dir to it";
     if (is_link(path))
-        return "is a link: name the directory that it leads to in postgresql.data_dir";
+        return "is a symbolic link; set postgresql.data_dir to its target";
     char *slash = strrchr(path, '/');
     if (slash == NULL)
         return NULL;
     slash[slash == path] = '\0';
     if (access(path, W_OK | X_OK) != 0 && errno != ENOENT)
-        return "lies in a directory that cannot be written: PGDATA is made and replaced by renaming there; "
-               "check its owner, mode and mount";
+        return "cannot be created or replaced because its parent directory is not "
+               "writable; check the parent's owner, permissions and mount options";
     return NULL;
 }

@@ -97,7 +97,7 @@ static enum err_code set_text(const struct option *option, char **field, const j
 {
     char *text = scalar_text(value);
     if (text == NULL)
-        return expected(option, json_is_boolean(value) ? "a text (quote it)" : "a text", value,
+        return expected(option, json_is_boolean(value) ? "a string (quote it)" : "a string", value,
                         err);
     free(*field);
     *field = text;
@@ -127,7 +127,7 @@ static enum err_code set_number(const struct option *option, int64_t *field, con
 {
     bool seconds = option->type == OPTION_DURATION;
     const char *what = option->type == OPTION_INT ? "a whole number"
-                       : seconds                  ? "a time such as 10 or 30min"
+                       : seconds                  ? "a duration such as 10 or 30min"
                                                   : "a size such as 1048576 or 1MB";
     int64_t number = json_integer_value(value);
     char *end;
@@ -229,13 +229,13 @@ static enum err_code set_list(const struct option *option, struct text_list *fie
         /* Lines of pg_hba have commas of their own. */
         list = split(json_string_value(value), option->shape == OPTION_TEXTS ? "\n" : ",");
     } else if (!json_is_array(value)) {
-        return expected(option, "a list of texts", value, err);
+        return expected(option, "a list of strings", value, err);
     }
     json_array_foreach (value, i, item) {
         char *text = scalar_text(item);
         if (text == NULL) {
             text_list_done(&list);
-            return expected(option, "a text as item of the list", item, err);
+            return expected(option, "a string as list item", item, err);
         }
         text_list_add(&list, text);
     }

@@ -45,21 +45,21 @@ const char *parameter_refused(const char *name)
     static const struct {
         const char *name, *why;
     } refused[] = {
-        { "listen_addresses", "ignored: it comes from postgresql.listen" },
-        { "port", "ignored: it comes from postgresql.listen" },
-        { "cluster_name", "ignored: it is the scope" },
-        { "data_directory", "ignored: it comes from postgresql.data_dir" },
-        { "config_file", "ignored: it is ours" },
-        { "primary_conninfo", "ignored: it names the leader and is ours" },
-        { "primary_slot_name", "ignored: it is ours" },
-        { "promote_trigger_file", "ignored: promotions are ours" },
-        { "wal_sender_timeout", "ignored: it is the ttl (docs/design.md L2)" },
-        { "wal_receiver_timeout", "ignored: it is the ttl (docs/design.md part 5)" },
+        { "listen_addresses", "ignored: set from postgresql.listen" },
+        { "port", "ignored: set from postgresql.listen" },
+        { "cluster_name", "ignored: set from scope" },
+        { "data_directory", "ignored: set from postgresql.data_dir" },
+        { "config_file", "ignored: managed by pgvigil" },
+        { "primary_conninfo", "ignored: pgvigil sets it to follow the leader" },
+        { "primary_slot_name", "ignored: managed by pgvigil" },
+        { "promote_trigger_file", "ignored: pgvigil controls promotion" },
+        { "wal_sender_timeout", "ignored: set from ttl" },
+        { "wal_receiver_timeout", "ignored: set from ttl" },
     };
     for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++)
         if (strcmp(refused[i].name, name) == 0)
             return refused[i].why;
-    return text_starts_with(name, "recovery_target") ? "ignored: it is ours" : NULL;
+    return text_starts_with(name, "recovery_target") ? "ignored: managed by pgvigil" : NULL;
 }
 
 bool parameters_needs_restart(const char *name)

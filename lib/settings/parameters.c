@@ -67,7 +67,7 @@ static const char *refusal(const struct building *building, const char *name)
     if (strcmp(name, "synchronous_standby_names") == 0)
         return building->settings->synchronous_mode == SYNC_OFF
                    ? NULL
-                   : "ignored: synchronous mode is on and sets it";
+                   : "ignored: managed by pgvigil while synchronous_mode is on";
     return parameter_refused(name);
 }
 
@@ -91,7 +91,7 @@ static bool is_acceptable(struct building *building, const char *name, const cha
         known_parameter_check(known, value, &err) == ERR_OK)
         return true;
     auto_text struct text what = text_new(ERR_TEXT_MAX);
-    text_addf(&what, "left out: %s", err.text);
+    text_addf(&what, "ignored: %s", err.text);
     warn(building, name, text_str(&what));
     return false;
 }
@@ -102,7 +102,7 @@ static void put_user(struct building *building, const char *raw_name, const json
     if (json_is_null(value))
         return;
     if (!lower_name(raw_name, name)) {
-        warn(building, raw_name, "ignored: not a name of a parameter");
+        warn(building, raw_name, "ignored: invalid parameter name");
         return;
     }
     if (parameter_is_stores(name))
@@ -112,13 +112,13 @@ static void put_user(struct building *building, const char *raw_name, const json
     if (refused != NULL)
         warn(building, name, refused);
     else if (text == NULL)
-        warn(building, name, "ignored: expected a text or a number");
+        warn(building, name, "ignored: expected a string or a number");
     else if (!is_known(building, name))
-        warn(building, name, "left out: this version of PostgreSQL does not know it");
+        warn(building, name, "ignored: not recognized by this version of PostgreSQL");
     else if (!is_acceptable(building, name, text))
         return;
     else if (json_object_size(building->values) >= LIMIT_PARAMETERS - 32)
-        warn(building, name, "left out: too many parameters");
+        warn(building, name, "ignored: too many parameters");
     else
         put(building, name, text);
 }
@@ -186,7 +186,7 @@ static void put_integer(struct building *building, const struct command_line *ro
     if (!good)
         value = strtoll(row->fallback, NULL, 10);
     if (!good && text != NULL)
-        warn(building, row->name, "not a number in its range, the default is used");
+        warn(building, row->name, "not a number in the valid range; using the default");
     value = at_least_floor(building, row->name, value);
     snprintf(number, sizeof(number), "%lld", value);
     put(building, row->name, number);
@@ -221,7 +221,7 @@ static void put_word(struct building *building, const struct command_line *row, 
     case COMMAND_LINE_INT:
         break;
     }
-    warn(building, row->name, "cannot be that, the default is used");
+    warn(building, row->name, "unsupported value; using the default");
     put(building, row->name, row->fallback);
 }
 
@@ -248,7 +248,7 @@ static void put_wal_keep(struct building *building)
     int64_t mb = 0;
     char text[32];
     if (size != NULL && (!option_parse_unit(size, "MB", &mb) || mb < 16))
-        warn(building, "wal_keep_size", "not a size of 16MB or more, 128MB is used");
+        warn(building, "wal_keep_size", "must be a size of at least 16MB; using 128MB");
     if (size == NULL && segments != NULL)
         mb = strtoll(segments, NULL, 10) * 16;
     snprintf(text, sizeof(text), "%lldMB", mb < 16 || mb > 1 << 30 ? 128LL : (long long)mb);

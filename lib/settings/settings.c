@@ -125,11 +125,11 @@ static enum err_code check(const struct settings *settings, struct err *err)
             "config: archive_ignore_before: expected the name of a WAL segment or history file, such as 00000002.history");
     if (settings->synchronous_mode == SYNC_QUORUM)
         return err_set(err, ERR_INVALID,
-                       "config: synchronous_mode: quorum is not built yet: set on or off");
+                       "config: synchronous_mode: quorum is not implemented; use on or off");
     if (settings->synchronous_mode == SYNC_ON && !settings->use_slots)
         return err_set(err, ERR_INVALID,
-                       "config: synchronous_mode needs postgresql.use_slots: who streams under a "
-                       "member's name is known by its slot; set use_slots to true, or "
+                       "config: synchronous_mode needs postgresql.use_slots, because standbys "
+                       "are identified by their slots; set use_slots to true, or "
                        "synchronous_mode to off");
     return ERR_OK;
 }

@@ -18,11 +18,11 @@ static void add_etcd(struct text *report, const struct config *config)
             text_addf(report, "%s%s", i == 0 ? "" : ", ", config->etcd.endpoints.item[i]);
         return;
     }
-    text_add(report, "managed etcd of ");
+    text_add(report, "managed etcd with members ");
     for (size_t i = 0; i < managed->n; i++)
         text_addf(report, "%s%s", i == 0 ? "" : ", ", managed->members[i].name);
     if (managed->name == NULL)
-        text_add(report, " (none of them is here)");
+        text_add(report, " (none on this node)");
 }
 
 /* Right where certificates or trust let it in; else forgotten. */
@@ -30,7 +30,8 @@ static void note_login(struct text *report, const char *role, const struct confi
 {
     if (login->password == NULL && login->sslcert == NULL)
         text_addf(report,
-                  "postgresql.authentication.%s: no password: pg_hba must let %s in without one\n",
+                  "postgresql.authentication.%s: no password; pg_hba.conf must allow %s to "
+                  "connect without one\n",
                   role, login->username);
 }
 
@@ -69,7 +70,7 @@ static enum err_code check_settings(const struct config *config, bool witness, s
               witness ? "witness" : "data node", config->name, config->scope,
               config->restapi.listen);
     add_etcd(report, config);
-    text_addf(report, ", ttl %lld s when the cluster is made\n", (long long)settings->ttl_s);
+    text_addf(report, ", initial ttl %lld s\n", (long long)settings->ttl_s);
     settings_free(settings);
     return ERR_OK;
 }

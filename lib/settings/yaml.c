@@ -55,11 +55,11 @@ static enum err_code merge(const struct reading *reading, const yaml_node_t *nod
     }
     json_array_foreach (value, i, part) {
         if (!json_is_object(part))
-            return complain(reading, node, ERR_INVALID, "<< wants mappings", err);
+            return complain(reading, node, ERR_INVALID, "<< requires mappings", err);
         json_object_update_missing(object, part);
     }
     if (!json_is_array(value))
-        return complain(reading, node, ERR_INVALID, "<< wants a mapping", err);
+        return complain(reading, node, ERR_INVALID, "<< requires a mapping", err);
     return ERR_OK;
 }
 
@@ -70,21 +70,20 @@ static enum err_code convert_pair(struct reading *reading, const yaml_node_pair_
     auto_json json_t *value = NULL;
 
     if (key->type != YAML_SCALAR_NODE)
-        return complain(reading, key, ERR_INVALID, "a key must be a plain text", err);
+        return complain(reading, key, ERR_INVALID, "a key must be a string", err);
     reading->bytes += key->data.scalar.length;
     enum err_code code = convert(reading, pair->value, depth + 1, &value, err);
     if (code != ERR_OK)
         return code;
     const char *name = (const char *)key->data.scalar.value;
     if (strlen(name) != key->data.scalar.length)
-        return complain(reading, key, ERR_INVALID, "a key with a zero byte", err);
+        return complain(reading, key, ERR_INVALID, "a key contains a zero byte", err);
     if (strcmp(name, "<<") == 0 && key->data.scalar.style == YAML_PLAIN_SCALAR_STYLE)
         return merge(reading, key, merged, value, err);
     if (json_object_get(object, name) != NULL)
-        return err_set(err, ERR_INVALID,
-                       "%s: line %zu, column %zu: the key %.*s is there twice: remove one of them",
-                       reading->name, key->start_mark.line + 1, key->start_mark.column + 1,
-                       LIMIT_NAME, name);
+        return err_set(
+            err, ERR_INVALID, "%s: line %zu, column %zu: duplicate key %.*s; remove one occurrence",
+            reading->name, key->start_mark.line + 1, key->start_mark.column + 1, LIMIT_NAME, name);
     json_object_set(object, name, value);
     return ERR_OK;
 }
@@ -112,7 +111,8 @@ static enum err_code convert_scalar(const struct reading *reading, const yaml_no
     json_t *value = plain ? yaml_scalar(text) : json_stringn(text, len);
     if (value == NULL || strlen(text) != len) {
         json_decref(value);
-        return complain(reading, node, ERR_INVALID, "a text with a zero byte or not UTF-8", err);
+        return complain(reading, node, ERR_INVALID, "a string contains a zero byte or is not UTF-8",
+                        err);
     }
     *ret = value;
     return ERR_OK;
@@ -128,7 +128,7 @@ static enum err_code convert(struct reading *reading, int index, int depth, json
     if (depth > YAML_DEPTH)
         return complain(reading, node, ERR_LIMIT, "nested too deeply", err);
     if (++reading->nodes > YAML_NODES)
-        return complain(reading, node, ERR_LIMIT, "too many values (aliases?)", err);
+        return complain(reading, node, ERR_LIMIT, "too many values once aliases are expanded", err);
     if (node->type == YAML_SCALAR_NODE)
         reading->bytes += node->data.scalar.length;
     if (reading->bytes > YAML_BYTES)
@@ -191,8 +191,9 @@ static enum err_code check_end(yaml_parser_t *parser, const char *name, struct e
     if (!yaml_parser_load(parser, &next))
         return parser_error(parser, name, parser->problem_mark.line + 1, err);
     if (yaml_document_get_root_node(&next) != NULL)
-        code = err_set(err, ERR_INVALID, "%s: line %zu: a second document (---): one is expected",
-                       name, next.start_mark.line + 1);
+        code = err_set(err, ERR_INVALID,
+                       "%s: line %zu: found a second document (---); only one is allowed", name,
+                       next.start_mark.line + 1);
     yaml_document_delete(&next);
     return code;
 }
@@ -210,7 +211,7 @@ enum err_code yaml_parse(const char *bytes, size_t len, const char *name, json_t
     if (code != ERR_OK)
         return code;
     if (!yaml_parser_initialize(&parser))
-        return err_set(err, ERR_SYSTEM, "%s: libyaml does not start", name);
+        return err_set(err, ERR_SYSTEM, "%s: could not initialize libyaml", name);
     yaml_parser_set_input_string(&parser, (const unsigned char *)bytes, len);
     if (yaml_parser_load(&parser, &document)) {
         code = check_end(&parser, name, err);

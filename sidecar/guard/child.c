@@ -29,7 +29,7 @@ static void lock_sign(int fd)
     (void)gethostname(host, sizeof(host) - 1);
     int len = snprintf(words, sizeof(words), "process %d of %s\n", (int)getpid(), host);
     if (ftruncate(fd, 0) != 0 || pwrite(fd, words, (size_t)len, 0) != len)
-        say("the lock file does not say who holds it: %s", strerror(errno));
+        say("could not record the holder in the lock file: %s", strerror(errno));
 }
 
 /* What the holder has written, one line without surprises. */
@@ -40,7 +40,7 @@ static const char *lock_holder(int fd, char words[HOLDER_MAX])
     while (got > 0 && len < (size_t)got && words[len] >= ' ' && words[len] <= '~')
         len++;
     words[len] = 0;
-    return len > 0 ? words : "it does not say who";
+    return len > 0 ? words : "holder unknown";
 }
 
 enum proto_code child_lock(struct child *child, const char *path, char *text, size_t size)
@@ -62,7 +62,7 @@ enum proto_code child_lock(struct child *child, const char *path, char *text, si
         (void)snprintf(text, size, "%s %s (%s)%s",
                        held ? "another guard or its child holds" : "cannot lock", path,
                        held ? lock_holder(fd, holder) : strerror(why),
-                       held ? ": only one may run on this data" : "");
+                       held ? "; only one guard may use this data directory" : "");
         close(fd);
         return held ? PROTO_REFUSED : PROTO_SYSTEM;
     }

@@ -25,10 +25,10 @@ struct deadline {
 #define DEADLINE_VERDICTS(X)                                                                       \
     X(OK, "ok")                                                                                    \
     X(PASSED, "the deadline has passed")                                                           \
-    X(FOREIGN, "a child runs under another cookie, which this sidecar has not named")              \
-    X(NO_COOKIE, "no cookie was named")                                                            \
-    X(NOT_LIVE, "no live deadline of that cookie")                                                 \
-    X(CHILD_RUNS, "a child runs, or something of it")
+    X(FOREIGN, "the child runs under another lease, which this sidecar has not claimed")           \
+    X(NO_COOKIE, "no lease was specified")                                                         \
+    X(NOT_LIVE, "the lease has no unexpired deadline")                                             \
+    X(CHILD_RUNS, "the child or one of its descendants is still running")
 
 #define DEADLINE_ENUM(name, text) DEADLINE_##name,
 enum deadline_verdict { DEADLINE_VERDICTS(DEADLINE_ENUM) DEADLINE_MAX };

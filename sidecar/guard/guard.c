@@ -69,7 +69,7 @@ void guard_stop_requested(struct guard *guard, const char *why)
         return;
     struct mono now = os_now();
     stop_request(&guard->stop, now, guard->options->grace_ms);
-    say("%s -> stop, waiting at most %lld ms for the handover", why,
+    say("shutdown requested by %s; waiting up to %lld ms for the handover", why,
         (long long)mono_diff(guard->stop.fast_at, now));
 }
 
@@ -103,7 +103,7 @@ static void guard_reap(struct guard *guard, struct mono now)
             guard->tool.tree_gone = true;
             if (child_all_gone(&guard->child)) {
                 deadline_child_gone(&guard->deadline);
-                say("nothing of the child is left -> gone");
+                say("all child processes have exited");
             }
             return;
         }
@@ -118,8 +118,8 @@ static void guard_reap(struct guard *guard, struct mono now)
             continue;
         guard_allow_log_flush(guard, status, now);
         tool_kill(&guard->tool, PROTO_END_CANCELLED, now);
-        say("child %d ended by %s %d -> kill what it left behind", (int)info.si_pid,
-            WIFSIGNALED(status) ? "signal" : "itself, exit status",
+        say("child %d %s %d; killing any remaining descendants", (int)info.si_pid,
+            WIFSIGNALED(status) ? "was terminated by signal" : "exited with status",
             WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status));
     }
 }
@@ -150,13 +150,14 @@ static void guard_enforce_stop(struct guard *guard, struct mono now)
             return;
         guard->fast_stop_sent = true;
         (void)guard_signal_child(guard, SIGINT);
-        say("nobody to wait for -> fast stop of child %d", guard->child.pid);
+        say("no longer waiting for a handover; requesting fast shutdown of child %d",
+            guard->child.pid);
         return;
     case STOP_KILL:
         if (guard->child.state != PROTO_CHILD_RUNNING)
             return;
         child_kill(&guard->child, now);
-        say("the grace is over -> kill the child's tree");
+        say("shutdown grace period expired; killing all child processes");
         return;
     case STOP_EXIT:
         tool_kill(&guard->tool, PROTO_END_CANCELLED, now);
@@ -171,13 +172,13 @@ void guard_enforce(struct guard *guard)
     if (deadline_check(&guard->deadline, now) && guard->child.state == PROTO_CHILD_RUNNING) {
         child_kill(&guard->child, now);
         guard->child.killed_by_deadline = true;
-        say("deadline of lease %llx has passed -> kill the child's tree",
+        say("fencing deadline of lease %llx has passed; killing all child processes",
             (unsigned long long)guard->deadline.cookie.lease_id);
     }
     guard_reap(guard, now);
     if (guard->child.state == PROTO_CHILD_RUNNING && !mono_before(now, guard->end_by)) {
         child_kill(&guard->child, now);
-        say("etcd has not ended in %d ms -> kill the child's tree", ETCD_END_MS);
+        say("etcd did not exit within %d ms; killing all child processes", ETCD_END_MS);
     }
     child_sweep(&guard->child, now);
     tool_check(&guard->tool, now);
@@ -265,7 +266,7 @@ static void guard_answer_start(struct guard *guard, int *verdict_fd, uint32_t id
     *verdict_fd = -1;
     if (verdict == SPAWN_FAILED) {
         (void)snprintf(text, sizeof(text), "cannot execute the %s: %s", what, strerror(why));
-        say("%s -> not started", text);
+        say("%s", text);
     }
     if (guard->server.sidecar_fd >= 0 && id != 0)
         server_reply(&guard->server, id, verdict == SPAWN_RUNS ? PROTO_OK : PROTO_SYSTEM, text);
@@ -390,20 +391,20 @@ int guard_main(struct guard *guard, const struct guard_options *options)
     tool_init(&guard->tool);
     os_shield();
     if (prctl(PR_SET_CHILD_SUBREAPER, 1UL) != 0 || !guard_open_wakes(guard)) {
-        say("the system said no (%s) -> end", strerror(errno));
+        say("could not set up process supervision: %s; exiting", strerror(errno));
         return 1;
     }
     if (!server_open(&guard->server, options->socket_path, os_now())) {
-        say("cannot listen on %s: %s -> end", options->socket_path, strerror(errno));
+        say("could not listen on %s: %s; exiting", options->socket_path, strerror(errno));
         return 1;
     }
     if (!options->no_deadline)
         log_relay_start(&guard->relay);
-    say("listening on %s -> waiting for the sidecar", options->socket_path);
+    say("listening on %s; waiting for the sidecar", options->socket_path);
     while (!guard->done)
         guard_turn(guard);
     server_close(&guard->server);
     log_relay_drain(&guard->relay);
-    say("stopped, nothing is left to guard -> end");
+    say("shutdown complete");
     return 0;
 }

@@ -60,9 +60,11 @@ static void client_end_all(struct guard_client *client)
             continue;
         /* The guard kills a tool whose caller is gone. Of the rest nobody knows. */
         if (request->is_run)
-            request_end(request, ERR_CANCELLED, "the guard was lost while the tool ran");
+            request_end(request, ERR_CANCELLED,
+                        "lost the connection to the guard while the command was running");
         else
-            request_end(request, ERR_TIMEOUT, "the guard was lost before it answered");
+            request_end(request, ERR_TIMEOUT,
+                        "lost the connection to the guard before it responded");
     }
     source_trigger(client->tell);
 }
@@ -71,7 +73,7 @@ void client_disconnect(struct guard_client *client, const char *why)
 {
     if (client->fd < 0)
         return;
-    log_debug("guard: %s -> disconnected from %s", why, client->path);
+    log_debug("guard: %s; disconnected from %s", why, client->path);
     client->socket = source_free(client->socket);
     close(client->fd);
     client->fd = -1;
@@ -91,7 +93,7 @@ static void client_timeout(void *arg)
     struct guard_client *client = arg;
     struct mono now = loop_now(client->loop);
     if (client->fd >= 0 && !client->status.connected && !mono_before(now, client->welcome_by))
-        client_disconnect(client, "no welcome in time");
+        client_disconnect(client, "handshake timed out");
     if (requests_time_out(&client->requests, now))
         source_trigger(client->tell);
     client_arm_timeout(client);
@@ -125,7 +127,8 @@ static bool client_know_guard(struct guard_client *client, int fd)
     struct ucred peer = { 0 };
     socklen_t size = sizeof(peer);
     if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0 || peer.uid != getuid()) {
-        log_debug("guard: %s belongs to user %u -> not used", client->path, (unsigned)peer.uid);
+        log_debug("guard: ignoring socket %s, which belongs to user %u", client->path,
+                  (unsigned)peer.uid);
         return false;
     }
     client_forget_process(client);
@@ -234,7 +237,7 @@ static bool take_reply(struct guard_client *client, struct frame *frame)
     struct request *request = requests_find(&client->requests, frame->header.id);
     if (request == NULL) {
         /* Timed out here before; or a refusal of our greeting. */
-        log_debug("guard: answer %d to nothing that waits: %s", (int)reply.code, text);
+        log_debug("guard: response %d matches no pending request: %s", (int)reply.code, text);
         return frame->header.id != 0;
     }
     bool fine = reply.code == PROTO_OK;
@@ -309,14 +312,14 @@ static void client_readable(void *arg, int events)
     if (got < 0 && (errno == EAGAIN || errno == EINTR || errno == ECONNRESET))
         return;
     if (got <= 0) {
-        client_disconnect(client, got == 0 ? "the guard closed" : strerror(errno));
+        client_disconnect(client, got == 0 ? "the guard closed the connection" : strerror(errno));
         return;
     }
     struct frame frame;
     bool fits = got <= (ssize_t)sizeof(client->incoming);
     if (!fits || !frame_parse(client->incoming, (size_t)got, &frame) ||
         !client_take(client, &frame))
-        client_disconnect(client, "what it sent makes no sense");
+        client_disconnect(client, "received an invalid message");
 }
 
 struct guard_client *guard_client_new(struct loop *loop, const char *socket_path,

@@ -49,7 +49,7 @@ bool requests_time_out(struct requests *requests, struct mono now)
     for (struct request *request = requests->first; request; request = request->next) {
         if (request->ended || mono_before(now, request->by))
             continue;
-        request_end(request, ERR_TIMEOUT, "the guard did not answer in time");
+        request_end(request, ERR_TIMEOUT, "the request to the guard timed out");
         some = true;
     }
     return some;
@@ -105,7 +105,7 @@ static struct request *requests_add(struct guard_client *client)
     if (!client->status.connected)
         request_end(request, ERR_UNREACHABLE, "no guard is connected");
     else if (waiting >= REQUESTS_MAX)
-        request_end(request, ERR_LIMIT, "too many requests to the guard are under way");
+        request_end(request, ERR_LIMIT, "too many pending requests to the guard");
     return request;
 }
 
@@ -124,9 +124,10 @@ static void request_send(struct guard_client *client, struct request *request,
     if (request->ended)
         len = 0;
     else if (len == 0)
-        request_end(request, ERR_LIMIT, "the words for the guard do not fit into a frame");
+        request_end(request, ERR_LIMIT,
+                    "the command and its environment are too large to send to the guard");
     else if (send(client->fd, client->outgoing, len, MSG_DONTWAIT | MSG_NOSIGNAL) != (ssize_t)len)
-        request_end(request, ERR_UNREACHABLE, "the guard does not take the request");
+        request_end(request, ERR_UNREACHABLE, "could not send the request to the guard");
     if (request->ended)
         source_trigger(client->tell);
     client_arm_timeout(client);
@@ -258,7 +259,7 @@ void guard_run(struct guard_client *client, const struct guard_run *run)
     request->run.env = NULL;
     request->run.cwd = NULL;
     if (busy && !request->ended)
-        request_end(request, ERR_REFUSED, "a tool runs already");
+        request_end(request, ERR_REFUSED, "another command is already running");
     const struct proto_run body = { .deadline_ms = run->deadline.ms,
                                     .argc = frame_count(run->argv, PROTO_ARGV_MAX),
                                     .envc = frame_count(run->env, PROTO_ENV_MAX) };

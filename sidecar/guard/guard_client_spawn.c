@@ -118,7 +118,7 @@ static enum err_code wait_until_listening(const char *path, struct err *err)
     struct mono give_up = mono_add(clock_mono(), LISTEN_MS);
     while (!guard_client_listens(path)) {
         if (!mono_before(clock_mono(), give_up))
-            return err_set(err, ERR_TIMEOUT, "the guard does not listen on %s", path);
+            return err_set(err, ERR_TIMEOUT, "the guard is not listening on %s", path);
         (void)poll(NULL, 0, LISTEN_RETRY_MS);
     }
     return ERR_OK;
@@ -134,7 +134,7 @@ enum err_code guard_client_spawn(const struct guard_spawn *spawn, struct err *er
     make_own_cgroup(cgroup, sizeof(cgroup));
     spawn_arguments(spawn, argv);
     if (pipe2(ends, O_CLOEXEC) != 0)
-        return err_errno(err, errno, "start the guard: pipe");
+        return err_errno(err, errno, "could not create a pipe for the guard");
     auto_close int verdict = ends[0];
     pid_t pid = fork();
     if (pid == 0)
@@ -142,7 +142,7 @@ enum err_code guard_client_spawn(const struct guard_spawn *spawn, struct err *er
     int why = errno;
     close(ends[1]);
     if (pid < 0)
-        return err_errno(err, why, "start the guard: fork");
+        return err_errno(err, why, "could not fork the guard");
     int status = 0;
     while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
         continue;
@@ -150,7 +150,7 @@ enum err_code guard_client_spawn(const struct guard_spawn *spawn, struct err *er
     while ((got = read(verdict, &why, sizeof(why))) < 0 && errno == EINTR)
         continue;
     if (got == (ssize_t)sizeof(why))
-        return err_errno(err, why, "start the guard %s", spawn->program);
+        return err_errno(err, why, "could not start the guard %s", spawn->program);
     return wait_until_listening(spawn->socket_path, err);
 }
 
@@ -196,14 +196,14 @@ static enum err_code lock_is_free(const char *path, struct stat *ret_lock, struc
 {
     auto_close int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
     if (fd < 0 && errno == ENOENT)
-        return err_set(err, ERR_NOT_FOUND, "there is no lock %s", path);
+        return err_set(err, ERR_NOT_FOUND, "lock file %s does not exist", path);
     if (fd < 0 || fstat(fd, ret_lock) != 0)
-        return err_errno(err, errno, "open the lock %s", path);
+        return err_errno(err, errno, "could not open lock file %s", path);
     if (flock(fd, LOCK_EX | LOCK_NB) == 0)
         return ERR_OK;
     if (errno != EWOULDBLOCK)
-        return err_errno(err, errno, "try the lock %s", path);
-    return err_set(err, ERR_CONFLICT, "something of the tree holds %s", path);
+        return err_errno(err, errno, "could not lock %s", path);
+    return err_set(err, ERR_CONFLICT, "a guard or one of its child processes holds %s", path);
 }
 
 enum err_code guard_client_tree_gone(const char *lock_path, struct err *err)
@@ -221,11 +221,11 @@ enum err_code guard_client_kill_tree(const char *lock_path, struct mono give_up,
             return code == ERR_NOT_FOUND ? ERR_OK : code;
         int killed = kill_holders(&lock);
         if (killed > 0)
-            log_debug("guard: lost, %d processes of its tree still ran -> killed", killed);
+            log_debug("guard: killed %d processes left by the previous guard", killed);
         if (!mono_before(clock_mono(), give_up))
-            return err_set(err, ERR_TIMEOUT, "%s is still held, %s", lock_path,
-                           killed > 0 ? "by processes that do not die"
-                                      : "by nobody who can be seen from here");
+            return err_set(err, ERR_TIMEOUT, "%s is still locked %s", lock_path,
+                           killed > 0 ? "by processes that have not exited after SIGKILL"
+                                      : "by a process that is not visible to the sidecar");
         (void)poll(NULL, 0, PASS_MS);
     }
 }
@@ -238,7 +238,7 @@ enum err_code guard_client_ensure(const struct guard_spawn *spawn, struct mono g
     if (spawn->lock_path != NULL) {
         enum err_code code = guard_client_kill_tree(spawn->lock_path, give_up, err);
         if (code != ERR_OK) {
-            (void)err_wrap(err, "what a former guard left behind");
+            (void)err_wrap(err, "could not clean up after the previous guard");
             return code;
         }
     }

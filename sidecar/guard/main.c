@@ -23,17 +23,17 @@ static const char grace_variable[] = "PGVIGIL_GRACE";
 static const char usage[] =
     "usage: pgvigil-guard --socket S --lock F [--grace SECONDS]\n"
     "       pgvigil-guard --socket S --no-deadline [--lock F] [--grace SECONDS]\n"
-    "       pgvigil-guard --supervise [--grace SECONDS] -- COMMAND [ARGUMENT…]\n"
-    "       pgvigil-guard --status S | --version | --help\n"
-    "\n"
-    "Owns one child, started over the socket, with everything that it forks, and kills it at its\n"
-    "deadline; or starts the sidecar again whenever it dies.\n"
-    "  --socket S       where the sidecar connects (Unix, SEQPACKET)\n"
-    "  --lock F         held while the child may run; inherited by it\n"
-    "  --no-deadline    the child is etcd\n"
-    "  --grace SECONDS  from a stop signal until somebody kills us: TimeoutStopSec, docker stop -t;\n"
-    "                   PGVIGIL_GRACE says the same, and the guards below a supervisor get it (30)\n"
-    "  --status S       prints what the guard of that socket says\n";
+    "       pgvigil-guard --supervise [--grace SECONDS] -- COMMAND [ARGUMENT...]\n"
+    "       pgvigil-guard --status S | --version | --help\n\n"
+    "Process supervisor and fencing watchdog. Runs PostgreSQL or etcd for the sidecar,\n"
+    "and kills a primary whose lease is not renewed in time.\n\n"
+    "  --socket S       Unix socket that the sidecar connects to\n"
+    "  --lock F         lock file held by the guard and its child processes\n"
+    "  --no-deadline    run without a fencing deadline (for etcd)\n"
+    "  --supervise      run COMMAND (the sidecar) and restart it if it fails\n"
+    "  --grace SECONDS  time allowed for shutdown; match TimeoutStopSec or docker stop -t\n"
+    "                   (default: PGVIGIL_GRACE or 30; inherited under --supervise)\n"
+    "  --status S       print the status of the guard at socket S\n";
 
 struct options {
     struct guard_options guard;
@@ -60,7 +60,7 @@ static int64_t inherited_grace(void)
     const char *text = getenv(grace_variable);
     int64_t grace_ms = GRACE_S * 1000;
     if (text != NULL && !parse_grace(text, &grace_ms))
-        (void)fprintf(stderr, "pgvigil-guard: %s: no number of seconds: %s\n", grace_variable,
+        (void)fprintf(stderr, "pgvigil-guard: %s: invalid number of seconds: %s\n", grace_variable,
                       text);
     return grace_ms;
 }
@@ -98,7 +98,7 @@ static bool parse(struct options *options, char **words)
     while (*words != NULL && strcmp(*words, "--") != 0) {
         int taken = parse_option(options, words);
         if (taken == 0) {
-            (void)fprintf(stderr, "pgvigil-guard: what is %s?\n", *words);
+            (void)fprintf(stderr, "pgvigil-guard: invalid or incomplete option: %s\n", *words);
             return false;
         }
         words += taken;

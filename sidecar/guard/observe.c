@@ -59,7 +59,7 @@ int observe_main(const char *path)
     if (got <= 0 || !frame_parse(buffer, (size_t)got, &answer) ||
         answer.header.type != PROTO_STATUS || !frame_take(&answer, &status, sizeof(status))) {
         (void)fprintf(stderr, "pgvigil-guard: %s: %s\n", path,
-                      got < 0 ? strerror(errno) : "no answer that makes sense");
+                      got < 0 ? strerror(errno) : "invalid response");
         return 1;
     }
     print_status(&status);

@@ -32,7 +32,7 @@ static void request_deadline(struct guard *guard, struct frame *request, struct 
 {
     struct proto_deadline offer;
     if (!frame_take(request, &offer, sizeof(offer))) {
-        answer_set(answer, PROTO_INVALID, "a deadline was cut short");
+        answer_set(answer, PROTO_INVALID, "truncated deadline request");
         return;
     }
     if (guard->options->no_deadline) {
@@ -52,7 +52,7 @@ static void request_lift(struct guard *guard, struct frame *request, struct answ
     bool before = guard->deadline.lifted;
     answer_verdict(answer, deadline_lift(&guard->deadline, os_now(), cookie));
     if (answer->code == PROTO_OK && guard->deadline.lifted && !before)
-        say("the cluster is paused -> the child runs without a deadline");
+        say("the cluster is paused; suspending the fencing deadline");
 }
 
 /* Argument vector, environment and working directory, as they lie in the frame. */
@@ -72,7 +72,8 @@ static bool request_program(struct frame *request, uint32_t argc, uint32_t envc,
                 frame_string(request, &program->cwd);
     if (!fine || program->argv[0][0] != '/')
         answer_set(answer, PROTO_INVALID,
-                   fine ? "the program is not an absolute path" : "too many words, or cut short");
+                   fine ? "the program is not an absolute path"
+                        : "too many arguments or truncated request");
     else if (!env_merge(program->env, environ, &program->merged))
         say("the environment is too large; %s inherits only part of it", program->argv[0]);
     return answer->code == PROTO_OK;
@@ -84,7 +85,7 @@ static bool request_may_start(struct guard *guard, struct answer *answer)
     answer->code =
         child_lock(&guard->child, guard->options->lock_path, answer->text, sizeof(answer->text));
     if (answer->code == PROTO_OK && guard->tool.active)
-        answer_set(answer, PROTO_REFUSED, "a tool runs");
+        answer_set(answer, PROTO_REFUSED, "another command is running");
     return answer->code == PROTO_OK;
 }
 
@@ -93,7 +94,7 @@ static void request_start(struct guard *guard, struct frame *request, struct ans
     struct proto_start start;
     struct request_program words;
     if (!frame_take(request, &start, sizeof(start))) {
-        answer_set(answer, PROTO_INVALID, "a start was cut short");
+        answer_set(answer, PROTO_INVALID, "truncated start request");
         return;
     }
     if (!request_program(request, start.argc, start.envc, &words, answer))
@@ -125,17 +126,17 @@ static void request_start(struct guard *guard, struct frame *request, struct ans
     if (!answer->later)
         deadline_child_gone(&guard->deadline);
     else
-        say("the sidecar asked -> %s started%s, process %d", words.argv[0],
-            start.primary != 0 ? " under its deadline" : "", guard->child.pid);
+        say("started %s%s, process %d", words.argv[0],
+            start.primary != 0 ? " with a fencing deadline" : "", guard->child.pid);
 }
 
 static void request_signal(struct guard *guard, struct frame *request, struct answer *answer)
 {
     struct proto_signal order;
     if (!frame_take(request, &order, sizeof(order)) || order.signum < 1 || order.signum >= NSIG)
-        answer_set(answer, PROTO_INVALID, "no such signal");
+        answer_set(answer, PROTO_INVALID, "invalid signal");
     else if (guard->child.state != PROTO_CHILD_RUNNING)
-        answer_set(answer, PROTO_REFUSED, "no child runs");
+        answer_set(answer, PROTO_REFUSED, "no child process is running");
     else if (!guard_signal_child(guard, order.signum))
         answer_set(answer, PROTO_SYSTEM, "the signal could not be sent");
 }
@@ -147,7 +148,7 @@ static void request_kill(struct guard *guard, struct frame *request, struct answ
     if (guard->child.state != PROTO_CHILD_RUNNING)
         return;
     child_kill(&guard->child, os_now());
-    say("the sidecar asked -> kill the child's tree");
+    say("killing all child processes at the sidecar's request");
 }
 
 static void request_handed_over(struct guard *guard, struct frame *request, struct answer *answer)
@@ -161,7 +162,7 @@ static void request_stop(struct guard *guard, struct frame *request, struct answ
 {
     (void)request;
     (void)answer;
-    guard_stop_requested(guard, "the sidecar asked");
+    guard_stop_requested(guard, "the sidecar");
 }
 
 static void request_run(struct guard *guard, struct frame *request, struct answer *answer)
@@ -169,18 +170,18 @@ static void request_run(struct guard *guard, struct frame *request, struct answe
     struct proto_run run;
     struct request_program words;
     if (!frame_take(request, &run, sizeof(run))) {
-        answer_set(answer, PROTO_INVALID, "a run was cut short");
+        answer_set(answer, PROTO_INVALID, "truncated run request");
         return;
     }
     if (!request_program(request, run.argc, run.envc, &words, answer))
         return;
     struct mono deadline = { run.deadline_ms };
     if (guard->child.state == PROTO_CHILD_DYING) {
-        answer_set(answer, PROTO_REFUSED, "the child's tree is being killed");
+        answer_set(answer, PROTO_REFUSED, "the child processes are being killed");
         return;
     }
     if (!mono_before(os_now(), deadline)) {
-        answer_set(answer, PROTO_REFUSED, "the tool's deadline has passed");
+        answer_set(answer, PROTO_REFUSED, "the command's deadline has passed");
         return;
     }
     if (!request_may_start(guard, answer))
@@ -226,9 +227,9 @@ void guard_request(struct guard *guard, struct frame *request)
     if (handler != NULL)
         handler(guard, request, &answer);
     else
-        answer_set(&answer, PROTO_INVALID, "no such request");
+        answer_set(&answer, PROTO_INVALID, "unknown request type");
     if (answer.code != PROTO_OK && answer.text[0] != 0)
-        say("request %u: %s -> refused", type, answer.text);
+        say("refused request %u: %s", type, answer.text);
     if (!answer.later)
         server_reply(&guard->server, request->header.id, answer.code, answer.text);
 }

@@ -60,7 +60,7 @@ void server_close(struct server *server)
 
 static void server_drop(struct server *server, const char *why, struct mono now)
 {
-    say("%s -> the connection of the sidecar is closed", why);
+    say("closed the sidecar connection: %s", why);
     server_close_fd(&server->sidecar_fd);
     server->since = now;
 }
@@ -73,7 +73,7 @@ void server_accept(struct server *server, struct mono now)
     struct ucred peer = { 0 };
     socklen_t size = sizeof(peer);
     if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0 || peer.uid != getuid()) {
-        say("a process of user %u connected -> refused", (unsigned)peer.uid);
+        say("refused a connection from user %u", (unsigned)peer.uid);
         close(fd);
         return;
     }
@@ -108,7 +108,7 @@ static void server_fence(struct server *server)
             break;
     (void)server_send_now(server->sidecar_fd, frame, len);
     server_close_fd(&server->sidecar_fd);
-    say("another sidecar has connected -> the one before is fenced");
+    say("another sidecar has connected; the previous sidecar is fenced");
 }
 
 static void server_refuse(struct server *server, enum proto_code code, const char *why)
@@ -120,7 +120,7 @@ static void server_refuse(struct server *server, enum proto_code code, const cha
     frame_put_string(&out, why);
     (void)server_send_now(server->newcomer_fd, frame, frame_end(&out));
     server_close_fd(&server->newcomer_fd);
-    say("somebody connected: %s -> refused", why);
+    say("refused a connection: %s", why);
 }
 
 /* False: the newcomer was refused. */
@@ -179,7 +179,7 @@ bool server_greet(struct server *server, const struct proto_status *status, stru
     ssize_t got = recv(server->newcomer_fd, buffer, sizeof(buffer), MSG_DONTWAIT | MSG_TRUNC);
     if (got < 0 && (errno == EAGAIN || errno == EINTR)) {
         if (!mono_before(now, server->newcomer_by))
-            server_refuse(server, PROTO_REFUSED, "no greeting came in time");
+            server_refuse(server, PROTO_REFUSED, "handshake timed out");
         return false;
     }
     struct frame hello;
@@ -188,12 +188,12 @@ bool server_greet(struct server *server, const struct proto_status *status, stru
         return false;
     }
     if (got > (ssize_t)sizeof(buffer) || !frame_parse(buffer, (size_t)got, &hello)) {
-        server_refuse(server, PROTO_REFUSED, "not a frame of this protocol");
+        server_refuse(server, PROTO_REFUSED, "invalid protocol message");
         return false;
     }
     uint16_t version = proto_agree(PROTO_VERSION, hello.header.version);
     if (version == 0) {
-        server_refuse(server, PROTO_REFUSED, "this guard speaks another protocol version");
+        server_refuse(server, PROTO_REFUSED, "unsupported protocol version");
         return false;
     }
     struct proto_identity identity;
@@ -209,7 +209,7 @@ bool server_greet(struct server *server, const struct proto_status *status, stru
         server_close_fd(&server->newcomer_fd);
         return false;
     }
-    server_refuse(server, PROTO_REFUSED, "the first frame was no greeting");
+    server_refuse(server, PROTO_REFUSED, "the first message was not a handshake");
     return false;
 }
 
@@ -227,16 +227,16 @@ bool server_receive(struct server *server, struct mono now, struct frame *ret_re
     if (got < 0 && (errno == EAGAIN || errno == EINTR))
         return false;
     if (got <= 0) {
-        server_drop(server, got == 0 ? "the sidecar has gone" : strerror(errno), now);
+        server_drop(server, got == 0 ? "the sidecar disconnected" : strerror(errno), now);
         return false;
     }
     if (got > (ssize_t)sizeof(server->request) ||
         !frame_parse(server->request, (size_t)got, ret_request)) {
-        server_drop(server, "the sidecar sent what is no frame of this protocol", now);
+        server_drop(server, "invalid protocol message", now);
         return false;
     }
     if (ret_request->header.version != server->version) {
-        server_drop(server, "the sidecar sent a frame of another version than agreed", now);
+        server_drop(server, "the message does not use the negotiated protocol version", now);
         return false;
     }
     return true;

@@ -23,7 +23,7 @@ enum proto_code tool_start(struct tool *tool, const struct child_program *progra
 {
     int ends[2];
     if (pipe2(ends, O_CLOEXEC) != 0) {
-        (void)snprintf(text, size, "cannot make a pipe: %s", strerror(errno));
+        (void)snprintf(text, size, "could not create a pipe: %s", strerror(errno));
         return PROTO_SYSTEM;
     }
     /* Our end only: tools expect a pipe that blocks. */

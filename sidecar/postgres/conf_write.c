@@ -141,7 +141,7 @@ static void pid_line(const char *content, enum pid_line line, char to[LIMIT_PATH
 static enum err_code remove_stale(const char *path, struct err *err)
 {
     if (unlink(path) != 0 && errno != ENOENT)
-        return err_errno(err, errno, "cannot remove %s of a postmaster that is gone", path);
+        return err_errno(err, errno, "could not remove stale file %s", path);
     return ERR_OK;
 }
 

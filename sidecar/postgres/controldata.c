@@ -58,14 +58,14 @@ static bool take(struct reading *reading, const char *label, char ret_value[VALU
         return false;
     if (find(reading->output, label, ret_value))
         return true;
-    reading->code = err_set(reading->err, ERR_PROTOCOL, "pg_controldata: no line '%s'", label);
+    reading->code = err_set(reading->err, ERR_PROTOCOL, "pg_controldata: missing line '%s'", label);
     return false;
 }
 
 static void bad(struct reading *reading, const char *label, const char *value)
 {
-    reading->code = err_set(reading->err, ERR_PROTOCOL, "pg_controldata: %s: '%s' makes no sense",
-                            label, value);
+    reading->code =
+        err_set(reading->err, ERR_PROTOCOL, "pg_controldata: %s: invalid value '%s'", label, value);
 }
 
 static uint64_t take_number(struct reading *reading, const char *label)

@@ -37,7 +37,7 @@ static enum data_dir classify(const struct place *place, struct datadir *dir)
     if (fixed != NULL)
         return broken(dir, fixed, place->data);
     if (stat(place->data, &st) != 0 && errno != ENOENT)
-        return broken(dir, "cannot be looked at: check owner and mode", place->data);
+        return broken(dir, "is not accessible; check its owner and permissions", place->data);
     if (dir_is_empty(place->data, &empty, &err) != ERR_OK) {
         snprintf(dir->trouble, sizeof(dir->trouble), "%s", err.text);
         return DATA_DIR_BROKEN;
@@ -45,10 +45,13 @@ static enum data_dir classify(const struct place *place, struct datadir *dir)
     if (empty)
         return fresh_is_complete(place, "initdb") ? DATA_DIR_FRESH : DATA_DIR_EMPTY;
     if (!exists_in(place->data, "PG_VERSION") || !exists_in(place->data, "global/pg_control"))
-        return broken(dir, "is not empty and no data directory: move away what is in it",
+        return broken(dir,
+                      "is not empty and is not a PostgreSQL data directory; move its contents "
+                      "elsewhere",
                       place->data);
     if (access(place->data, R_OK | W_OK | X_OK) != 0)
-        return broken(dir, "cannot be written: check owner, mode and the mount", place->data);
+        return broken(dir, "is not writable; check its owner, permissions and mount options",
+                      place->data);
     return DATA_DIR_VALID;
 }
 
@@ -83,8 +86,8 @@ enum err_code datadir_check_unused(const struct place *place, struct err *err)
         data.st_dev != works_in.st_dev || data.st_ino != works_in.st_ino)
         return ERR_OK;
     return err_set(err, ERR_CONFLICT,
-                   "process %ld runs on %s and was not started by us (Patroni in pause leaves its "
-                   "PostgreSQL running): stop it",
+                   "process %ld is using %s but was not started by pgvigil; stop it (a "
+                   "paused Patroni leaves PostgreSQL running)",
                    pid, place->data);
 }
 

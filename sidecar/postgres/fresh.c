@@ -24,7 +24,8 @@ static enum err_code check_owner(const struct place *place, struct err *err)
         return ERR_OK;
     enum err_code code = dir_is_empty(place->fresh, &empty, err);
     if (code == ERR_OK && !empty)
-        return err_set(err, ERR_REFUSED, "%s is not ours: move it away", place->fresh);
+        return err_set(err, ERR_REFUSED, "%s was not created by pgvigil; move it elsewhere",
+                       place->fresh);
     return code;
 }
 
@@ -93,8 +94,8 @@ static void tell_link(const char *directory, const char *name)
     bool empty = true;
     ssize_t len = readlink(path_join(link, directory, name), target, sizeof(target));
     if (len > 0 && dir_is_empty(link, &empty, NULL) == ERR_OK && !empty)
-        log_warn("%s led to %.*s, which may be a backup's or another server's -> left there: "
-                 "remove by hand what only the failed copy has put into it",
+        log_warn("%s pointed to %.*s, which was kept because it may belong to a backup or "
+                 "another server; remove the files of the failed copy from it manually",
                  link, (int)len, target);
 }
 

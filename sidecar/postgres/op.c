@@ -102,7 +102,8 @@ static bool lock_is_ours(const struct pg_op *op)
 
 static enum err_code leave_alone(struct op_job *job, struct err *err)
 {
-    return err_set(err, ERR_UNREACHABLE, "%s is left alone: the guard that held its lock is away",
+    return err_set(err, ERR_UNREACHABLE,
+                   "cannot modify %s: lost the connection to the guard that held its lock",
                    job->place.data);
 }
 
@@ -273,7 +274,7 @@ static void on_tick(void *arg)
 {
     struct pg_op *op = arg;
     if (op_is_late(op))
-        op_fail(op, ERR_TIMEOUT, "not done in time");
+        op_fail(op, ERR_TIMEOUT, "timed out");
     else
         op->tick(op);
 }
@@ -461,7 +462,7 @@ static void after_lock(struct pg_op *op, enum err_code code, const struct err *e
     if (lock_is_ours(op))
         beginnings[op->step.kind].begin(op);
     else
-        op_fail(op, code != ERR_OK ? code : ERR_REFUSED, "%s is left alone: %s", op->pg->place.data,
+        op_fail(op, code != ERR_OK ? code : ERR_REFUSED, "cannot modify %s: %s", op->pg->place.data,
                 err->text[0] != '\0' ? err->text : "the guard does not hold its lock");
 }
 

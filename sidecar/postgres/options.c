@@ -58,7 +58,7 @@ static void add_option(struct arguments *arguments, const char *name, const json
     char text[32];
     name = bare(name);
     if (is_in(name, refused)) {
-        log_warn("option %s is ours to set -> left out", name);
+        log_warn("ignoring option %s, which is managed by pgvigil", name);
         return;
     }
     if (value == NULL || json_is_true(value)) {
@@ -81,7 +81,7 @@ static void add_text(struct arguments *arguments, const char *text, const char *
     memcpy(name, bare(text), len);
     name[len] = '\0';
     if (is_in(name, refused))
-        log_warn("option %s is ours to set -> left out", name);
+        log_warn("ignoring option %s, which is managed by pgvigil", name);
     else
         arguments_add(arguments, "--%s", bare(text));
 }

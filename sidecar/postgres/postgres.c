@@ -125,7 +125,8 @@ static void count_end(struct postgres *postgres, const struct guard_status *guar
     lives->failures++;
     fallback_start_failed(postgres);
     snprintf(postgres->trouble, sizeof(postgres->trouble),
-             "Postgres ended before it answered (%s %d), %u times in a row: its own log says why",
+             "PostgreSQL exited during startup (%s %d), %u times in a row; see the "
+             "server log",
              WIFSIGNALED(guard->exit_status) ? "signal" : "exit status",
              WIFSIGNALED(guard->exit_status) ? WTERMSIG(guard->exit_status)
                                              : WEXITSTATUS(guard->exit_status),

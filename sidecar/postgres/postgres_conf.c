@@ -93,7 +93,9 @@ static bool refuse(struct refused *refused, const char *name)
     if (is_refused(refused, name) || refused->n == PG_PENDING_MAX)
         return false;
     text_copy(refused->name[refused->n++], LIMIT_NAME, name);
-    log_warn("parameter %s: this server does not take it -> left out", name);
+    log_warn("ignoring parameter %s, which PostgreSQL rejects; correct or remove it "
+             "in postgresql.parameters",
+             name);
     return true;
 }
 

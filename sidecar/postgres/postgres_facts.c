@@ -154,10 +154,10 @@ static void say_paused(const struct postgres *postgres, struct pg_facts *facts)
         return;
     text_copy(facts->trouble, sizeof(facts->trouble),
               postgres_replay_held(postgres)
-                  ? "replay is paused: WAL comes next of a primary with higher settings than this "
-                    "server runs with, a restart takes them over"
-                  : "replay is paused, by a person or at a recovery target: "
-                    "pg_wal_replay_resume() continues it");
+                  ? "replay is paused because the primary has higher parameter settings than "
+                    "this standby; a restart applies them"
+                  : "replay is paused by request or at a recovery target; run SELECT "
+                    "pg_wal_replay_resume() to continue");
 }
 
 /* Long after it should stream: a wrong password, pg_hba, a slot or WAL that is gone. The server tells
@@ -171,11 +171,10 @@ static void say_not_streaming(const struct postgres *postgres, const struct prob
     bool standby = facts->queryable && probe->view.in_recovery && role->upstream_host[0] != '\0';
     if (facts->trouble[0] != '\0' || !standby || for_ms < NOT_STREAMING_MS)
         return;
-    snprintf(
-        facts->trouble, sizeof(facts->trouble),
-        "not streaming from %s (%.200s:%d): Postgres' own log says why (password, pg_hba, slot, "
-        "WAL or network)",
-        role->upstream, role->upstream_host, role->upstream_port);
+    snprintf(facts->trouble, sizeof(facts->trouble),
+             "not streaming from %s (%.200s:%d); see the server log for the cause "
+             "(password, pg_hba.conf, slot, WAL or network)",
+             role->upstream, role->upstream_host, role->upstream_port);
 }
 
 void facts_fill(struct postgres *postgres)

@@ -60,7 +60,7 @@ static void on_history(void *arg)
     if (job->code == ERR_OK)
         look->coming.timeline = job->timeline;
     else
-        log_debug("look: %s", job->err.text);
+        log_debug("could not read the timeline history: %s", job->err.text);
     look_done(job->postgres);
     free_job(job);
 }
@@ -98,15 +98,15 @@ static void say_not_asked(struct postgres *postgres, const struct tool_result *r
     char text[sizeof(look->trouble)];
     if (result->code == ERR_REFUSED && locked_out)
         snprintf(text, sizeof(text),
-                 "another guard, or what it started, holds the lock of this data: only one may run "
-                 "on it; the guard's log says which process");
+                 "another guard or its child holds the lock on this data directory; only "
+                 "one may use it. See the guard's log for the process ID");
     else if (result->code == ERR_TIMEOUT)
         snprintf(text, sizeof(text), "%.500s", why);
     else
         snprintf(text, sizeof(text), "%.250s (postgresql.bin_dir is %.200s)", why,
                  bin_dir != NULL ? bin_dir : "not set");
     if (strcmp(text, look->trouble) != 0)
-        log_error("%s -> trying again", text);
+        log_error("%s; retrying", text);
     memcpy(look->trouble, text, sizeof(text));
 }
 
@@ -215,7 +215,7 @@ static void look_done(struct postgres *postgres)
     }
     look->found = look->coming;
     if (!look->dir_known && dir->dir == DATA_DIR_BROKEN)
-        log_error("data directory: %s -> staying out", dir->trouble);
+        log_error("cannot start PostgreSQL on this data directory: %s", dir->trouble);
     look->dir_known = true;
     postgres->pending_for = 0; /* the floors may have changed */
     conf_adopt_disk(postgres);

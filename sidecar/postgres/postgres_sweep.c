@@ -14,7 +14,7 @@ static void on_swept(void *arg, const struct session_answer *answer)
 {
     struct postgres *postgres = arg;
     if (answer->code != ERR_OK)
-        log_debug("slots of a former primary: %s", answer->err->text);
+        log_debug("could not drop the slots of a former primary: %s", answer->err->text);
     session_close(postgres->sweeper);
     probe_look(postgres->probe);
 }
@@ -45,7 +45,8 @@ static void drop(struct postgres *postgres, const struct slot_plan *plan)
                    " AND NOT active AND slot_name IN (");
     for (size_t i = 0; i < plan->n_drop; i++) {
         auto_free char *name = session_quote_literal(plan->drop[i]);
-        log_info("slot %s: left from this server's time as primary -> dropping it", plan->drop[i]);
+        log_info("dropping replication slot %s, left from this member's time as primary",
+                 plan->drop[i]);
         text_addf(&sql, "%s%s", i > 0 ? ", " : "", name);
     }
     text_add(&sql, ")");

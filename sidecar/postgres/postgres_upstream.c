@@ -21,7 +21,7 @@ static void set_missing(struct postgres *postgres, bool missing)
         return;
     upstream->wal_missing = missing;
     if (missing)
-        log_error("%s: it does not have the WAL any more that this standby needs next",
+        log_error("%s no longer has the WAL that this standby needs to resume streaming",
                   postgres->role.upstream);
     postgres_changed(postgres);
 }
@@ -39,7 +39,7 @@ static void on_told(void *arg, const struct tool_result *result)
     if (tool_verdict(result, "psql", &err) == ERR_OK)
         upstream->gone = result->output[0] == 't' ? upstream->next : LSN_NONE;
     else
-        log_debug("WAL of the upstream: %s", err.text);
+        log_debug("could not check the upstream's WAL: %s", err.text);
     upstream->tool = tool_call_free(upstream->tool);
     if (upstream->gone == LSN_NONE)
         set_missing(postgres, false);
@@ -122,7 +122,7 @@ static void on_files(void *arg)
     if (job->code == ERR_OK)
         goes_on_at(job->postgres, job->end);
     else
-        log_debug("WAL of a standby that starts: %s", job->err.text);
+        log_debug("could not find the end of this standby's WAL: %s", job->err.text);
     free(job);
 }
 
@@ -141,7 +141,7 @@ static void on_control(void *arg, const struct tool_result *result)
         upstream->work = loop_work(postgres->parts.loop, look_at_files, on_files, free, job);
         return;
     }
-    log_debug("WAL of a standby that starts: %s", job->err.text);
+    log_debug("could not find the end of this standby's WAL: %s", job->err.text);
     free(job);
 }
 

@@ -344,6 +344,6 @@ enum err_code probe_read_main(const PGresult *result, struct mono now, struct pr
     view->in_recovery = ret->in_recovery;
     facts->in_recovery = ret->in_recovery;
     if (ret->timeline == 0)
-        return err_set(err, ERR_PROTOCOL, "Postgres does not tell its timeline");
+        return err_set(err, ERR_PROTOCOL, "PostgreSQL did not report its timeline");
     return ERR_OK;
 }

@@ -402,7 +402,8 @@ static void answer_failed_connection(struct session *session)
     else if (answer.sqlstate[0] != '\0')
         answer.code = ERR_REFUSED;
     err_set(&err, answer.code, "%s",
-            session->timed_out ? "no answer in time" : first_line(text, line, sizeof(line)));
+            session->timed_out ? "timed out waiting for a response"
+                               : first_line(text, line, sizeof(line)));
     PQclear(session->result);
     session->result = NULL;
     disconnect(session);

@@ -43,7 +43,8 @@ static enum err_code take_over(struct op_job *job, struct err *err)
     char path[LIMIT_PATH];
     job->flag = !file_exists(path_join(path, job->place.fresh_data, "PG_VERSION"));
     if (job->flag)
-        return err_set(err, ERR_INVALID, "%s has become no data directory", job->place.fresh_data);
+        return err_set(err, ERR_INVALID, "the clone method did not create a data directory in %s",
+                       job->place.fresh_data);
     enum err_code code = fresh_complete(&job->place, "clone", err);
     if (code == ERR_OK)
         code = file_remove(job->place.post_bootstrap, err);
@@ -59,7 +60,7 @@ static void after_take_over(struct pg_op *op, enum err_code code, const struct e
     const struct text_list *methods = &op->pg->parts.config->postgresql.create_replica_methods;
     /* A method that was content and has made nothing there has failed, too. */
     if (code != ERR_OK && op->flag && op->index + 1 < methods->n) {
-        log_warn("clone: %s -> trying another way", err->text);
+        log_warn("clone: %s; trying the next method", err->text);
         op->index++;
         begin(op);
         return;
@@ -127,7 +128,7 @@ static void after_method(struct pg_op *op, const struct tool_result *result)
     struct op_job *job = op_job_new(op);
     job->own = is_base_backup(op);
     if (op->index < methods->n) {
-        log_warn("%s -> trying another way", err.text);
+        log_warn("%s; trying the next method", err.text);
     } else {
         op->code = code;
         op->err = err;
@@ -233,8 +234,8 @@ static void after_source(struct pg_op *op, const struct tool_result *result)
     struct op_job *job = op_job_new(op);
     bool known = tool_verdict(result, "psql", &err) == ERR_OK;
     if (!known)
-        log_warn("clone: the tablespaces are not known: %s -> what a clone that fails leaves there "
-                 "is to be removed by hand",
+        log_warn("clone: could not list the tablespaces: %s; if the clone fails, remove "
+                 "its tablespace files manually",
                  err.text);
     arguments_add_options(&options, op->pg->parts.config->postgresql.basebackup, all);
     for (const char *line = result->output; known && *line != '\0';) {
@@ -317,7 +318,7 @@ static enum err_code prepare(struct op_job *job, struct err *err)
     bool empty = true;
     enum err_code code = dir_is_empty(job->place.data, &empty, err);
     if (code == ERR_OK && !empty)
-        return err_set(err, ERR_REFUSED, "%s is not empty: nothing is cloned over it",
+        return err_set(err, ERR_REFUSED, "%s is not empty; refusing to overwrite it with a clone",
                        job->place.data);
     if (code == ERR_OK)
         code = fresh_prepare(&job->place, err);
@@ -346,7 +347,7 @@ static void begin(struct pg_op *op)
 void pg_base_backup(struct pg_op *op)
 {
     if (op->host[0] == '\0')
-        op_fail(op, ERR_NOT_FOUND, "no address of member %s is known", op->step.name);
+        op_fail(op, ERR_NOT_FOUND, "the address of member %s is unknown", op->step.name);
     else
         pg_ask_version(op, begin); /* of what a connection string may hold */
 }
@@ -379,10 +380,10 @@ static char *configured_waldir(const struct pg_op *op)
 void pg_remove_data(struct pg_op *op)
 {
     if (op_guard(op)->child != GUARD_CHILD_NONE) {
-        op_fail(op, ERR_CONFLICT, "Postgres runs on the data that should be removed");
+        op_fail(op, ERR_CONFLICT, "cannot remove the data directory while PostgreSQL is running");
         return;
     }
-    log_warn("removing %s, as was asked for", op->pg->place.data);
+    log_warn("removing data directory %s", op->pg->place.data);
     struct op_job *job = op_job_new(op);
     job->text = configured_waldir(op);
     job->number = op->system_id;

@@ -159,7 +159,7 @@ static bool may_write(struct pg_op *op)
     op->former = op->pg->role;
     if (op->pg->role_known)
         return true;
-    op_fail(op, ERR_CONFLICT, "the configuration on the disk was not read yet");
+    op_fail(op, ERR_CONFLICT, "the configuration files have not been read yet");
     return false;
 }
 
@@ -181,7 +181,7 @@ void pg_follow(struct pg_op *op)
     if (!may_write(op))
         return;
     if (op->host[0] == '\0' && op->step.name[0] != '\0') {
-        op_fail(op, ERR_NOT_FOUND, "no address of member %s is known", op->step.name);
+        op_fail(op, ERR_NOT_FOUND, "the address of member %s is unknown", op->step.name);
         return;
     }
     memcpy(role->upstream, op->step.name, sizeof(role->upstream));

@@ -61,7 +61,8 @@ static enum err_code complete(struct op_job *job, struct err *err)
     if (code == ERR_OK) /* a restored backup brings that of the cluster it was taken of */
         code = file_remove(path_join(path, job->place.fresh_data, DATADIR_DYNAMIC), err);
     if (code == ERR_OK && !file_exists(path_join(path, job->place.fresh_data, "PG_VERSION")))
-        code = err_set(err, ERR_INVALID, "%s has become no data directory", job->place.fresh_data);
+        code = err_set(err, ERR_INVALID, "bootstrap did not create a data directory in %s",
+                       job->place.fresh_data);
     if (code == ERR_OK)
         code = file_replace(job->place.post_bootstrap, "", 0, 0600, err);
     return code == ERR_OK ? fresh_complete(&job->place, "initdb", err) : code;

@@ -11,15 +11,15 @@ static void after_answer(struct pg_op *op, const struct tool_result *result)
 {
     struct err err = { .code = ERR_OK };
     if (tool_verdict(result, "psql", &err) != ERR_OK) {
-        op_fail(op, ERR_UNREACHABLE, "%s does not answer as a primary: %s", op->step.name,
+        op_fail(op, ERR_UNREACHABLE, "could not connect to %s as a primary: %s", op->step.name,
                 err.text);
         return;
     }
     unsigned long long id = strtoull(result->output, NULL, 10);
     if (op->system_id != 0 && id != op->system_id)
         op_fail(op, ERR_REFUSED,
-                "at %s:%d, the address of %s, another cluster answers (system identifier %llu, "
-                "ours is %llu)",
+                "the server at %s:%d (member %s) belongs to another cluster (system "
+                "identifier %llu, expected %llu)",
                 op->host, op->port, op->step.name, id, (unsigned long long)op->system_id);
     else
         op_done(op);
@@ -60,7 +60,7 @@ static void after_password(struct pg_op *op, enum err_code code, const struct er
 void pg_reach_leader(struct pg_op *op)
 {
     if (op->host[0] == '\0') {
-        op_fail(op, ERR_NOT_FOUND, "no address of member %s is known", op->step.name);
+        op_fail(op, ERR_NOT_FOUND, "the address of member %s is unknown", op->step.name);
         return;
     }
     struct op_job *job = op_job_new(op);

@@ -145,7 +145,8 @@ static enum err_code prepare(struct op_job *job, struct err *err)
     static const char word[] = "pg_rewind\n";
     if (file_exists(job->place.rewinding))
         return err_set(err, ERR_CONFLICT,
-                       "an interrupted pg_rewind cannot be continued: clone this member again");
+                       "an interrupted pg_rewind cannot be continued; clone this member again "
+                       "with \"pgvigilctl reinit\"");
     const struct conf_write write = {
         .place = &job->place,
         .files = &job->files,
@@ -184,11 +185,11 @@ static void write_files(struct pg_op *op)
 void pg_rewind(struct pg_op *op)
 {
     if (op_guard(op)->child != GUARD_CHILD_NONE) {
-        op_fail(op, ERR_CONFLICT, "Postgres runs on the data that should be rewound");
+        op_fail(op, ERR_CONFLICT, "cannot run pg_rewind while PostgreSQL is running");
         return;
     }
     if (op->host[0] == '\0') {
-        op_fail(op, ERR_NOT_FOUND, "no address of member %s is known", op->step.name);
+        op_fail(op, ERR_NOT_FOUND, "the address of member %s is unknown", op->step.name);
         return;
     }
     pg_ask_version(op, write_files); /* of what the files may hold */

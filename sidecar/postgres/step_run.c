@@ -121,8 +121,9 @@ static void with_version(struct pg_op *op)
     }
     op->pg->binary_version = 0; /* asked again: a person updates it now */
     op_fail(op, ERR_REFUSED,
-            "PostgreSQL %d.%d may acknowledge commits before it obeys synchronous_standby_names:"
-            " update it to a release of May 2025 or later, or set synchronous_mode to off",
+            "PostgreSQL %d.%d may acknowledge commits before it applies "
+            "synchronous_standby_names; update it to a release of May 2025 or later, "
+            "or set synchronous_mode to off",
             version / 10000, version % 10000);
 }
 
@@ -164,8 +165,8 @@ static void when_looked(struct pg_op *op)
     }
     if (look->found.dir.rewinding) {
         op_fail(op, ERR_INVALID,
-                "pg_rewind was interrupted and has left %s unusable: this member must be cloned "
-                "again",
+                "pg_rewind was interrupted and has left %s unusable; clone this member "
+                "again with \"pgvigilctl reinit\"",
                 op->pg->place.data);
         return;
     }
@@ -179,7 +180,7 @@ static bool may_start(struct pg_op *op)
         op->pg->writing = true; /* a look must not put the disk's role in place of the new one */
         return true;
     }
-    op_fail(op, ERR_CONFLICT, "Postgres runs already");
+    op_fail(op, ERR_CONFLICT, "PostgreSQL is already running");
     return false;
 }
 
@@ -199,7 +200,7 @@ void pg_start_standby(struct pg_op *op)
         memcpy(role->upstream_host, op->host, sizeof(role->upstream_host));
         role->upstream_port = op->port;
     } else if (op->step.name[0] != '\0') {
-        op_fail(op, ERR_NOT_FOUND, "no address of member %s is known", op->step.name);
+        op_fail(op, ERR_NOT_FOUND, "the address of member %s is unknown", op->step.name);
         *role = op->former;
         return;
     }

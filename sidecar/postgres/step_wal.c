@@ -29,11 +29,12 @@ static void after_reading(struct pg_op *op, const struct tool_result *result)
         return;
     }
     if (code == ERR_OK)
-        log_info(
-            "WAL: read from the latest checkpoint to %s, which the cluster has confirmed: whole",
-            lsn_format(op->confirmed, position));
+        log_info("WAL: verified from the latest checkpoint to the cluster's confirmed "
+                 "position %s",
+                 lsn_format(op->confirmed, position));
     else
-        log_warn("WAL: nothing proves that it reaches %s, which the cluster has confirmed: %s",
+        log_warn("WAL: could not verify that it reaches the cluster's confirmed position "
+                 "%s: %s",
                  lsn_format(op->confirmed, position), err.text);
     note(op, code == ERR_OK ? op->confirmed : LSN_NONE);
     op_done(op);
@@ -58,7 +59,9 @@ void pg_read_wal(struct pg_op *op)
     const struct controldata *control = &look->found.control;
     op->cleanup = give_up;
     if (op_guard(op)->child != GUARD_CHILD_NONE || !look->found.control_known) {
-        op_fail(op, ERR_CONFLICT, "Postgres runs, or its data directory is not looked at yet");
+        op_fail(op, ERR_CONFLICT,
+                "cannot verify WAL: PostgreSQL is running or pg_control has not been "
+                "read yet");
         return;
     }
     /* A checkpoint of the timeline before: files of two timelines would have to be read. */

@@ -346,7 +346,7 @@ static void on_next(void *arg)
         return;
     }
     struct err err = { .code = ERR_OK };
-    err_set(&err, ERR_TIMEOUT, "another tool ran for too long");
+    err_set(&err, ERR_TIMEOUT, "timed out waiting for another command to finish");
     source_arm_in(tools->next, 0);
     report(call, ERR_TIMEOUT, &err, 0, "");
 }
@@ -386,5 +386,5 @@ enum err_code tool_verdict(const struct tool_result *result, const char *program
         return err_set(err, ERR_INVALID, "%s: not found (postgresql.bin_dir)", program);
     last_words(result->output, words, sizeof(words));
     return err_set(err, ERR_SYSTEM, "%s: %s (exit status %d)", program,
-                   words[0] != '\0' ? words : "it says nothing", result->exit_code);
+                   words[0] != '\0' ? words : "no output", result->exit_code);
 }

@@ -402,7 +402,7 @@ END_TEST
 START_TEST(names)
 {
     ck_assert_str_eq(lease_verdict_name(LEASE_COUNTS), "counts");
-    ck_assert_str_eq(lease_verdict_name(LEASE_KEY_LOST), "key lost");
+    ck_assert_str_eq(lease_verdict_name(LEASE_KEY_LOST), "leader key lost");
 }
 END_TEST
 

@@ -189,9 +189,10 @@ START_TEST(parameters_of_the_file)
     be_configured_with(external, ", parameters: {work_mem: 8XB, work_memm: 8MB, jit: {a: 1}}", "");
     enum err_code code = settings_check(NULL, false, &report, &err);
     ck_assert_msg(code == ERR_OK, "%s", err.text);
-    ck_assert_ptr_nonnull(strstr(text_str(&report), "work_mem: left out: expected a number"));
-    ck_assert_ptr_nonnull(strstr(text_str(&report), "work_memm: left out: this version"));
-    ck_assert_ptr_nonnull(strstr(text_str(&report), "jit: ignored: expected a text"));
+    ck_assert_ptr_nonnull(strstr(text_str(&report), "work_mem: ignored: expected a number"));
+    ck_assert_ptr_nonnull(
+        strstr(text_str(&report), "work_memm: ignored: not recognized by this version"));
+    ck_assert_ptr_nonnull(strstr(text_str(&report), "jit: ignored: expected a string"));
     be_configured_with(external, ", parameters: [a]", "");
     ck_assert_int_eq(settings_check(NULL, false, &report, &err), ERR_INVALID);
     ck_assert_str_eq(err.text, "local file: postgresql.parameters: expected a mapping of keys to "
@@ -208,13 +209,13 @@ START_TEST(commands_that_fill_another_place)
         bool found;
     } rows[] = {
         { ", create_replica_methods: [r, basebackup], r: {command: restore, no_params: true}", "",
-          "postgresql.r.command: has to fill /data/pg.new/data, ", true },
+          "postgresql.r.command: must write to /data/pg.new/data, ", true },
         { "", "bootstrap: {method: r, r: {command: restore, no_params: true}}\n",
-          "bootstrap.r.command: has to fill /data/pg.new/data, ", true },
-        { "", "bootstrap: {method: r, r: {command: restore}}\n", "has to fill", false },
+          "bootstrap.r.command: must write to /data/pg.new/data, ", true },
+        { "", "bootstrap: {method: r, r: {command: restore}}\n", "must write to", false },
         { "", "bootstrap: {method: r, r: {command: restore /data/pg.new/data, no_params: true}}\n",
-          "has to fill", false },
-        { ", r: {command: restore, no_params: true}", "", "has to fill", false },
+          "must write to", false },
+        { ", r: {command: restore, no_params: true}", "", "must write to", false },
         { ", create_replica_methods: [r], r: {keep_data: true, no_leader: true}", "",
           "postgresql.r.keep_data: has no effect", true },
         { ", create_replica_methods: [r], r: {keep_data: true, no_leader: true}", "",

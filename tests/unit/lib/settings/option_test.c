@@ -185,10 +185,10 @@ static const struct {
     { TEXT, "5", "5", NULL },
     { TEXT, "1.5", "1.5", NULL },
     { TEXT, "null", "none", NULL },
-    { TEXT, "true", NULL, "expected a text (quote it), not true" },
-    { TEXT, "[]", NULL, "expected a text, not []" },
+    { TEXT, "true", NULL, "expected a string (quote it), not true" },
+    { TEXT, "[]", NULL, "expected a string, not []" },
     { SECRET, "\"geheim\"", "geheim", NULL },
-    { SECRET, "[\"geheim\"]", NULL, "expected a text (the value is not shown)" },
+    { SECRET, "[\"geheim\"]", NULL, "expected a string (the value is not shown)" },
     { SECRET, "null", "(none)", NULL },
     { TRUTH, "true", "true", NULL },
     { TRUTH, "false", "false", NULL },
@@ -210,7 +210,7 @@ static const struct {
     { NUMBER, "11", NULL, "11 is more than the maximum of 10" },
     { SECONDS, "90", "90", NULL },
     { SECONDS, "\"2min\"", "120", NULL },
-    { SECONDS, "\"2MB\"", NULL, "expected a time such as 10 or 30min" },
+    { SECONDS, "\"2MB\"", NULL, "expected a duration such as 10 or 30min" },
     { BYTES, "\"2kB\"", "2048", NULL },
     { BYTES, "-1", "-1", NULL },
     { BYTES, "\"2min\"", NULL, "expected a size such as 1048576 or 1MB" },
@@ -226,8 +226,8 @@ static const struct {
     { LIST, "[\"a\",5]", "[a] [5]", NULL },
     { LIST, "\"a, b ,,c\"", "[a] [b] [c]", NULL },
     { LIST, "\"\"", "", NULL },
-    { LIST, "[true]", NULL, "expected a text as item of the list, not true" },
-    { LIST, "{}", NULL, "expected a list of texts, not {}" },
+    { LIST, "[true]", NULL, "expected a string as list item, not true" },
+    { LIST, "{}", NULL, "expected a list of strings, not {}" },
     { LIST, "[1,2,3,4]", NULL, "more than 3 items" },
     { LINES, "\"host a b, c\\n local all\\n\"", "[host a b, c] [local all]", NULL },
     { ANY, "[1]", "[1]", NULL },
@@ -308,7 +308,7 @@ START_TEST(names_unknown_keys)
                      "edit-config)\n"
                      "f.yml: restapi.lsten: unknown, ignored\n"
                      "f.yml: etcd3: ignored: a section with keys is expected\n"
-                     "f.yml: watchdog: ignored: the guard does its work (docs/design.md part 3)\n"
+                     "f.yml: watchdog: ignored: pgvigil-guard fences the primary instead\n"
                      "f.yml: restapi.listen: unknown, ignored\n");
     text_clear(&warnings);
     option_check_unknown(option_table(), tree, OPTION_STORE, "config", &warnings);

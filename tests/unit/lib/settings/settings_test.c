@@ -81,7 +81,7 @@ START_TEST(not_built_is_said)
                                       "{}");
     ck_assert_ptr_nonnull(
         strstr(text_str(&warnings), "config: primary_stop_timeout: ignored: not"));
-    ck_assert_ptr_nonnull(strstr(text_str(&warnings), "config: slots: ignored: not built yet"));
+    ck_assert_ptr_nonnull(strstr(text_str(&warnings), "config: slots: ignored: not implemented"));
     ck_assert_ptr_nonnull(
         strstr(text_str(&warnings), "config: postgresql.pg_ctl_timeout: ignored"));
     settings_free(settings);
@@ -163,9 +163,9 @@ END_TEST
 static const struct {
     const char *store, *said;
 } bad[] = {
-    { "{\"ttl\":\"soon\"}", "config: ttl: expected a time such as 10 or 30min, not \"soon\"" },
+    { "{\"ttl\":\"soon\"}", "config: ttl: expected a duration such as 10 or 30min, not \"soon\"" },
     { "{\"ttl\":4000}", "config: ttl: 4000 is more than the maximum of 3600" },
-    { "{\"synchronous_mode\":\"quorum\"}", "quorum is not built yet" },
+    { "{\"synchronous_mode\":\"quorum\"}", "quorum is not implemented" },
     { "{\"synchronous_mode\":\"on\",\"postgresql\":{\"use_slots\":false}}",
       "needs postgresql.use_slots" },
     { "{\"synchronous_mode\":\"both\"}", "config: synchronous_mode: expected one of" },
@@ -205,7 +205,7 @@ START_TEST(unknown_settings)
               "{}");
     ck_assert_str_eq(text_str(&warnings),
                      "config: tll: unknown, ignored\n"
-                     "config: standby_cluster: ignored: not built yet\n"
+                     "config: standby_cluster: ignored: not implemented\n"
                      "config: name: ignored here: set it in the local file\n"
                      "config: postgresql.listen: ignored here: set it in the local file\n"
                      "config: postgresql.paremeters: unknown, ignored\n");

@@ -103,7 +103,7 @@ START_TEST(gives_up_without_the_word)
     ck_assert_int_eq(flock(fd, LOCK_EX), 0);
     ck_assert_int_eq(guard_client_kill_tree(lock_path, mono_add(clock_mono(), 50), &err),
                      ERR_TIMEOUT);
-    ck_assert_ptr_nonnull(strstr(err.text, "nobody who can be seen"));
+    ck_assert_ptr_nonnull(strstr(err.text, "not visible"));
     close(fd);
 }
 END_TEST

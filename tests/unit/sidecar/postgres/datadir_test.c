@@ -259,7 +259,7 @@ START_TEST(test_link)
     ck_assert_int_eq(symlink(real, place.data), 0);
     datadir_look(&place, &dir);
     ck_assert_int_eq(dir.dir, DATA_DIR_BROKEN);
-    ck_assert_ptr_nonnull(strstr(dir.trouble, "is a link"));
+    ck_assert_ptr_nonnull(strstr(dir.trouble, "is a symbolic link"));
 }
 END_TEST
 

@@ -94,13 +94,13 @@ START_TEST(test_held_replay)
     pg_node_open(&b, loop, usual); /* no look at the directory is due any more */
     await(&b, pg_node_is_streaming, "taken over");
     pg_node_sql(&b, "SELECT pg_wal_replay_pause()", value, sizeof(value));
-    await(&b, says, "paused, by a person");
+    await(&b, says, "pg_wal_replay_resume");
     restart_primary(raised);
     restart_primary(usual);
     ck_assert(!is_held(&b, NULL));
     pg_node_sql(&b, "SELECT pg_wal_replay_resume()", value, sizeof(value));
     await(&b, is_held, "held");
-    await(&b, says, "a restart takes them over");
+    await(&b, says, "a restart applies them");
     do_step(&b, STEP_STOP_FAST, "");
     await(&b, pg_node_is_down, "down");
     do_step(&b, STEP_START_STANDBY, "a");

@@ -289,9 +289,9 @@ static void cannot_reach(struct pg_node *node, const char *name, uint64_t cluste
 static void reach(void)
 {
     do_named(&a, STEP_REACH_LEADER, "b");
-    cannot_reach(&a, "b", 4711, ERR_REFUSED, "another cluster answers");
-    cannot_reach(&a, "c", 0, ERR_NOT_FOUND, "no address");
-    cannot_reach(&b, "a", 0, ERR_UNREACHABLE, "a does not answer as a primary");
+    cannot_reach(&a, "b", 4711, ERR_REFUSED, "another cluster");
+    cannot_reach(&a, "c", 0, ERR_NOT_FOUND, "address of member c");
+    cannot_reach(&b, "a", 0, ERR_UNREACHABLE, "could not connect to a as a primary");
 }
 
 /* A clean old primary follows; a diverged one is rewound first. */
@@ -569,7 +569,7 @@ START_TEST(test_nothing_after_the_guard)
     ck_assert(pg_node_wait(&d, is_connected, NULL, PATIENCE_MS));
     pg_node_look(&d, peers);
     ck_assert_int_eq(pg_node_step(&d, &step), ERR_UNREACHABLE);
-    ck_assert_msg(strstr(d.err.text, "is left alone") != NULL, "%s", d.err.text);
+    ck_assert_msg(strstr(d.err.text, "cannot modify") != NULL, "%s", d.err.text);
     ck_assert(file_exists(kept));
     pg_node_close(&d);
     loop_free(loop);
