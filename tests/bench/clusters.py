@@ -13,6 +13,7 @@ from lab.docker import docker
 PATRONI_IMAGE = "pgvigil/dev"
 PATRONI_HOME = "/var/lib/postgresql"
 PATRONI = r"python3? \S*/?patroni "
+GUARD = r"^\S*pgvigil-guard "
 SIDECAR = r"^\S*pgvigil-sidecar "   # not its supervisor, which has the same words behind --
 
 
@@ -124,11 +125,12 @@ class PatroniCluster(Cluster):
             return {"username": name, "password": PASSWORDS[name]}
         return {
             "scope": "demo", "namespace": "/service/", "name": node.name,
-            "restapi": {"listen": "0.0.0.0:8008", "connect_address": f"{node.ip}:8008"},
+            "restapi": {"listen": "0.0.0.0:8008", "connect_address": f"{node.ip}:8008",
+                        "request_queue_size": 128},  # its default of 5 drops connections of 8 clients
             "etcd3": {"hosts": ",".join(self.etcds.hosts)},
             "bootstrap": {
                 "dcs": {"ttl": self.ttl, "loop_wait": 1, "retry_timeout": 3, "maximum_lag_on_failover": 1048576,
-                        "synchronous_mode": True,
+                        "synchronous_mode": True, "primary_start_timeout": 0,
                         "postgresql": {"use_pg_rewind": True, "use_slots": True,
                                        "parameters": {"max_connections": 60}}},
                 "initdb": [{"encoding": "UTF8"}, "data-checksums"],
@@ -136,6 +138,7 @@ class PatroniCluster(Cluster):
             "postgresql": {
                 "listen": "0.0.0.0:5432", "connect_address": f"{node.ip}:5432",
                 "data_dir": f"{PATRONI_HOME}/bench", "bin_dir": BIN, "pgpass": "/tmp/pgpass",
+                "basebackup": {"checkpoint": "fast"},  # as ours for a small cluster
                 "authentication": {"superuser": account("postgres"), "replication": account("replicator"),
                                    "rewind": account("rewinder")},
                 "pg_hba": ["local all all scram-sha-256", "host all all 0.0.0.0/0 scram-sha-256",

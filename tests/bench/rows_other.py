@@ -2,11 +2,10 @@
 import os
 import re
 import socket
-import subprocess
 import threading
 import time
 
-from clusters import PATRONI, SIDECAR, etcd_requests, now, synchronous_on
+from clusters import GUARD, PATRONI, PATRONI_IMAGE, SIDECAR, etcd_requests, now, synchronous_on
 from lab.cluster import wait_for
 from lab.docker import docker
 
@@ -34,14 +33,20 @@ def cpu_of(pid):
 
 
 def managers(cluster, patroni):
-    """{node name: pid} of what manages Postgres. Patroni as PID 1 is a small reaper with the real one as its child."""
+    """{node name: pids} of what manages PostgreSQL: our sidecar with its guards and supervisor, or Patroni.
+    Patroni's reaper, which exists only when it is PID 1, is left out."""
     found = {}
     for node in cluster.nodes:
         pids = sorted(node.pids(PATRONI if patroni else SIDECAR))[-1 if patroni else 0:]
         if len(pids) != 1:
             raise OSError(f"{node}: {len(pids)} processes match")
-        found[node.name] = pids[0]
+        found[node.name] = pids + node.pids(GUARD)
     return found
+
+
+def total_memory(pids):
+    each = [memory_of(pid) for pid in pids]
+    return {name: sum(one[name] for one in each) for name in each[0]}
 
 
 def at_rest(cluster, patroni, wanted, span, each):
@@ -49,13 +54,13 @@ def at_rest(cluster, patroni, wanted, span, each):
     pids = managers(cluster, patroni)
 
     def look():
-        return now(), {n: cpu_of(p) for n, p in pids.items()}, etcd_requests(cluster)
+        return now(), {n: sum(map(cpu_of, p)) for n, p in pids.items()}, etcd_requests(cluster)
     before = look()
     for _ in range(wanted):
         time.sleep(span)
         after = look()
         seconds = after[0] - before[0]
-        each({"seconds": round(seconds, 2), "memory": {n: memory_of(p) for n, p in pids.items()},
+        each({"seconds": round(seconds, 2), "memory": {n: total_memory(p) for n, p in pids.items()},
               "cpu": {n: 100 * (after[1][n] - before[1][n]) / seconds for n in pids},
               "requests": {m: round(60 * (count - before[2].get(m, 0)) / seconds, 1)
                            for m, count in after[2].items() if count > before[2].get(m, 0)}})
@@ -65,29 +70,20 @@ def at_rest(cluster, patroni, wanted, span, each):
 # --- REST ---
 
 def sequential(node, count):
-    """Milliseconds of each of `count` requests, one after the other on one connection; a server that closes is
-    connected to anew, within the time of the request."""
-    request = f"GET /primary HTTP/1.1\r\nHost: {node.ip}:8008\r\n\r\n".encode()
+    """Milliseconds of each of `count` requests in sequence. Each has a new connection, as Patroni has no keep-alive."""
+    request = f"GET /primary HTTP/1.1\r\nHost: {node.ip}:8008\r\nConnection: close\r\n\r\n".encode()
     times = []
-    connection = None
     for _ in range(count):
         began = now()
-        if connection is None:
-            connection = socket.create_connection((node.ip, 8008), timeout=5)
-            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        connection.sendall(request)
-        keep = answer_read(connection)
-        times.append(1000 * (now() - began))
-        if not keep:
-            connection.close()
-            connection = None
-    if connection is not None:
-        connection.close()
+        with socket.create_connection((node.ip, 8008), timeout=5) as connection:
+            connection.sendall(request)
+            answer_read(connection)
+            times.append(1000 * (now() - began))
     return times
 
 
 def answer_read(connection):
-    """Reads one answer of status 200; false where the server ends the connection."""
+    """Reads one answer of status 200."""
     data = b""
     while b"\r\n\r\n" not in data:
         data += received(connection)
@@ -98,10 +94,9 @@ def answer_read(connection):
     if length is None:
         while connection.recv(65536):
             pass
-        return False
+        return
     while len(body) < int(length.group(1)):
         body += received(connection)
-    return head.startswith(b"HTTP/1.1") and not re.search(rb"(?im)^connection:\s*close", head)
 
 
 def received(connection):
@@ -112,14 +107,16 @@ def received(connection):
 
 
 def throughput(node, seconds):
-    """Requests per second of 8 connections."""
-    done = subprocess.run(["wrk", "-t", "1", "-c", "8", "-d", f"{seconds}s", f"http://{node.ip}:8008/primary"],
-                          capture_output=True, text=True, timeout=seconds + 30)
-    found = re.search(r"Requests/sec:\s+([\d.]+)", done.stdout)
-    bad = re.search(r"Non-2xx or 3xx responses: (\d+)", done.stdout)
-    if done.returncode != 0 or not found or bad:
-        raise OSError(f"wrk: {(done.stdout + done.stderr)[-400:]}")
-    return float(found.group(1))
+    """Requests per second of 8 clients that connect for each request, and the counts; any error fails the sample.
+    The clients get a new network namespace, so that earlier samples have not used up their ports."""
+    report = docker("run", "--rm", "--network", node.cluster.network, "--sysctl", "net.ipv4.ip_local_port_range=1024 65000",
+                    PATRONI_IMAGE, "wrk", "-t", "1", "-c", "8", "-d", f"{seconds}s", "--timeout", "1s",
+                    "-H", "Connection: close", f"http://{node.ip}:8008/primary")
+    errors = sum(map(int, re.findall(r"(?:connect|read|write|timeout|3xx responses:) (\d+)", report)))
+    if errors:
+        raise OSError(f"wrk: {errors} errors: {report[-400:]}")
+    return (float(re.search(r"Requests/sec:\s+([\d.]+)", report).group(1)),
+            {"requests": int(re.search(r"(\d+) requests in", report).group(1)), "errors": errors})
 
 
 # --- from nothing ---
