@@ -47,10 +47,11 @@ struct arguments arguments_parse(int argc, char **argv)
     if (optind < argc)
         args.file = argv[optind++];
     if (optind < argc) {
-        fprintf(stderr, "pgvigil-sidecar: %s: one file only\n", argv[optind]);
+        fprintf(stderr, "pgvigil-sidecar: too many command-line arguments (first is \"%s\")\n",
+                argv[optind]);
         args.mode = ARG_BAD;
     }
     if (args.mode == ARG_BAD)
-        fputs("pgvigil-sidecar --help tells more\n", stderr);
+        fputs("Try \"pgvigil-sidecar --help\" for more information.\n", stderr);
     return args;
 }

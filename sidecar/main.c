@@ -22,13 +22,14 @@
 
 static void print_help(void)
 {
-    puts("pgvigil-sidecar CONFIG.yml        keep the leader key and drive the local PostgreSQL\n"
-         "  --witness                       a vote and no data: no PostgreSQL here\n"
-         "  --check-config                  read and check CONFIG.yml, then end\n"
-         "  --print-rules                   the rules of the decision, in their order\n"
-         "  --print-options                 docs/configuration.md\n"
-         "  --replay VIEW.json              the rule and reason for a recorded view\n"
-         "  --version, --help\n");
+    puts(
+        "pgvigil-sidecar CONFIG.yml        manage the local PostgreSQL server as a cluster member\n"
+        "  --witness                       run as an etcd voter only, without PostgreSQL\n"
+        "  --check-config                  validate CONFIG.yml, then exit\n"
+        "  --print-rules                   list the decision rules in evaluation order\n"
+        "  --print-options                 print the configuration reference as Markdown\n"
+        "  --replay VIEW.json              print the decision for a recorded view\n"
+        "  --version, --help\n");
     settings_print_help(stdout);
 }
 
@@ -111,7 +112,7 @@ static int run(const struct arguments *args)
     struct loop *loop = loop_new();
     struct sidecar *sidecar;
     if (sidecar_new(loop, &options, config, &sidecar, &err) != ERR_OK) {
-        log_error("start: %s -> this process cannot run", err.text);
+        log_error("start: %s; exiting", err.text);
         loop_free(loop);
         free(who);
         return EXIT_FAILURE;
@@ -126,7 +127,7 @@ static int run(const struct arguments *args)
     int status = sidecar_exit_status(sidecar);
     sidecar_free(sidecar);
     loop_free(loop);
-    log_info("stop: ended");
+    log_info("stop: sidecar has shut down");
     log_open("", level, false);
     free(who);
     return status;

@@ -47,9 +47,9 @@ static bool clear_head(struct sidecar *sidecar, struct mono now)
     bool slept = sidecar->cycled_at.ms != 0 && gap_ms > 3 * SIDECAR_CALM_MS;
     sidecar->wall_offset_ms = offset_ms;
     if (slept)
-        log_warn(
-            "cycle: nothing ran here for %lld ms: this process, or its whole node, stood still",
-            (long long)gap_ms);
+        log_warn("cycle: the control loop did not run for %lld ms; this process or its node was "
+                 "stalled or suspended",
+                 (long long)gap_ms);
     return !jumped && !slept;
 }
 
@@ -100,7 +100,7 @@ static void drop_reinit(struct sidecar *sidecar)
     struct view *view = sidecar->view;
     if (!sidecar->orders.reinit || !view->lease.owns_key)
         return;
-    log_warn("reinit: this member leads now -> the order to clone it again is dropped");
+    log_warn("reinit: request canceled because this member is now the leader");
     sidecar->orders.reinit = view->orders.reinit = false;
 }
 
@@ -160,10 +160,11 @@ static void note_decision(struct sidecar *sidecar)
         same_rule && !due && text_equal_ignoring_numbers(sidecar->last_reason, decision->reason);
     (void)text_copy(sidecar->last_reason, sizeof(sidecar->last_reason), decision->reason);
     sidecar->last_said = !waits;
-    if (waits || (same_words && decision->action == ACT_WAIT))
-        log_debug("%s: %s -> %s", decision->rule, decision->reason, action_name(decision->action));
-    else
-        log_info("%s: %s -> %s", decision->rule, decision->reason, action_name(decision->action));
+    bool quiet = waits || (same_words && decision->action == ACT_WAIT);
+    const struct log_fields fields = { .rule = decision->rule,
+                                       .action = action_name(decision->action) };
+    log_with(quiet ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO, fields, "%s: %s (action: %s)", fields.rule,
+             decision->reason, fields.action);
     (void)text_copy(sidecar->last_rule, sizeof(sidecar->last_rule), decision->rule);
 }
 
@@ -219,17 +220,24 @@ static void learn_from_rewind(struct sidecar *sidecar, const struct runner_end *
         !end->completed && end->step.kind == STEP_REWIND && end->code != ERR_UNREACHABLE;
 }
 
-static void plan_ended(struct sidecar *sidecar, const struct runner_end *end)
+static void log_plan_end(const struct sidecar *sidecar, const struct runner_end *end)
 {
     int took = (int)mono_diff(sidecar->view->now, sidecar->plan_began);
-    if (end->completed)
-        log_info("plan: %s -> done in %d ms", action_name(end->action), took);
-    else if (end->dropped)
-        log_info("plan: %s put off at \"%s\": %s", action_name(end->action),
-                 step_name(end->step.kind), end->why);
-    else
-        log_warn("plan: %s stopped at \"%s\" after %d ms: %s -> deciding anew",
-                 action_name(end->action), step_name(end->step.kind), took, end->why);
+    struct log_fields fields = { .action = action_name(end->action), .outcome = "completed" };
+    if (end->completed) {
+        log_with(LOG_LEVEL_INFO, fields, "plan: %s completed in %d ms", fields.action, took);
+        return;
+    }
+    fields.step = step_name(end->step.kind);
+    fields.outcome = end->dropped ? "interrupted" : "failed";
+    log_with(end->dropped ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, fields,
+             "plan: %s %s at \"%s\" after %d ms: %s", fields.action, fields.outcome, fields.step,
+             took, end->why);
+}
+
+static void plan_ended(struct sidecar *sidecar, const struct runner_end *end)
+{
+    log_plan_end(sidecar, end);
     if (end->completed)
         sidecar->retry = (struct retry){ .action = ACT_WAIT };
     else if (!end->dropped)
@@ -344,7 +352,7 @@ static bool fenced(struct sidecar *sidecar)
 {
     if (!guard_client_status(sidecar->guard)->fenced)
         return false;
-    log_error("guard: another sidecar has taken it over -> this process ends");
+    log_error("guard: another sidecar has taken over the guard; exiting");
     sidecar->exit_status = EXIT_FAILURE;
     loop_stop(sidecar->loop);
     return true;
@@ -367,7 +375,8 @@ static void cycle_of_witness(struct sidecar *sidecar)
     cluster_fill(sidecar->cluster, view->now, &view->store);
     view->lease = *lease_keeper_lease(sidecar->keeper);
     sidecar->decision = (struct decision){ .action = ACT_WAIT, .rule = "witness" };
-    (void)snprintf(sidecar->decision.reason, LIMIT_REASON, "a vote and no data");
+    (void)snprintf(sidecar->decision.reason, LIMIT_REASON,
+                   "witness: votes in etcd and does not run PostgreSQL");
     sidecar_publish(sidecar);
     sidecar_api_fill(sidecar);
     if (sidecar->stopping &&
@@ -416,11 +425,11 @@ void sidecar_stop(struct sidecar *sidecar)
     bool node_stops =
         !sidecar->options.witness && guard_client_status(sidecar->guard)->stop_requested;
     if (!sidecar->options.witness && !own_guard && !node_stops) {
-        log_info("stop: asked to end, the guard goes on -> this process ends, Postgres does not");
+        log_info("stop: shutdown requested; the sidecar exits and leaves PostgreSQL to the guard");
         loop_stop(sidecar->loop);
         return;
     }
-    log_info("stop: asked to end -> stopping this node in order");
+    log_info("stop: shutdown requested; shutting down this member gracefully");
     sidecar->stopping = true;
     if (!sidecar->options.witness) /* from here on its budget runs (G2); handed over to, it ends */
         guard_stop(sidecar->guard, NULL, NULL);

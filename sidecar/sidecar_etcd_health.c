@@ -14,8 +14,8 @@ enum {
 };
 
 static const char no_space[] =
-    "failover impossible: etcd's database space is exceeded (NOSPACE): compact it, defragment it and "
-    "disarm the alarm";
+    "failover impossible: etcd's database space is exceeded (NOSPACE); run "
+    "\"etcdctl compact REVISION\", \"etcdctl defrag\" and \"etcdctl alarm disarm\"";
 
 static void on_status(void *arg, const struct etcd_status_result *result)
 {
@@ -31,7 +31,7 @@ static void on_status(void *arg, const struct etcd_status_result *result)
     if (full)
         log_error("etcd: %s", no_space);
     else
-        log_info("etcd: it has space again -> failover is possible");
+        log_info("etcd: the NOSPACE alarm is cleared; failover is possible again");
     sidecar_stale(sidecar);
 }
 

@@ -120,7 +120,8 @@ static void accept(struct sidecar *sidecar, const struct failsafe_ask *ask,
     struct memory *memory = &sidecar->memory;
     struct mono now = clock_mono(); /* not the loop's: the asker counts from before this */
     if (!mono_before(now, memory->promised_until))
-        log_warn("failsafe: %s goes on without etcd -> promised not to race for the ttl",
+        log_warn("failsafe: acknowledged %s as primary without etcd; not joining the leader "
+                 "race for one ttl",
                  ask->name);
     failsafe_promise(memory, now, ask, sidecar->view->policy.ttl_ms);
     char lsn[32];

@@ -38,7 +38,7 @@ static enum err_code make_folder(const char *path, struct err *err)
         if (slash != NULL)
             *slash = '\0';
         if (mkdir(part, 0700) != 0 && errno != EEXIST)
-            return err_errno(err, errno, "state_dir: cannot make the folder %s", part);
+            return err_errno(err, errno, "state_dir: could not create directory %s", part);
         if (slash == NULL)
             return ERR_OK;
         *slash = '/';
@@ -51,8 +51,7 @@ static enum err_code own_guard(const struct sidecar *sidecar, struct err *err)
     if (code != ERR_OK)
         return code;
     if (guard_client_listens(sidecar->guard_socket))
-        log_info("guard: one of a former process listens on %s -> going on with it",
-                 sidecar->guard_socket);
+        log_info("guard: reconnecting to the running guard at %s", sidecar->guard_socket);
     return ensure_guard(sidecar, err);
 }
 
@@ -85,9 +84,9 @@ static void mend_done(void *arg)
     struct guard_care *care = &sidecar->guard_care;
     care->job = source_free(care->job);
     if (care->code == ERR_OK)
-        log_info("guard: its whole tree is gone -> a new guard is started");
+        log_info("guard: all processes of the previous guard have exited; started a new guard");
     else
-        log_error("guard: %s -> trying again", care->err.text);
+        log_error("guard: could not replace the guard: %s; retrying", care->err.text);
     sidecar_stale(sidecar);
 }
 
@@ -109,7 +108,8 @@ static void seek_done(void *arg)
     struct guard_care *care = &sidecar->guard_care;
     care->job = source_free(care->job);
     if (care->code == ERR_OK && care->locks) {
-        log_info("guard: it has ended, and nothing holds %s -> Postgres is gone", care->lock);
+        log_info("guard: the guard has exited and no process holds %s; PostgreSQL is down",
+                 care->lock);
         guard_client_gone(sidecar->guard, care->losses);
     } else if (care->code == ERR_CONFLICT) {
         care->locks = true;
@@ -144,8 +144,10 @@ static bool is_wordless(struct sidecar *sidecar, const struct guard_status *stat
         care->silent_since = now;
     bool wordless = silent && mono_diff(now, care->silent_since) > WORDLESS_MS;
     if (wordless && !care->wordless)
-        log_warn("guard: %s -> the lease is not renewed before it says that Postgres is gone",
-                 status->connected ? "what it has killed does not end" : "it does not answer");
+        log_warn("guard: %s; suspending lease renewal until the guard confirms that PostgreSQL "
+                 "has exited",
+                 status->connected ? "PostgreSQL processes have not exited after SIGKILL"
+                                   : "the guard is not responding");
     care->wordless = wordless;
     return wordless;
 }
@@ -166,6 +168,7 @@ void sidecar_guard_mend(struct sidecar *sidecar)
         look_for_tree(sidecar, status);
     if (!lost || sidecar->guard_care.job != NULL)
         return;
-    log_error("guard: the guard has died -> killing what it started, then a new one");
+    log_error("guard: the guard exited unexpectedly; killing its child processes and "
+              "starting a new guard");
     sidecar->guard_care.job = loop_work(sidecar->loop, mend, mend_done, NULL, sidecar);
 }

@@ -20,7 +20,9 @@ static void memory_read(void *arg, enum err_code code, const struct store_memory
         sidecar->remembrance.known = *memory;
     } else {
         sidecar->remembrance.broken = true;
-        log_error("state: %s -> this node neither races nor starts as primary", err->text);
+        log_error("state: %s; this member cannot become primary. Repair the state file and "
+                  "restart the sidecar",
+                  err->text);
     }
     sidecar_urgent(sidecar);
 }
@@ -45,7 +47,9 @@ static void memory_written(void *arg, enum err_code code, const struct store_mem
         return;
     }
     if (rem->again.ms == 0) /* a volume that is full or read-only: said once */
-        log_error("state: %s -> this node neither races nor starts as primary", err->text);
+        log_error("state: %s; this member cannot become primary until the state file is written. "
+                  "Check that its volume is writable and not full",
+                  err->text);
     rem->again = mono_add(loop_now(sidecar->loop), REMEMBER_AGAIN_MS);
 }
 

@@ -121,7 +121,7 @@ static void say_takeover(struct sidecar *sidecar)
     if (sidecar->former_leader[0] == '\0')
         return;
     auto_text struct text text = text_new(LIMIT_LOG_LINE);
-    text_addf(&text, "%s is the primary now; before it was %s", sidecar->view->self,
+    text_addf(&text, "%s is now the primary, replacing %s", sidecar->view->self,
               sidecar->former_leader);
     publish_event(sidecar->publish, view_failover_due(sidecar->view) ? "switchover" : "failover",
                   text_str(&text));
@@ -138,10 +138,10 @@ static void say_role(struct sidecar *sidecar, bool leads)
         return;
     sidecar->primary_said = leads;
     if (!leads) {
-        log_info("role: not primary any more");
+        log_info("role: no longer primary");
         return;
     }
-    log_info("role: PRIMARY on timeline %u -> accepts writes", (unsigned)view->pg.timeline.tli);
+    log_info("role: primary on timeline %u, accepting writes", (unsigned)view->pg.timeline.tli);
     say_takeover(sidecar);
 }
 
@@ -160,11 +160,14 @@ static void say_one_copy(struct sidecar *sidecar, bool leads)
         return;
     sidecar->one_copy_said = one_copy;
     if (one_copy) {
-        log_warn("sync: no synchronous standby -> commits are acknowledged with ONE copy");
-        publish_event(sidecar->publish, "one-copy", "commits are acknowledged with one copy");
+        log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "one-copy" },
+                 "sync: no synchronous standby; new commits can be lost if this primary is lost");
+        publish_event(sidecar->publish, "one-copy",
+                      "no synchronous standby; new commits can be lost if this primary is lost");
     } else {
-        log_info("sync: a standby confirms each commit again");
-        publish_event(sidecar->publish, "two-copies", "a standby confirms each commit again");
+        log_with(LOG_LEVEL_INFO, (struct log_fields){ .event = "two-copies" },
+                 "sync: synchronous replication is active again");
+        publish_event(sidecar->publish, "two-copies", "synchronous replication is active again");
     }
 }
 
@@ -183,7 +186,9 @@ static void say_refused(struct sidecar *sidecar)
     if (sidecar->refused_said || mono_diff(now, sidecar->refuses_since) < REFUSED_MS)
         return;
     sidecar->refused_said = true;
-    log_warn("promotion refused: %s -> a person has to decide", decision->reason);
+    log_with(LOG_LEVEL_WARN,
+             (struct log_fields){ .rule = decision->rule, .event = "promotion-refused" },
+             "promotion refused, manual intervention may be required: %s", decision->reason);
     publish_event(sidecar->publish, "promotion-refused", decision->reason);
 }
 
@@ -197,14 +202,15 @@ static void say_collations(struct sidecar *sidecar)
     if (facts->collations[0] == '\0')
         return;
     auto_text struct text text = text_new(LIMIT_LOG_LINE);
-    text_addf(
-        &text,
-        "this member sorts text by another version of the C library or ICU than the databases "
-        "were made with (%s): indexes on text may miss rows here",
-        facts->collations);
-    log_warn(
-        "collations: %s -> one image for all members, or REINDEX and REFRESH COLLATION VERSION",
-        text_str(&text));
+    text_addf(&text,
+              "collation version mismatch: this member's C library or ICU differs from the "
+              "one that the databases were created with (%s); indexes on text may miss rows "
+              "here",
+              facts->collations);
+    log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "collation-version" },
+             "collations: %s. Use the same image for all members, or run REINDEX and ALTER "
+             "DATABASE ... REFRESH COLLATION VERSION",
+             text_str(&text));
     publish_event(sidecar->publish, "collation-version", text_str(&text));
 }
 
@@ -235,12 +241,16 @@ static void announce_alarms(struct sidecar *sidecar)
         enum alarm_news news =
             alarm_news(&sidecar->alarm_history, &sidecar->alarms, code, sidecar->view->now);
         if (news == ALARM_NEWS_CLEARED)
-            log_info("alarm %s: cleared", alarm_name(code));
+            log_with(LOG_LEVEL_INFO,
+                     (struct log_fields){ .alarm = alarm_name(code), .outcome = "cleared" },
+                     "alarm %s: cleared", alarm_name(code));
         if (news != ALARM_NEWS_RAISED)
             continue;
         auto_text struct text text = text_new(LIMIT_LOG_LINE);
         text_addf(&text, "%s: %s", alarm_name(code), sidecar->alarms.message[code]);
-        log_warn("alarm %s", text_str(&text));
+        log_with(LOG_LEVEL_WARN,
+                 (struct log_fields){ .alarm = alarm_name(code), .outcome = "raised" }, "alarm %s",
+                 text_str(&text));
         publish_event(sidecar->publish, "alarm", text_str(&text));
     }
 }

@@ -20,17 +20,17 @@ static void use_config(struct sidecar *sidecar, struct config *config)
     struct err err;
     if (http_tls_reload(sidecar->etcd_tls, &err) != ERR_OK ||
         http_tls_reload(sidecar->peer_tls, &err) != ERR_OK)
-        log_error("reload: %s -> keeping the former certificates as a client", err.text);
+        log_error("reload: %s; keeping the previous client certificates", err.text);
     if (tags_from_json(config->tags, &tags, &err) == ERR_OK)
         sidecar->tags = tags;
     else
-        log_error("reload: %s -> keeping the former tags", err.text);
+        log_error("reload: %s; keeping the previous tags", err.text);
     sidecar->config = config;
     if (sidecar->postgres != NULL)
         postgres_config_changed(sidecar->postgres, config);
     control_store_set_config(sidecar->control_store, config, sidecar->peer_tls);
     if (sidecar_api_reload(sidecar, &err) != ERR_OK)
-        log_error("reload: %s -> REST keeps its former settings", err.text);
+        log_error("reload: %s; keeping the previous REST API settings", err.text);
     sidecar->settings_revision = 0; /* merged anew with the local file */
     if (sidecar->former_config == NULL)
         sidecar->former_config = former; /* parts that were built with it borrow from it */
@@ -46,25 +46,25 @@ void sidecar_reload(struct sidecar *sidecar)
     enum err_code code = config_load(sidecar->options.config_path, sidecar->options.witness, false,
                                      &config, &warnings, &err);
     if (code != ERR_OK) {
-        log_error("reload: %s -> keeping the former configuration", err.text);
+        log_error("reload: %s; keeping the previous configuration", err.text);
         return;
     }
     state_dir_keep(sidecar->config, config);
     const char *other = config_other_identity(sidecar->config, config);
     if (other != NULL) {
-        log_error(
-            "reload: %s has changed: a running sidecar keeps it, stop it first -> keeping the "
-            "former configuration",
-            other);
+        log_error("reload: %s cannot be changed while the sidecar is running; keeping the "
+                  "previous configuration",
+                  other);
         config_free(config);
         return;
     }
     log_warn_lines("reload", text_str(&warnings));
     if (config_needs_restart(sidecar->config, config))
-        log_warn("reload: pgvigil or etcd3 has changed -> takes effect when the sidecar restarts");
+        log_warn("reload: changes in the pgvigil and etcd3 sections take effect when the "
+                 "sidecar restarts");
     use_config(sidecar, config);
     sidecar->orders.reload = !sidecar->options.witness;
-    log_info("reload: configuration read again");
+    log_info("reload: configuration reloaded");
     sidecar_urgent(sidecar);
 }
 
@@ -72,7 +72,7 @@ void sidecar_reload(struct sidecar *sidecar)
 
 static void on_certificates(void *arg)
 {
-    log_info("certificates: their files have changed -> read again, PostgreSQL too");
+    log_info("certificates: files have changed; reloading the sidecar and PostgreSQL");
     sidecar_reload(arg);
 }
 
@@ -117,7 +117,8 @@ int sidecar_replay(const char *path)
         fprintf(stderr, "pgvigil-sidecar: %s: %s\n", path, err.text);
     } else {
         struct decision decision = decide(view);
-        printf("%s -> %s\n%s\n", decision.rule, action_name(decision.action), decision.reason);
+        printf("%s (action: %s)\n%s\n", decision.rule, action_name(decision.action),
+               decision.reason);
         status = EXIT_SUCCESS;
     }
     free(view);

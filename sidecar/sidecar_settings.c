@@ -39,7 +39,7 @@ static json_t *parse_config(const char *text, const char *what)
     json_t *config = NULL;
     struct err err;
     if (json_parse(text, strlen(text), what, &config, &err) != ERR_OK)
-        log_error("settings: %s -> keeping the former settings", err.text);
+        log_error("settings: %s; keeping the previous settings", err.text);
     return config;
 }
 
@@ -49,7 +49,7 @@ static json_t *without_quorum(json_t *config)
     const char *mode = json_string_value(json_object_get(config, "synchronous_mode"));
     if (mode == NULL || strcasecmp(mode, "quorum") != 0)
         return json_incref(config);
-    log_warn("settings: synchronous_mode: quorum is not built yet -> on");
+    log_warn("settings: synchronous_mode \"quorum\" is not implemented; using \"on\"");
     json_t *copy = json_copy(config);
     json_object_set_new(copy, "synchronous_mode", json_true());
     return copy;
@@ -68,23 +68,21 @@ static void use_config(struct sidecar *sidecar, json_t *config, const char *what
     struct settings *settings;
     struct err err;
     if (settings_new(built, sidecar->config, &settings, &warnings, &err) != ERR_OK) {
-        log_error("settings: %s -> keeping the former settings", err.text);
+        log_error("settings: %s; keeping the previous settings", err.text);
         return;
     }
     settings->config = json_incref(config);
     log_warn_lines("settings", text_str(&warnings));
-    log_info("settings: %s is new -> ttl %d s, synchronous_mode %s%s, pause %s", what,
+    log_info("settings: applied %s: ttl %d s, synchronous_mode %s%s, pause %s", what,
              (int)settings->ttl_s, settings->synchronous_mode == SYNC_ON ? "on" : "off",
              settings->synchronous_mode_strict ? " (strict)" : "", settings->pause ? "on" : "off");
     if (sidecar_follows_elsewhere(settings))
-        log_error(
-            "settings: standby_cluster: following another cluster is not built -> no member leads "
-            "while it is set");
+        log_error("settings: standby_cluster is not implemented; no member becomes leader while "
+                  "it is set. Remove it with \"pgvigilctl edit-config\"");
     if (settings->ttl_s < LIMITED_TTL_S && is_cpu_limited(sidecar))
-        log_warn(
-            "settings: ttl %d s in a container with a CPU limit: a renewal that is a moment late ends "
-            "the primary -> take 5 s, or the limit away",
-            (int)settings->ttl_s);
+        log_warn("settings: ttl is %d s and the container has a CPU limit; a delayed lease "
+                 "renewal can demote the primary. Set ttl to at least 5 s or remove the limit",
+                 (int)settings->ttl_s);
     use_settings(sidecar, settings);
 }
 
@@ -120,7 +118,7 @@ void sidecar_read_settings(struct sidecar *sidecar)
         config = parse_config(kept, what);
     } else if (store_is_lost(sidecar)) {
         sidecar->settings_revision = SETTINGS_KEPT;
-        what = "config without the lost etcd's pause";
+        what = "the previous config without pause (etcd lost its data)";
         config = json_copy(sidecar->settings->config);
     }
     if (config == NULL)

@@ -200,14 +200,14 @@ static enum err_code read_word(const struct field *field, void *at, const json_t
             *(int *)at = (int)i;
             return ERR_OK;
         }
-    return wrong(field, err, "a word of it");
+    return wrong(field, err, "a valid value");
 }
 
 static enum err_code read_text(const struct field *field, void *at, const json_t *value,
                                struct err *err)
 {
     if (!json_is_string(value))
-        return wrong(field, err, "a text");
+        return wrong(field, err, "a string");
     if (!text_copy(at, field->size, json_string_value(value)))
         return err_set(err, ERR_LIMIT, "%s: longer than %zu bytes", field->name, field->size - 1);
     return ERR_OK;
@@ -234,7 +234,7 @@ static enum err_code read_list(const struct field *field, char *base, const json
     if (!json_is_array(value))
         return wrong(field, err, "a list");
     if (n > field->max)
-        return err_set(err, ERR_LIMIT, "%s: more than %zu", field->name, field->max);
+        return err_set(err, ERR_LIMIT, "%s: more than %zu elements", field->name, field->max);
     for (size_t i = 0; i < n; i++) {
         void *element = base + field->offset + i * field->size;
         if (read_fields(field->fields, element, json_array_get(value, i), err) != ERR_OK)
@@ -286,7 +286,7 @@ static enum err_code read_field(const struct field *field, char *base, const jso
         return read_id(field, at, value, err);
     case FIELD_LSN:
         if (!json_is_string(value) || !lsn_parse(json_string_value(value), at))
-            return wrong(field, err, "a position");
+            return wrong(field, err, "an LSN");
         return ERR_OK;
     case FIELD_MONO:
         return read_mono(field, at, value, err);

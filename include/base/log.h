@@ -2,7 +2,7 @@
 /* The log: one line per event on standard error, never blocking the loop (design part 2: lines are
  * dropped and counted when the pipe is full).
  *
- * Line form: `2026-01-31T23:59:59.123Z LEVEL  rule: fact -> consequence key=value …`. Libraries log
+ * Line form: `2026-01-31T23:59:59.123Z LEVEL  member topic: fact; consequence`. Libraries log
  * at debug only; programs log decisions. No secret is ever an argument. */
 #include <stdbool.h>
 #include <stdint.h>
@@ -18,6 +18,20 @@ void log_debug(const char *format, ...) __attribute__((format(printf, 1, 2)));
 void log_info(const char *format, ...) __attribute__((format(printf, 1, 2)));
 void log_warn(const char *format, ...) __attribute__((format(printf, 1, 2)));
 void log_error(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
+/* Identifiers that a JSON line carries as keys of their own. NULL members are omitted. The text format
+ * shows only the message. */
+struct log_fields {
+    const char *rule;
+    const char *action;
+    const char *step;
+    const char *outcome; /* of a plan, step or alarm */
+    const char *alarm;   /* its code */
+    const char *event;   /* its kind */
+};
+
+void log_with(enum log_level level, struct log_fields fields, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 
 /* Warnings as the settings' readers collect them, a line each: "<what>: <line>" of every one. */
 void log_warn_lines(const char *what, const char *lines);

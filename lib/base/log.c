@@ -83,7 +83,29 @@ static size_t escape_json(char *to, size_t size, const char *from)
     return len;
 }
 
-static void log_line(enum log_level level, const char *format, va_list args)
+enum { FIELD_VALUE_MAX = 96, FIELDS_MAX = 768 };
+
+static void format_fields(char to[FIELDS_MAX], const struct log_fields *fields)
+{
+    const char *const pairs[][2] = {
+        { "rule", fields->rule },       { "action", fields->action }, { "step", fields->step },
+        { "outcome", fields->outcome }, { "alarm", fields->alarm },   { "event", fields->event },
+    };
+    enum { N_PAIRS = sizeof(pairs) / sizeof(pairs[0]) };
+    _Static_assert(FIELDS_MAX / N_PAIRS >= FIELD_VALUE_MAX + 32, "room for every key and value");
+    size_t len = 0;
+    to[0] = '\0';
+    for (size_t i = 0; i < N_PAIRS; i++) {
+        if (pairs[i][1] == NULL)
+            continue;
+        char value[FIELD_VALUE_MAX];
+        escape_json(value, sizeof(value), pairs[i][1]);
+        len += (size_t)snprintf(to + len, FIELDS_MAX - len, ",\"%s\":\"%s\"", pairs[i][0], value);
+    }
+}
+
+static void log_line(enum log_level level, const struct log_fields *fields, const char *format,
+                     va_list args)
 {
     if (level < logger.lowest)
         return;
@@ -100,9 +122,12 @@ static void log_line(enum log_level level, const char *format, va_list args)
     if (logger.json) {
         char escaped[LIMIT_LOG_LINE + 256];
         escape_json(escaped, sizeof(escaped), message);
-        len = snprintf(line, sizeof(line),
-                       "{\"time\":\"%sZ\",\"level\":\"%s\",\"member\":\"%s\",\"message\":\"%s\"}\n",
-                       at, level_names[level], logger.who, escaped);
+        char extra[FIELDS_MAX];
+        format_fields(extra, fields);
+        len =
+            snprintf(line, sizeof(line),
+                     "{\"time\":\"%sZ\",\"level\":\"%s\",\"member\":\"%s\",\"message\":\"%s\"%s}\n",
+                     at, level_names[level], logger.who, escaped, extra);
     } else {
         len = snprintf(line, sizeof(line), "%sZ %-5s %s %s\n", at, level_names[level], logger.who,
                        message);
@@ -116,7 +141,7 @@ static void log_line(enum log_level level, const char *format, va_list args)
     {                                                                                              \
         va_list args;                                                                              \
         va_start(args, format);                                                                    \
-        log_line(level, format, args);                                                             \
+        log_line(level, &(struct log_fields){ 0 }, format, args);                                  \
         va_end(args);                                                                              \
     }
 
@@ -124,6 +149,14 @@ LOG_FUNCTION(log_debug, LOG_LEVEL_DEBUG)
 LOG_FUNCTION(log_info, LOG_LEVEL_INFO)
 LOG_FUNCTION(log_warn, LOG_LEVEL_WARN)
 LOG_FUNCTION(log_error, LOG_LEVEL_ERROR)
+
+void log_with(enum log_level level, struct log_fields fields, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    log_line(level, &fields, format, args);
+    va_end(args);
+}
 
 void log_warn_lines(const char *what, const char *lines)
 {

@@ -103,7 +103,7 @@ static void on_done(void *arg, enum err_code code, const struct err *err, int64_
     if (code == ERR_OK)
         drop_first(events);
     else if (code != ERR_CONFLICT) /* another member took the slot: the next one, at once */
-        log_debug("events: %s", err->text);
+        log_debug("events: could not write to etcd: %s", err->text);
     events->txn = store_txn_free(events->txn);
     if (code == ERR_OK || code == ERR_CONFLICT)
         write_next(events);

@@ -95,8 +95,9 @@ static void note_end(struct failsafe_round *round)
         return;
     round->active = false;
     round->complaint[0] = '\0';
-    log_warn("failsafe: %s -> the lease counts again",
-             lease_holds(lease, clock_mono()) ? "etcd answers" : "it does not hold any more");
+    log_warn("failsafe: no longer active: %s", lease_holds(lease, clock_mono())
+                                                   ? "the lease was renewed in etcd"
+                                                   : "the leader lease is no longer valid");
 }
 
 static void arm(struct failsafe_round *round)
@@ -115,10 +116,10 @@ static void in_vain(struct failsafe_round *round, const struct question *questio
 {
     const char *name = round->list.members[question - round->questions].name;
     char text[LIMIT_REASON];
-    (void)snprintf(text, sizeof(text), "%s does not acknowledge us: %.*s", name,
+    (void)snprintf(text, sizeof(text), "%s did not acknowledge this primary: %.*s", name,
                    (int)(sizeof(text) / 2), why);
     if (strcmp(text, round->complaint) != 0)
-        log_warn("failsafe: %s -> asking again until the lease ends", text);
+        log_warn("failsafe: %s; retrying until the lease expires", text);
     (void)text_copy(round->complaint, sizeof(round->complaint), text);
     end_round(round);
     round->retry_at = mono_add(clock_mono(), round->ttl_ms / 16);
@@ -134,8 +135,8 @@ static void accepted_by_all(struct failsafe_round *round)
     lease_keeper_promised(round->spec.keeper, round->sent, round->ttl_ms);
     if (!round->active && lease_by_promise(lease_of(round))) {
         round->active = true;
-        log_warn("failsafe: etcd does not answer, and every member of /failsafe acknowledges us "
-                 "(%d) -> going on as primary",
+        log_warn("failsafe: etcd is unreachable; remaining primary because every member in "
+                 "/failsafe (%d) has acknowledged it",
                  (int)round->list.n);
     }
     arm(round);

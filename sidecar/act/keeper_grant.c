@@ -32,18 +32,16 @@ void keeper_note_grant(struct lease_keeper *keeper, int64_t granted_s)
     int64_t granted_ms = granted_s * 1000;
     int64_t floor_ms = granted_ms > keeper_wanted_ms(keeper) ? granted_ms : 0;
     if (floor_ms != 0 && floor_ms != keeper->floor_ms)
-        log_error(
-            "lease: etcd grants at least %d s where ttl is %d s (1.5 of its election timeouts) -> "
-            "a lost primary is replaced that much later: raise ttl or lower etcd's "
-            "--election-timeout",
-            (int)granted_s, (int)(keeper->spec.ttl_ms / 1000));
+        log_error("lease: etcd's minimum lease is %d s (1.5 election timeouts) but ttl is %d s, "
+                  "so failover takes longer; raise ttl or lower etcd's --election-timeout",
+                  (int)granted_s, (int)(keeper->spec.ttl_ms / 1000));
     keeper->floor_ms = floor_ms;
 }
 
 static void problem(struct lease_keeper *keeper, const char *text)
 {
     if (keeper->stats.problem[0] == '\0') /* the endpoints take turns: one of them is news enough */
-        log_warn("lease: no lease: %s -> asking again", text);
+        log_warn("lease: could not obtain a lease: %s; retrying", text);
     text_copy(keeper->stats.problem, sizeof(keeper->stats.problem), text);
     source_arm_in(keeper->timer, GRANT_RETRY_MS);
     source_trigger(keeper->changed);

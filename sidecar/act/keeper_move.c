@@ -34,7 +34,8 @@ static void on_moved(void *arg, enum err_code code, const struct err *err, int64
 {
     struct lease_keeper *keeper = arg;
     if (code != ERR_OK)
-        log_warn("lease: move to the new ttl: %s -> trying again", err->text);
+        log_warn("lease: could not move the leader key to a lease with the new ttl: %s; retrying",
+                 err->text);
     keeper->move.txn = store_txn_free(keeper->move.txn);
     if (code == ERR_OK) {
         moved(keeper, revision);

@@ -118,9 +118,10 @@ static void note_term(struct lease_keeper *keeper, uint64_t term)
     if (keeper->last_election_at.ms != INT64_MAX &&
         mono_diff(now, keeper->last_election_at) < keeper->spec.ttl_ms) {
         keeper->stats.elections_too_fast++;
-        log_warn("lease: etcd elected a raft leader twice within the ttl -> leases of lost nodes "
-                 "end later, failover takes longer term=%" PRIu64,
-                 term);
+        log_warn(
+            "lease: etcd elected a Raft leader twice within one ttl; each election extends "
+            "all leases and delays failover. Check etcd's disk and network latency. term=%" PRIu64,
+            term);
     }
     keeper->last_election_at = now;
 }
@@ -154,7 +155,9 @@ static void note_refusal(struct lease_keeper *keeper, const struct etcd_outcome 
 {
     bool refused = outcome->failure == ETCD_FAIL_LOGIN || outcome->failure == ETCD_FAIL_PERMISSION;
     if (refused && !keeper->refused)
-        log_error("lease: etcd refuses us: %s -> mend its user, password or role", outcome->error);
+        log_error("lease: etcd denied access: %s; check etcd3.username, etcd3.password and that "
+                  "user's role",
+                  outcome->error);
     keeper->refused = refused;
 }
 
@@ -186,7 +189,8 @@ void keeper_on_renewal(void *arg, const struct etcd_renewal_result *result)
         note_term(keeper, result->term_read);
         tell_cluster(keeper, sequence, result);
     } else {
-        log_debug("lease: renewal on endpoint %d: %s", sequence->endpoint, result->outcome.error);
+        log_debug("lease: renewal on endpoint %d failed: %s", sequence->endpoint,
+                  result->outcome.error);
     }
     sequence->renewal = etcd_renewal_free(sequence->renewal); /* `result` is gone with it */
     keeper_apply(keeper, sequence, &renewal);

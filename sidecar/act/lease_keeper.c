@@ -142,18 +142,18 @@ static void note_verdict(struct lease_keeper *keeper, enum lease_verdict verdict
     keeper->stats.counted += verdict == LEASE_COUNTS;
     keeper->stats.unanswered += verdict == LEASE_NO_ANSWER;
     if (news && verdict != LEASE_COUNTS && keeper->lease.id != 0) {
-        log_warn("lease: a renewal does not count: %s -> trying again until the lease ends",
+        log_warn("lease: renewal was not confirmed: %s; retrying until the lease expires",
                  lease_verdict_name(verdict));
         keeper->warned = true;
     } else if (verdict == LEASE_COUNTS && keeper->warned) {
-        log_info("lease: renewals count again");
+        log_info("lease: renewals are confirmed again");
         keeper->warned = false;
     }
 }
 
 static void lease_is_gone(struct lease_keeper *keeper)
 {
-    log_warn("lease: %llx is gone from the store -> asking for another one",
+    log_warn("lease: %llx has expired or was revoked; requesting a new lease",
              (unsigned long long)keeper->lease.id);
     lease_keeper_forget(keeper);
 }
@@ -179,7 +179,7 @@ void keeper_apply(struct lease_keeper *keeper, struct sequence *sequence,
         keeper_move_consider(keeper);
         return;
     case LEASE_KEY_LOST:
-        log_error("lease: the leader key is not ours any more -> it does not hold");
+        log_error("lease: this member no longer holds the leader key");
         round_end(keeper, sequence);
         source_arm_in(keeper->timer, 0); /* does the lease itself still live? */
         return;
@@ -225,7 +225,8 @@ static bool is_stalled(const struct lease_keeper *keeper, struct mono now)
 static void stall(struct lease_keeper *keeper)
 {
     if (!keeper->stats.stalled)
-        log_error("lease: no cycle and no local probe has completed for too long -> not renewed");
+        log_error("lease: the control loop or the local PostgreSQL probe has stalled; suspending "
+                  "lease renewal");
     keeper->stats.stalled = true;
     keeper_drop_sequences(keeper);
     source_trigger(keeper->changed);
@@ -262,7 +263,7 @@ void lease_keeper_alive(struct lease_keeper *keeper, struct mono now)
     keeper->alive_at = mono_max(keeper->alive_at, now);
     if (!keeper->stats.stalled)
         return;
-    log_warn("lease: the process is alive again -> renewed again");
+    log_warn("lease: the stall has ended; resuming lease renewal");
     keeper->stats.stalled = false;
     keeper->round_over = true;
     source_arm_in(keeper->timer, 0);

@@ -111,7 +111,7 @@ static void on_notice(void *arg, enum err_code code, const struct err *err, int6
     if (code == ERR_OK)
         notice->in_doubt = false;
     if (code != ERR_OK) {
-        log_debug("publish: %s: %s", notice->name, err->text);
+        log_debug("publish: could not write %s: %s", notice->name, err->text);
         if (code == ERR_NOT_FOUND)
             lease_keeper_missed(notice->publish->spec.keeper, notice->lease);
         wait_until(notice, mono_add(clock_mono(), RETRY_MS));

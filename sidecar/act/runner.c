@@ -111,7 +111,9 @@ void runner_start(struct runner *runner, const struct plan *plan, const struct v
     auto_text struct text steps = text_new(LIMIT_LOG_LINE);
     for (size_t i = 0; i < plan->n; i++)
         text_addf(&steps, "%s%s", i > 0 ? ", " : "", step_name(plan->steps[i].kind));
-    log_info("plan: %s -> %s", action_name(plan->action), text_str(&steps));
+    log_with(LOG_LEVEL_INFO,
+             (struct log_fields){ .action = action_name(plan->action), .outcome = "started" },
+             "plan: %s started (steps: %s)", action_name(plan->action), text_str(&steps));
     if (runner->spec.store != NULL)
         steps_store_begin(runner->spec.store, view);
     begin_step(runner, view);
@@ -139,7 +141,7 @@ static bool end_plan(struct runner *runner, struct runner_end *ret_end, enum err
 
 void runner_drop(struct runner *runner, struct runner_end *ret_end)
 {
-    err_set(&runner->failure, ERR_CANCELLED, "something more urgent came up");
+    err_set(&runner->failure, ERR_CANCELLED, "a more urgent action is required");
     (void)end_plan(runner, ret_end, ERR_CANCELLED);
 }
 
@@ -152,14 +154,14 @@ static enum outcome look(struct runner *runner, const struct view *view)
         return FAILED;
     enum await condition = step_await(view, step, &runner->memory);
     if (condition == AWAIT_FAILED) {
-        err_set(&runner->failure, ERR_REFUSED, "what it waits for cannot come any more");
+        err_set(&runner->failure, ERR_REFUSED, "the awaited condition can no longer be met");
         return FAILED;
     }
     if (condition == AWAIT_YES && runner->state == STEP_AWAITING)
         return SUCCEEDED;
     if (mono_before(view->now, runner->deadline))
         return GOES_ON;
-    err_set(&runner->failure, ERR_TIMEOUT, "not done within %d ms", (int)step->deadline_ms);
+    err_set(&runner->failure, ERR_TIMEOUT, "timed out after %d ms", (int)step->deadline_ms);
     return FAILED;
 }
 
@@ -167,14 +169,20 @@ static void log_step(const struct runner *runner, const struct view *view, bool 
 {
     const struct step *step = &runner->plan.steps[runner->at];
     int took_ms = (int)mono_diff(view->now, runner->step_began);
+    const struct log_fields fields = { .action = action_name(runner->plan.action),
+                                       .step = step_name(step->kind),
+                                       .outcome = failed ? "failed" : "completed" };
     if (!failed)
-        log_debug("step: %s -> done in %d ms", step_name(step->kind), took_ms);
+        log_with(LOG_LEVEL_DEBUG, fields, "step: %s completed in %d ms", step_name(step->kind),
+                 took_ms);
     else if (step->optional)
-        log_warn("step: %s after %d ms: %s -> going on without", step_name(step->kind), took_ms,
-                 runner->failure.text);
+        log_with(LOG_LEVEL_WARN, fields,
+                 "step: %s failed after %d ms: %s; continuing because the step is optional",
+                 step_name(step->kind), took_ms, runner->failure.text);
     else /* the end of the plan says so, too */
-        log_debug("step: %s after %d ms: %s -> plan \"%s\" ends here", step_name(step->kind),
-                  took_ms, runner->failure.text, action_name(runner->plan.action));
+        log_with(LOG_LEVEL_DEBUG, fields, "step: %s failed after %d ms: %s; aborting plan \"%s\"",
+                 step_name(step->kind), took_ms, runner->failure.text,
+                 action_name(runner->plan.action));
 }
 
 bool runner_cycle(struct runner *runner, const struct view *view, struct runner_end *ret_end)

@@ -61,7 +61,7 @@ static enum err_code on_success(struct store_op *op, int64_t revision, struct er
 {
     struct lease_keeper *keeper = op->steps->spec.keeper;
     if (op->kind == STEP_TAKE_KEY && !took(op, revision))
-        return err_set(err, ERR_CONFLICT, "our lease was lost meanwhile");
+        return err_set(err, ERR_CONFLICT, "the lease was lost while acquiring the leader key");
     if (op->kind == STEP_ADOPT_KEY) {
         op->adoption.mod_revision = revision;
         lease_keeper_adopted(keeper, &op->adoption);
@@ -80,7 +80,7 @@ static void on_revoked(void *arg, const struct etcd_lease_result *result)
     enum err_code code = result->outcome.code;
     struct err err = { .code = ERR_OK };
     if (code != ERR_OK && code != ERR_NOT_FOUND)
-        err_set(&err, code, "revoke lease: %s", result->outcome.error);
+        err_set(&err, code, "could not revoke the lease: %s", result->outcome.error);
     op->revoke = etcd_call_free(op->revoke);
     cluster_resync(op->steps->spec.cluster);
     finish(op, err.code, err.code == ERR_OK ? NULL : &err);

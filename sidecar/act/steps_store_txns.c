@@ -36,8 +36,9 @@ static void begin(struct store_op *op)
 
 static enum err_code need_key(const struct store_op *op, struct err *err)
 {
-    return lease_of(op)->owns_key ? ERR_OK
-                                  : err_set(err, ERR_REFUSED, "the leader key is not ours");
+    return lease_of(op)->owns_key
+               ? ERR_OK
+               : err_set(err, ERR_REFUSED, "this member does not hold the leader key");
 }
 
 enum mark { MARK_NONE, MARK_RELEASED, MARK_LIFTED };
@@ -101,7 +102,7 @@ static enum err_code create_initialize(struct store_op *op, const struct step_ca
     struct cluster_key key;
     (void)call;
     if (op->lease == 0)
-        return err_set(err, ERR_REFUSED, "no lease of our own yet");
+        return err_set(err, ERR_REFUSED, "this member has no etcd lease yet");
     if (cluster_get(op->steps->spec.cluster, "initialize", &key) && key.len == 0 &&
         key.lease == op->lease)
         return ERR_OK;
@@ -123,7 +124,8 @@ static enum err_code write_initialize(struct store_op *op, const struct step_cal
     if (exists && strcmp(key.value, id) == 0)
         return ERR_OK;
     if (exists && (key.len != 0 || key.lease != op->lease))
-        return err_set(err, ERR_CONFLICT, "another node makes, or has made, the cluster");
+        return err_set(err, ERR_CONFLICT,
+                       "another member is bootstrapping or has bootstrapped the cluster");
     begin(op);
     store_txn_expect(op->txn, "initialize", ETCD_CREATE_REVISION, key.create_revision);
     store_txn_put(op->txn, "initialize", id, 0);
@@ -150,7 +152,7 @@ static enum err_code write_config(struct store_op *op, const struct step_call *c
         return ERR_OK; /* a person was faster */
     auto_text struct text value = text_new(LIMIT_FILE);
     if (!spec->config(spec->arg, &value) || value.overflow)
-        return err_set(err, ERR_REFUSED, "there is nothing to write as first config");
+        return err_set(err, ERR_REFUSED, "could not build the initial dynamic configuration");
     begin(op);
     store_txn_expect(op->txn, "config", ETCD_CREATE_REVISION, 0);
     store_txn_put(op->txn, "config", text_str(&value), 0);
@@ -167,12 +169,12 @@ static enum err_code take_key(struct store_op *op, const struct step_call *call,
 {
     const struct store_view *store = &call->view->store;
     if (op->lease == 0)
-        return err_set(err, ERR_REFUSED, "no lease of our own yet");
+        return err_set(err, ERR_REFUSED, "this member has no etcd lease yet");
     bool anew = view_may_retake(call->view);
     if (lease_of(op)->owns_key && !anew)
-        return err_set(err, ERR_REFUSED, "the leader key is ours already");
+        return err_set(err, ERR_REFUSED, "this member already holds the leader key");
     if (!anew && !lease_may_take(&store->holder, op->lease))
-        return err_set(err, ERR_REFUSED, "the former holder's lease may still live");
+        return err_set(err, ERR_REFUSED, "the previous leader's lease may not have expired yet");
     int64_t config = call->memory->config_mod_revision != 0 ? call->memory->config_mod_revision
                                                             : store->config_mod_revision;
     begin(op);
@@ -198,9 +200,10 @@ static enum err_code adopt_key(struct store_op *op, const struct step_call *call
     const struct guard_view *guard = &call->view->guard;
     const struct lease *lease = lease_of(op);
     if (lease->owns_key && guard->tree_alive)
-        return err_set(err, ERR_REFUSED, "the leader key is ours already and Postgres runs");
+        return err_set(err, ERR_REFUSED,
+                       "this member already holds the leader key and PostgreSQL is running");
     if (!lease->owns_key && (guard->lease_id == 0 || !(guard->has_deadline || guard->lifted)))
-        return err_set(err, ERR_REFUSED, "the guard knows of no holding");
+        return err_set(err, ERR_REFUSED, "the guard has no leader lease to adopt");
     op->adoption = (struct lease_adoption){
         .lease_id = lease->owns_key ? lease->id : guard->lease_id,
         .create_revision = lease->owns_key ? lease->create_revision : guard->create_revision,
@@ -241,7 +244,7 @@ static enum err_code clear_lifted(struct store_op *op, const struct step_call *c
     if (!holder->exists || !holder->lifted)
         return ERR_OK;
     if (call->view->guard.lifted || (!leads && call->view->guard.tree_alive))
-        return err_set(err, ERR_REFUSED, "Postgres runs, or may run, without a deadline");
+        return err_set(err, ERR_REFUSED, "PostgreSQL may still be running with fencing suspended");
     begin(op);
     if (leads)
         expect_leadership(op);
@@ -280,7 +283,7 @@ static enum err_code revoke_lease(struct store_op *op, const struct step_call *c
 {
     const struct store_view *store = &call->view->store;
     if (op->lease == 0)
-        return err_set(err, ERR_REFUSED, "there is no lease");
+        return err_set(err, ERR_REFUSED, "this member has no lease");
     op->revokes = true;
     if (store->leader_exists || !store->holder.exists || store->holder.lease_id != op->lease ||
         store->holder.released)
@@ -370,9 +373,9 @@ static enum err_code write_data_id(struct store_op *op, const struct step_call *
     char id[32];
     char key[sizeof(KEY_DATA) + LIMIT_NAME];
     if (sync_names(&call->view->store.sync, self_of(op)))
-        return err_set(err, ERR_REFUSED, "/sync names this member: its data must stay");
+        return err_set(err, ERR_REFUSED, "cannot replace the data while /sync names this member");
     if (getrandom(&number, sizeof(number), GRND_NONBLOCK) != (ssize_t)sizeof(number))
-        return err_errno(err, errno, "random number");
+        return err_errno(err, errno, "could not generate a data ID");
     (void)snprintf(id, sizeof(id), "%016" PRIx64, number);
     (void)snprintf(key, sizeof(key), KEY_DATA "%s", self_of(op));
     begin(op);

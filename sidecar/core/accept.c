@@ -74,10 +74,12 @@ static bool stands_against(const struct store_view *store, const struct accept_a
     case LEADING_UNSAID:
         if (answer->known_dead)
             return false;
-        (void)snprintf(why, ACCEPT_WHY,
-                       "%s does not say whether its Postgres runs as primary: bring it back or see "
-                       "to it that its Postgres is down for good, then say so (--dead %s)",
-                       answer->name, answer->name);
+        (void)snprintf(
+            why, ACCEPT_WHY,
+            "could not determine whether %s is running as primary; make it reachable "
+            "again, or make sure that its PostgreSQL is permanently stopped and repeat the "
+            "command with --dead %s",
+            answer->name, answer->name);
         return true;
     case LEADING_LEASE:
     case LEADING_PROMISES:
@@ -89,8 +91,9 @@ static bool stands_against(const struct store_view *store, const struct accept_a
     if (seen_here(store, answer))
         return false;
     (void)snprintf(why, ACCEPT_WHY,
-                   "%s runs as primary%s and this etcd does not know it: a second primary would be "
-                   "made. Accept on %s, or stop its Postgres first",
+                   "%s is running as primary%s but is unknown to this etcd, so accepting here "
+                   "would create a second primary; run \"pgvigilctl accept %s\", or stop its "
+                   "PostgreSQL first",
                    answer->name,
                    answer->leading.by == LEADING_PROMISES      ? " (failsafe_mode)"
                    : answer->leading.by == LEADING_NO_DEADLINE ? " (pause)"

@@ -63,18 +63,30 @@ bool candidate_fit(const struct view *view, char ret_why[LIMIT_REASON])
     if (view->tags.nofailover && !asked_for)
         return not_fit(ret_why, "this member is tagged nofailover");
     if (store->recording)
-        return not_fit(ret_why, "the newest /sync is being written to this volume (S6)");
-    if (view_distrusts_store(view))
-        return not_fit(ret_why, "etcd is not the one that this volume knows, or was set back: a "
-                                "person must accept it (pgvigilctl accept)");
-    if (outside_sync(view) && !loss_accepted(view))
         return not_fit(ret_why,
-                       "/sync does not name this member: it may lack acknowledged commits");
+                       "waiting for the latest /sync revision to be saved to the state file");
+    if (view_distrusts_store(view))
+        return not_fit(
+            ret_why,
+            "etcd may have been replaced or restored, or this member's state file is "
+            "unusable (see the log); if etcd has changed, run \"pgvigilctl accept MEMBER\" "
+            "for the member with the newest data");
+    if (outside_sync(view) && !loss_accepted(view))
+        return not_fit(
+            ret_why,
+            "/sync does not name this member, so it may lack acknowledged commits; start a "
+            "member named there, or accept the loss with \"pgvigilctl failover\"");
     if (one_of_a_quorum(view) && !loss_accepted(view))
-        return not_fit(ret_why, "/sync is one of quorum commit: this member may lack acknowledged "
-                                "commits, its last leader has them");
+        return not_fit(
+            ret_why,
+            "/sync was written in quorum commit mode, so this member may lack acknowledged "
+            "commits; start the previous leader, or accept the loss with "
+            "\"pgvigilctl failover\"");
     if (!view_has_confirmed(view) && !loss_accepted(view))
-        return not_fit(ret_why, "this member lacks WAL that the cluster has confirmed");
+        return not_fit(
+            ret_why,
+            "this member lacks WAL that the cluster has confirmed; start a member that has "
+            "it, or accept the loss with \"pgvigilctl failover\"");
     return true;
 }
 
@@ -131,17 +143,17 @@ static bool race_against(const struct view *view, struct decision *decision)
             continue;
         if (!peer->asked) {
             decision->ask_peers = true;
-            return say(decision, ACT_WAIT, "nobody leads: asking %s for its position",
+            return say(decision, ACT_WAIT, "no leader: asking %s for its WAL position",
                        peer->member.name);
         }
         if (!peer->answered)
             continue; /* unreachable peers do not block */
         if (!peer->in_recovery)
-            return say(decision, ACT_WAIT, "nobody leads, but %s still runs as primary",
+            return say(decision, ACT_WAIT, "no leader, but %s is still running as primary",
                        peer->member.name);
         if (beaten_by(view, peer)) {
             decision->ask_peers = true;
-            return say(decision, ACT_WAIT, "nobody leads: %s is the better candidate",
+            return say(decision, ACT_WAIT, "no leader: %s is the better candidate",
                        peer->member.name);
         }
     }
@@ -168,11 +180,11 @@ static bool barred_by_lift(const struct view *view)
 static const char *hindrance(const struct view *view, char text[LIMIT_REASON])
 {
     if (view->lease.id == 0)
-        return "no lease of our own yet";
+        return "this member has no etcd lease yet";
     if (view->store.initialize == 0 && view->store.initialize_exists)
-        return "another node is making the cluster";
+        return "another member is bootstrapping the cluster";
     if (!lease_may_take(&view->store.holder, view->lease.id))
-        return "the former holder's lease may still live";
+        return "the previous leader's lease may not have expired yet";
     if (failsafe_bars(view, text))
         return text;
     return NULL;
@@ -182,13 +194,15 @@ static const char *hindrance(const struct view *view, char text[LIMIT_REASON])
 static const char *refusal(const struct view *view)
 {
     if (view->store.initialize == 0)
-        return "etcd knows no cluster. Start the member that was primary last; if it is lost for good, "
-               "accept this etcd here (pgvigilctl accept)";
+        return "the cluster is not initialized in etcd; start the member that was primary "
+               "last or, if it is permanently lost, run \"pgvigilctl accept MEMBER\" for this "
+               "member";
     if (barred_by_lift(view))
-        return "the last leader may run without a deadline and has not seen the pause end: once it "
-               "is known to be down, a failover to a named member (pgvigilctl failover) takes over";
+        return "the previous leader has not seen the pause end and may still be running "
+               "without fencing; make sure that it is down, then run "
+               "\"pgvigilctl failover --candidate MEMBER\"";
     if (too_far_behind(view))
-        return "this member is further behind than maximum_lag_on_failover";
+        return "this member lags more than maximum_lag_on_failover";
     return NULL;
 }
 
@@ -197,31 +211,33 @@ bool candidate_decide(const struct view *view, struct decision *decision)
     char why[LIMIT_REASON];
     if (view->policy.pause &&
         !asked_for_now(view)) /* L8: to the one that a person's failover names */
-        return say(decision, ACT_WAIT, "nobody leads: the cluster is paused");
+        return say(decision, ACT_WAIT,
+                   "no leader: the cluster is paused; run \"pgvigilctl resume\" to enable "
+                   "automatic failover");
     if (!candidate_fit(view, why)) {
         decision->refuses = !view->store.recording;
-        return say(decision, ACT_WAIT, "nobody leads: %s", why);
+        return say(decision, ACT_WAIT, "no leader: %s", why);
     }
     char text[LIMIT_REASON];
     const char *not_now = hindrance(view, text);
     if (not_now != NULL)
-        return say(decision, ACT_WAIT, "nobody leads: %s", not_now);
+        return say(decision, ACT_WAIT, "no leader: %s", not_now);
     const char *refused = refusal(view);
     decision->refuses = refused != NULL;
     if (refused != NULL)
-        return say(decision, ACT_WAIT, "nobody leads: %s", refused);
+        return say(decision, ACT_WAIT, "no leader: %s", refused);
     bool named = asked_for_now(view);
     const struct peer *other = preferred_other(view);
     if (other != NULL)
-        return say(decision, ACT_WAIT, "nobody leads: leaving it to %s, which was asked for",
+        return say(decision, ACT_WAIT, "no leader: waiting for %s, the requested candidate",
                    other->member.name);
     if (!named && race_against(view, decision))
         return true;
     decision->accepts_loss = named && (outside_sync(view) || !view_has_confirmed(view));
     if (decision->accepts_loss)
         return say(decision, ACT_TAKE,
-                   "nobody leads and a person asked for this member, ACCEPTING "
-                   "THE LOSS of what it lacks");
-    return say(decision, ACT_TAKE, "nobody leads and %s",
-               named ? "this member was asked for" : "no better candidate is known");
+                   "no leader and a manual failover to this member was requested; accepting the "
+                   "loss of any commits that it lacks");
+    return say(decision, ACT_TAKE, "no leader and %s",
+               named ? "this member is the requested candidate" : "no better candidate is known");
 }

@@ -7,34 +7,34 @@
 #include "sidecar/core/view.h"
 
 #define ACTIONS(X)                                                                                 \
-    X(WAIT, "wait")                /* nothing to do now */                                         \
-    X(FENCE, "fence")              /* kill Postgres at once */                                     \
-    X(DEMOTE, "demote")            /* read-only before the lease ends, key not released */         \
-    X(ADOPT, "adopt")              /* take over a running primary and its key (L5, L7) */          \
-    X(RETAKE, "take the key anew") /* a primary whose key is gone and nobody else's (L6, L8) */    \
-    X(LIFT, "lift the deadline")   /* L8: Postgres runs on whatever becomes of etcd */             \
-    X(UNLIFT, "end the lift")      /* L8: the pause is over, and seen to be by the leader */       \
-    X(ABANDON, "abandon")          /* give up a lease whose key is lost (L7) */                    \
-    X(CLAIM, "claim the cluster")  /* a store that knows none: our data are it */                  \
-    X(BOOTSTRAP, "bootstrap")      /* initdb and first start */                                    \
+    X(WAIT, "wait")                   /* nothing to do now */                                      \
+    X(FENCE, "fence")                 /* kill Postgres at once */                                  \
+    X(DEMOTE, "demote")               /* read-only before the lease ends, key not released */      \
+    X(ADOPT, "adopt")                 /* take over a running primary and its key (L5, L7) */       \
+    X(RETAKE, "reacquire leader key") /* a primary whose key is gone and nobody else's (L6, L8) */ \
+    X(LIFT, "suspend fencing")        /* L8: Postgres runs on whatever becomes of etcd */          \
+    X(UNLIFT, "resume fencing")       /* L8: the pause is over, and seen to be by the leader */    \
+    X(ABANDON, "abandon")             /* give up a lease whose key is lost (L7) */                 \
+    X(CLAIM, "claim the cluster")     /* a store that knows none: our data are it */               \
+    X(BOOTSTRAP, "bootstrap")         /* initdb and first start */                                 \
     X(FINISH_BOOTSTRAP, "finish bootstrap")                                                        \
     X(CLONE, "clone") /* base backup of the cluster */                                             \
     X(START_STANDBY, "start standby")                                                              \
     X(READ_WAL, "read WAL") /* does it reach what is confirmed? (S7) */                            \
     X(START_PRIMARY, "restart in place")                                                           \
-    X(RELEASE, "release")    /* Postgres is gone: hand the key on */                               \
-    X(TAKE, "take the key")  /* and promote */                                                     \
-    X(PROMOTE, "promote")    /* the key is ours, Postgres is a standby */                          \
-    X(HANDOVER, "hand over") /* switchover, or stop of a primary */                                \
-    X(LEAVE, "leave")        /* stop of a standby */                                               \
-    X(STOPPED, "stopped")    /* tell the guard that we are done */                                 \
-    X(FOLLOW, "follow")      /* stream from another leader */                                      \
+    X(RELEASE, "release")         /* Postgres is gone: hand the key on */                          \
+    X(TAKE, "acquire leader key") /* and promote */                                                \
+    X(PROMOTE, "promote")         /* the key is ours, Postgres is a standby */                     \
+    X(HANDOVER, "hand over")      /* switchover, or stop of a primary */                           \
+    X(LEAVE, "leave")             /* stop of a standby */                                          \
+    X(STOPPED, "stopped")         /* tell the guard that we are done */                            \
+    X(FOLLOW, "follow")           /* stream from another leader */                                 \
     X(REWIND, "rewind")                                                                            \
-    X(RECLONE, "clone again")     /* wipe what the configuration allows, clone */                  \
-    X(SYNC_SHRINK, "shrink sync") /* or align: /sync first, then the names (S2) */                 \
-    X(SYNC_GROW, "grow sync")                                                                      \
-    X(SYNC_WAKE, "ask for a new answer") /* of standbys that have what commits wait for (S5) */    \
-    X(SYNC_OFF, "end sync")              /* synchronous_mode went off: delete /sync */             \
+    X(RECLONE, "clone again")             /* wipe what the configuration allows, clone */          \
+    X(SYNC_SHRINK, "remove sync standby") /* or align: /sync first, then the names (S2) */         \
+    X(SYNC_GROW, "add sync standby")                                                               \
+    X(SYNC_WAKE, "request standby reply") /* of standbys that have what commits wait for (S5) */   \
+    X(SYNC_OFF, "disable sync")           /* synchronous_mode went off: delete /sync */            \
     X(CLEAR_FAILOVER, "clear failover request")                                                    \
     X(RESTART, "restart") /* a person asked */                                                     \
     X(BYPASS_ARCHIVE, "restart without restore_command")                                           \

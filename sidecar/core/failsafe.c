@@ -30,15 +30,16 @@ enum failsafe_answer failsafe_judge(const struct view *view, enum action running
                                     const struct failsafe_ask *ask, char ret_why[LIMIT_REASON])
 {
     if (ask->member[0] != '\0' && strcmp(ask->member, view->self) != 0)
-        return refuse(FAILSAFE_REFUSED, ret_why, "another member is asked for at this address");
+        return refuse(FAILSAFE_REFUSED, ret_why, "the request is addressed to another member");
     if (view->store.loaded && !view->policy.failsafe)
         return refuse(FAILSAFE_OFF, ret_why, "failsafe_mode is off");
     if (view->lease.owns_key || view_holds_lease(view) || view_is_primary(view) ||
         about_to_lead(running))
         return refuse(FAILSAFE_LEADING, ret_why, "Running as a leader");
     if (view->store.loaded && view->store.reachable && !leads(view, ask))
-        return refuse(FAILSAFE_REFUSED, ret_why,
-                      "etcd has a quorum here, and the leader key is not the asker's");
+        return refuse(
+            FAILSAFE_REFUSED, ret_why,
+            "etcd is reachable from this member, and the sender does not hold the leader key");
     return FAILSAFE_ACCEPTED;
 }
 
@@ -77,25 +78,27 @@ bool failsafe_bars(const struct view *view, char ret_why[LIMIT_REASON])
     if (!store->holder.exists || store->holder.released)
         return false;
     if (mono_before(view->now, view->memory.promised_until)) {
-        (void)snprintf(ret_why, LIMIT_REASON,
-                       "%s may go on without etcd (failsafe_mode): promised not to race for %d ms",
-                       view->memory.promised_to,
-                       (int)mono_diff(view->memory.promised_until, view->now));
+        (void)snprintf(
+            ret_why, LIMIT_REASON,
+            "%s may still be primary without etcd (failsafe_mode); not joining the leader "
+            "race for %d ms",
+            view->memory.promised_to, (int)mono_diff(view->memory.promised_until, view->now));
         return true;
     }
     if (store->failsafe.n == 0)
         return false;
     if (mono_before(view->now, quiet_until(view))) {
         (void)snprintf(ret_why, LIMIT_REASON,
-                       "this process has just started; a former one here may have promised not to "
-                       "race (failsafe_mode)");
+                       "the sidecar has just started; waiting until any earlier failsafe "
+                       "acknowledgement has expired (failsafe_mode)");
         return true;
     }
     if (!failsafe_leaves_out(view, view->self))
         return false;
     (void)snprintf(ret_why, LIMIT_REASON,
-                   "/failsafe does not name this member: the former leader may go on without it; a "
-                   "person deletes that key once all whom it names are lost for good");
+                   "/failsafe does not name this member, so the previous leader may still be "
+                   "primary; delete that etcd key only if all members named in it are permanently "
+                   "lost");
     return true;
 }
 

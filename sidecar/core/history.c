@@ -111,8 +111,8 @@ bool history_wal_missing(const struct view *view, struct decision *decision)
     text_into(decision->peer, view->store.leader);
     decision->keeps_data = !removes;
     return say(decision, ACT_RECLONE,
-               "%s does not have the WAL any more that comes next, and the configuration allows a "
-               "clone",
+               "%s no longer has the WAL that this member needs, and the configuration allows "
+               "a clone",
                view->store.leader);
 }
 
@@ -121,38 +121,43 @@ bool history_mend(const struct view *view, struct decision *decision, enum histo
     const char *fact = verdict == HISTORY_DIVERGED ? "has diverged from" : "may have diverged from";
     if (view->store.recording)
         return say(decision, ACT_WAIT,
-                   "our WAL %s that of %s; first the newest /sync is written to "
-                   "this volume (S6)",
+                   "the local timeline %s that of %s; waiting for the latest /sync revision to be "
+                   "saved to the state file",
                    fact, view->store.leader);
     /* S6: keys of yesterday may name a leader that lacks what only we have. */
     if (!view->store.same_cluster && !view->accept_restored)
         return say(decision, ACT_WAIT,
-                   "our WAL %s that of %s, but etcd is not the one that this "
-                   "volume knows: a person must accept it",
+                   "the local timeline %s that of %s, but etcd may have been replaced or "
+                   "restored; not rewinding until you run \"pgvigilctl accept MEMBER\" for this "
+                   "member, which discards its diverged commits",
                    fact, view->store.leader);
     text_into(decision->peer, view->store.leader);
     if (!leader_is_ready(view))
-        return say(decision, ACT_WAIT, "our WAL %s that of %s, which is not ready yet", fact,
-                   view->store.leader);
-    if (sync_names(&view->store.sync, view->self))
-        return say(decision, ACT_WAIT, "our WAL %s that of %s, but /sync still names this member",
+        return say(decision, ACT_WAIT, "the local timeline %s that of %s, which is not ready yet",
                    fact, view->store.leader);
+    if (sync_names(&view->store.sync, view->self))
+        return say(
+            decision, ACT_WAIT,
+            "the local timeline %s that of %s; waiting because /sync still names this member", fact,
+            view->store.leader);
     /* PostgreSQL's word on a pg_rewind that did not get to its end: take a new base backup. */
     bool failed = view->memory.rewind_failed || view->pg.rewinding;
     bool rewinds = view->policy.use_rewind && !failed;
     if (rewinds && rewind_is_too_early(view))
-        return say(decision, ACT_WAIT, "our WAL %s that of %s: pg_rewind waits for its checkpoint",
-                   fact, view->store.leader);
+        return say(
+            decision, ACT_WAIT,
+            "the local timeline %s that of %s; pg_rewind waits for a checkpoint on the leader",
+            fact, view->store.leader);
     if (rewinds)
-        return say(decision, ACT_REWIND, "our WAL %s that of %s", fact, view->store.leader);
+        return say(decision, ACT_REWIND, "the local timeline %s that of %s", fact,
+                   view->store.leader);
     const char *outcome = view->pg.rewinding ? "pg_rewind was interrupted" : "pg_rewind failed";
     if (failed && view->policy.clone_on_rewind_failure)
         return say(decision, ACT_RECLONE, "%s and the configuration allows a clone", outcome);
     if (!view->policy.use_rewind && view->policy.clone_on_divergence)
         return say(decision, ACT_RECLONE,
-                   "our WAL %s that of %s and the configuration allows a "
-                   "clone",
-                   fact, view->store.leader);
+                   "the local timeline %s that of %s, and the configuration allows a clone", fact,
+                   view->store.leader);
     const char *why = failed ? outcome : "use_pg_rewind is off";
     decision->keeps_data = failed && may_set_aside(view);
     if (decision->keeps_data)

@@ -18,12 +18,13 @@
     X(CLAIM, "claim the cluster")   /* as WRITE_INITIALIZE; where /sync names no leader it names \
                                                 us, alone: nobody else may race */ \
     X(WRITE_CONFIG, "write config") /* CAS absent */                                               \
-    X(TAKE_KEY, "take key")         /* L7, L8: CAS leader absent, holder record unchanged,\
+    X(TAKE_KEY, "acquire key")      /* L7, L8: CAS leader absent, holder record unchanged,\
                                                 /sync and config unchanged; writes holder record */        \
     X(ADOPT_KEY, "adopt key")       /* L7: CAS create_revision of the guard's cookie */            \
-    X(MARK_LIFTED, "mark the lift") /* L8: CAS leader, holder record, config; the record says  \
-                                                that the holder may run without a deadline */   \
-    X(CLEAR_LIFTED, "clear the lift's mark") /* L8: CAS leader, holder record */                   \
+    X(MARK_LIFTED,                                                                                 \
+      "record fencing suspension") /* L8: CAS leader, holder record, config; the record says  \
+                                                that the holder may run without a deadline */    \
+    X(CLEAR_LIFTED, "clear fencing suspension") /* L8: CAS leader, holder record */                \
     X(RELEASE_KEY, "release key")       /* L7: CAS create_ and mod_revision; marks the holder \
                                                 record; writes /failover for step.name if given.   \
                                                 From sending on nothing is held */    \
@@ -40,12 +41,12 @@
     /* --- guard --- */                                                                            \
     X(GUARD_DEADLINE, "guard deadline") /* the guard acknowledged a live deadline of this key \
                                                 after a renewal that counts (L4) */    \
-    X(GUARD_LIFT, "lift the guard's deadline") /* L8: told to, with this key's cookie; success: \
-                                                the guard says that it is lifted */  \
-    X(STOP_FAST, "fast stop")         /* told to; success: nothing of the tree runs (G1) */        \
-    X(KILL_TREE, "kill")              /* success: nothing of the tree runs (G1) */                 \
-    X(HANDED_OVER, "handed over")     /* the guard need not wait any longer (G2) */                \
-    X(START_STANDBY, "start standby") /* conf written, standby.signal, SSN empty; started */       \
+    X(GUARD_LIFT, "suspend guard deadline") /* L8: told to, with this key's cookie; success: \
+                                                the guard says that it is lifted */     \
+    X(STOP_FAST, "fast stop")               /* told to; success: nothing of the tree runs (G1) */  \
+    X(KILL_TREE, "kill")                    /* success: nothing of the tree runs (G1) */           \
+    X(HANDED_OVER, "handed over")           /* the guard need not wait any longer (G2) */          \
+    X(START_STANDBY, "start standby")       /* conf written, standby.signal, SSN empty; started */ \
     X(START_PRIMARY, "start primary") /* conf written with step.ssn and step.names on disk, \
                                                 no standby.signal; started under the cookie of     \
                                                 this key */      \
@@ -68,21 +69,21 @@
     X(PROMOTE, "pg_promote")                     /* sent */                                        \
     X(AWAIT_PRIMARY, "await primary")            /* not in recovery any more */                    \
     X(CHECKPOINT, "checkpoint")                                                                    \
-    X(PROBE_FREE, "see a commit not wait") /* S2: a probe commit at `on` returned */               \
-    X(SET_SSN, "set synchronous names")    /* kind and names of the step; on disk, then reload;  \
-                                                success: fsynced and the reload was sent */ \
-    X(AWAIT_SSN_SHOWN, "await names shown") /* a new session shows the value */                    \
-    X(PROBE_WAITS, "see a commit wait")  /* S2: a probe commit waits for SyncRep, and every    \
-                                                walsender is at sync_priority 0 */   \
-    X(READ_FLUSH, "read flush position") /* kept for AWAIT_SYNC of this plan */                    \
-    X(AWAIT_SYNC, "await sync")          /* S2: each name: exactly one walsender, holding its  \
-                                                slot, "sync", flushed past that position */   \
-    X(WAKE_WAITERS, "wake waiters")      /* commits that wait although they need not are looked \
+    X(PROBE_FREE, "verify commits do not wait") /* S2: a probe commit at `on` returned */          \
+    X(SET_SSN, "set synchronous names") /* kind and names of the step; on disk, then reload;  \
+                                                success: fsynced and the reload was sent */    \
+    X(AWAIT_SSN_SHOWN, "await synchronous names") /* a new session shows the value */              \
+    X(PROBE_WAITS, "verify commits wait") /* S2: a probe commit waits for SyncRep, and every    \
+                                                walsender is at sync_priority 0 */  \
+    X(READ_FLUSH, "read flush position")  /* kept for AWAIT_SYNC of this plan */                   \
+    X(AWAIT_SYNC, "await sync")           /* S2: each name: exactly one walsender, holding its  \
+                                                slot, "sync", flushed past that position */  \
+    X(WAKE_WAITERS, "wake waiters")       /* commits that wait although they need not are looked \
                                                 at again: a record is written once the names are  \
-                                                sync, and the answer to it releases them */  \
-    X(AWAIT_RECEIVED, "await standby")   /* step.name ("" any of step.names) has the shutdown  \
-                                                record of a clean stop */   \
-    X(WRITE_CONF, "write configuration") /* files rewritten where they differ */                   \
+                                                sync, and the answer to it releases them */ \
+    X(AWAIT_RECEIVED, "await standby")    /* step.name ("" any of step.names) has the shutdown  \
+                                                record of a clean stop */  \
+    X(WRITE_CONF, "write configuration")  /* files rewritten where they differ */                  \
     X(RELOAD, "reload")                                                                            \
     X(SLOTS, "member slots") /* created and dropped as the members say */
 

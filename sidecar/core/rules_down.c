@@ -42,7 +42,7 @@ bool rule_release_to_successor(const struct view *view, struct decision *decisio
     const struct peer *successor = view_ready_successor(view);
     if (successor == NULL)
         return false;
-    return say(decision, ACT_RELEASE, "Postgres is gone and %s is ready to take over",
+    return say(decision, ACT_RELEASE, "PostgreSQL is down and %s is ready to take over",
                successor->member.name);
 }
 
@@ -67,7 +67,8 @@ bool rule_read_wal(const struct view *view, struct decision *decision)
     if (!down_with_key(view) || !may_start(view) || !view_may_have_confirmed(view))
         return false;
     return say(decision, ACT_READ_WAL,
-               "before a restart in place: does our WAL reach what the cluster has confirmed?");
+               "checking that the local WAL reaches the cluster's confirmed position before a "
+               "restart in place");
 }
 
 bool rule_release_without_data(const struct view *view, struct decision *decision)
@@ -77,10 +78,11 @@ bool rule_release_without_data(const struct view *view, struct decision *decisio
     if (may_start(view) && view_has_confirmed(view))
         return false;
     if (view->pg.dir != DATA_DIR_VALID || view->pg.rewinding)
-        return say(decision, ACT_RELEASE, "we hold the key and have no usable data directory");
+        return say(decision, ACT_RELEASE,
+                   "this member holds the leader key but has no usable data directory");
     if (!view_has_confirmed(view))
-        return say(decision, ACT_RELEASE, "our data lacks what the cluster has confirmed (S7)");
-    return say(decision, ACT_RELEASE, "Postgres did not start, %u times in a row",
+        return say(decision, ACT_RELEASE, "this member lacks WAL that the cluster has confirmed");
+    return say(decision, ACT_RELEASE, "PostgreSQL did not start in %u consecutive attempts",
                view->pg.start_failures);
 }
 
@@ -90,22 +92,25 @@ bool rule_restart_in_place(const struct view *view, struct decision *decision)
     if (!down_with_key(view) || view->pg.dir != DATA_DIR_VALID)
         return false;
     if (!view->pg.was_primary && !view->pg.restoring)
-        return say(decision, ACT_START_STANDBY, "we hold the key and were not promoted yet");
+        return say(decision, ACT_START_STANDBY,
+                   "this member holds the leader key but has not been promoted yet");
     const struct peer *other = view_ready_successor(view);
     if (other != NULL)
         return say(decision, ACT_START_PRIMARY,
-                   "Postgres is gone, and %s may lack commits that it has acknowledged",
-                   other->member.name);
-    return say(decision, ACT_START_PRIMARY, "Postgres is gone and nobody else can take over");
+                   "PostgreSQL is down, and %s may lack acknowledged commits", other->member.name);
+    return say(decision, ACT_START_PRIMARY, "PostgreSQL is down and no other member can take over");
 }
 
 bool rule_data_broken(const struct view *view, struct decision *decision)
 {
     if (!down_without_key(view) || view->pg.dir != DATA_DIR_BROKEN)
         return false;
+    decision->needs_reinit = true;
     return say(decision, ACT_WAIT,
-               "the data directory is not usable: staying out; nothing is "
-               "deleted; see the log for what was found");
+               "the data directory is not usable, so PostgreSQL is not started; fix the cause "
+               "shown in the log or, if the data is damaged, run \"pgvigilctl reinit %s\" to "
+               "replace it",
+               view->self);
 }
 
 /* Another member whose data ended as a primary's, too; NULL: none that has said so. */
@@ -131,21 +136,22 @@ bool rule_claim(const struct view *view, struct decision *decision)
         return false;
     if (store->recording)
         return say(decision, ACT_WAIT,
-                   "etcd knows no cluster; its id is being written to this volume");
+                   "the cluster is not initialized in etcd; waiting for the etcd cluster ID to be "
+                   "saved to the state file");
     if (view_distrusts_store(view))
         return false; /* S6 */
     if (store->initialize_exists && store->initialize_lease != view->lease.id)
-        return say(decision, ACT_WAIT, "another node is making the cluster");
+        return say(decision, ACT_WAIT, "another member is bootstrapping the cluster");
     const char *other = view->orders.claim ? NULL : another_primary(store);
     if (other != NULL)
-        return say(
-            decision, ACT_WAIT,
-            "etcd knows no cluster, and the data of %s ended as a primary's, too: accept the "
-            "member whose data count",
-            other);
-    return say(decision, ACT_CLAIM, "etcd knows no cluster and %s",
-               was_primary ? "our data ended as a primary's"
-                           : "a person accepted it on this member");
+        return say(decision, ACT_WAIT,
+                   "the cluster is not initialized in etcd, and both this member and %s last ran "
+                   "as primary; run \"pgvigilctl accept MEMBER\" for the member whose data should "
+                   "be kept",
+                   other);
+    return say(decision, ACT_CLAIM, "the cluster is not initialized in etcd, and %s",
+               was_primary ? "this member last ran as primary"
+                           : "an administrator ran pgvigilctl accept for this member");
 }
 
 static bool empty(const struct view *view)
@@ -164,12 +170,14 @@ static bool somebody_has_data(const struct view *view, struct decision *decision
             who = store->peers[i].member.name;
     if (who[0] != '\0')
         return say(decision, ACT_WAIT,
-                   "etcd knows no cluster, but %s has a data directory: waiting until it leads",
+                   "the cluster is not initialized in etcd, but %s has a data directory; waiting "
+                   "for it to become leader",
                    who);
     if (store->unsaid[0] == '\0' || view->orders.claim)
         return false;
     return say(decision, ACT_WAIT,
-               "etcd knows no cluster; waiting for the word of %s, which may have data",
+               "the cluster is not initialized in etcd; waiting for %s to report whether it "
+               "has data",
                store->unsaid);
 }
 
@@ -193,11 +201,12 @@ bool rule_bootstrap(const struct view *view, struct decision *decision)
         return false;
     bool chosen = store->initialize_exists && store->initialize != 0;
     if (chosen && half_made(view))
-        return say(decision, ACT_BOOTSTRAP, "our data were chosen and wait to be put in place");
+        return say(decision, ACT_BOOTSTRAP,
+                   "resuming an interrupted bootstrap: the new data directory is not in place yet");
     if (chosen || !empty(view))
         return false;
     if (store->initialize_exists && store->initialize_lease != view->lease.id)
-        return say(decision, ACT_WAIT, "another node is making the cluster");
+        return say(decision, ACT_WAIT, "another member is bootstrapping the cluster");
     if (store->sync.exists || store->config_exists || view->lease.id == 0 ||
         (!store->same_cluster && !view->accept_restored))
         return false;
@@ -212,8 +221,7 @@ static bool wait_for_sync_to_drop_us(const struct view *view, struct decision *d
     if (!sync_names(&view->store.sync, view->self))
         return false;
     return say(decision, ACT_WAIT,
-               "/sync still names this member; it must be dropped there before "
-               "its data may be replaced");
+               "/sync still names this member; waiting for the leader to remove it before cloning");
 }
 
 bool rule_clone(const struct view *view, struct decision *decision)
@@ -224,7 +232,8 @@ bool rule_clone(const struct view *view, struct decision *decision)
     if (wait_for_sync_to_drop_us(view, decision))
         return true;
     text_into(decision->peer, view->store.leader);
-    return say(decision, ACT_CLONE, "the data directory is empty and %s leads", view->store.leader);
+    return say(decision, ACT_CLONE, "the data directory is empty and %s is the leader",
+               view->store.leader);
 }
 
 bool rule_empty_waits(const struct view *view, struct decision *decision)
@@ -237,8 +246,8 @@ bool rule_empty_waits(const struct view *view, struct decision *decision)
                    "connections",
                    view->store.leader);
     return say(decision, ACT_WAIT,
-               "the data directory is empty and nobody leads: waiting for a "
-               "member that has the cluster's data");
+               "the data directory is empty and there is no leader; waiting for a member that "
+               "has the cluster's data");
 }
 
 /* A person's order; the data goes only after /sync has let go of this member. */
@@ -247,7 +256,7 @@ bool rule_reinit(const struct view *view, struct decision *decision)
     if (!view->orders.reinit || view->lease.owns_key || !view_leader_is_primary(view))
         return false;
     text_into(decision->peer, view->store.leader);
-    return say(decision, ACT_RECLONE, "a person asked to clone this member again");
+    return say(decision, ACT_RECLONE, "reinitialization was requested");
 }
 
 /* Part 6: "compare the content of timeline histories and switch LSNs, not numbers; follow, or
@@ -257,8 +266,10 @@ bool rule_rewind_stopped(const struct view *view, struct decision *decision)
     if (!down_without_key(view) || view->pg.dir != DATA_DIR_VALID || !view_other_leads(view))
         return false;
     if (view->pg.was_primary && !view_leader_is_primary(view))
-        return say(decision, ACT_WAIT, "we were primary; waiting until %s is, to compare",
-                   view->store.leader);
+        return say(
+            decision, ACT_WAIT,
+            "this member was primary; waiting for %s to be promoted before comparing timelines",
+            view->store.leader);
     enum history_verdict verdict = history_against_leader(view);
     if (verdict == HISTORY_SAME)
         return false;
@@ -266,7 +277,7 @@ bool rule_rewind_stopped(const struct view *view, struct decision *decision)
         return false; /* a standby finds out by streaming */
     if (verdict == HISTORY_UNKNOWN && view->pg.clean_stop && !history_is_told(view) &&
         mono_diff(view->now, view->pg.state_since) < HISTORY_MS)
-        return say(decision, ACT_WAIT, "waiting for the history of %s, to compare",
+        return say(decision, ACT_WAIT, "waiting for the timeline history of %s",
                    view->store.leader);
     return history_mend(view, decision, verdict);
 }
@@ -281,7 +292,7 @@ bool rule_successor_comes(const struct view *view, struct decision *decision)
     const struct peer *successor = view_ready_successor(view);
     if (successor == NULL)
         return false;
-    return say(decision, ACT_WAIT, "we were primary; %s is about to take over",
+    return say(decision, ACT_WAIT, "this member was primary; %s is about to take over",
                successor->member.name);
 }
 
@@ -292,10 +303,11 @@ static bool restore_waits(const struct view *view, struct decision *decision)
         return false;
     if (view->store.initialize == 0)
         return say(decision, ACT_WAIT,
-                   "a restore was cut short here and etcd knows no cluster: once accepted "
-                   "(pgvigilctl accept) it goes on");
+                   "a restore was interrupted and the cluster is not initialized in etcd; run "
+                   "\"pgvigilctl accept %s\" to resume it",
+                   view->self);
     return say(decision, ACT_WAIT,
-               "a restore was cut short here: it goes on once the former holding has ended");
+               "a restore was interrupted; it resumes when the previous leader lease has expired");
 }
 
 bool rule_start_standby(const struct view *view, struct decision *decision)
@@ -306,15 +318,15 @@ bool rule_start_standby(const struct view *view, struct decision *decision)
         return true;
     if (view->pg.rewinding)
         return say(decision, ACT_WAIT,
-                   "pg_rewind was interrupted here: this data cannot be started; waiting for a "
-                   "leader to clone from");
+                   "pg_rewind was interrupted, so PostgreSQL cannot start from this data "
+                   "directory; waiting for a leader to clone from");
     if (view->pg.start_failures >= START_FAILURES_MAX &&
         mono_diff(view->now, view->pg.state_since) < view->policy.ttl_ms)
         return say(decision, ACT_WAIT,
-                   "Postgres did not start, %u times in a row: waiting before "
-                   "the next try; its log says why",
+                   "PostgreSQL did not start in %u consecutive attempts; waiting before the next "
+                   "one. See the server log for the cause",
                    view->pg.start_failures);
     text_into(decision->peer, view_other_leads(view) ? view->store.leader : "");
-    return say(decision, ACT_START_STANDBY, "Postgres is down; %s%s",
-               view_other_leads(view) ? "following " : "nobody leads", decision->peer);
+    return say(decision, ACT_START_STANDBY, "PostgreSQL is down; %s%s",
+               view_other_leads(view) ? "following " : "there is no leader", decision->peer);
 }

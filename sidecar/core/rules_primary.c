@@ -14,7 +14,7 @@ bool rule_finish_bootstrap(const struct view *view, struct decision *decision)
 {
     if (!leading(view) || (view->store.config_exists && view->store.initialize != 0))
         return false;
-    return say(decision, ACT_FINISH_BOOTSTRAP, "the cluster has no %s yet",
+    return say(decision, ACT_FINISH_BOOTSTRAP, "the /%s key does not exist in etcd yet",
                view->store.config_exists ? "initialize" : "config");
 }
 
@@ -25,11 +25,13 @@ bool rule_failover_request_done(const struct view *view, struct decision *decisi
     if (!leading(view) || !request->exists)
         return false;
     if (request->mod_revision < view->store.leader_create_revision)
-        return say(decision, ACT_CLEAR_FAILOVER, "the request is older than this leader");
+        return say(decision, ACT_CLEAR_FAILOVER,
+                   "the failover request predates the current leader");
     if (strcmp(request->candidate, view->self) == 0)
-        return say(decision, ACT_CLEAR_FAILOVER, "the request names the leader as candidate");
+        return say(decision, ACT_CLEAR_FAILOVER,
+                   "the failover request names the leader as candidate");
     if (request->leader[0] != '\0' && strcmp(request->leader, view->self) != 0)
-        return say(decision, ACT_CLEAR_FAILOVER, "the request names another leader");
+        return say(decision, ACT_CLEAR_FAILOVER, "the failover request names another leader");
     if (request->stale)
         return say(decision, ACT_CLEAR_FAILOVER, "the time of the scheduled switchover has passed");
     return false;
@@ -55,7 +57,7 @@ static const char *switchover_hindrance(const struct view *view, const struct pe
         !names_has(&view->store.sync.standbys, peer->member.name))
         return "is not a synchronous standby";
     if (!sync_in_force(&view->store.sync) && is_behind(view, peer->member.name))
-        return "does not stream or lags more than maximum_lag_on_failover";
+        return "is not streaming or lags more than maximum_lag_on_failover";
     return NULL;
 }
 
@@ -69,7 +71,8 @@ bool rule_switchover(const struct view *view, struct decision *decision)
     if (request->candidate[0] == '\0') {
         const struct peer *successor = view_ready_successor(view);
         if (successor == NULL)
-            return say(decision, ACT_CLEAR_FAILOVER, "switchover is not possible: nobody is ready");
+            return say(decision, ACT_CLEAR_FAILOVER,
+                       "switchover is not possible: no standby is ready");
         text_into(decision->peer, successor->member.name);
     } else {
         const char *why = switchover_hindrance(view, view_peer(view, request->candidate));
@@ -78,7 +81,7 @@ bool rule_switchover(const struct view *view, struct decision *decision)
                        request->candidate, why);
         text_into(decision->peer, request->candidate);
     }
-    return say(decision, ACT_HANDOVER, "switchover to %s was asked for", decision->peer);
+    return say(decision, ACT_HANDOVER, "switchover to %s was requested", decision->peer);
 }
 
 /* "off": /sync is deleted first, then our names go; a user's own take their place with the same write
@@ -113,7 +116,8 @@ bool rule_sync_shrink(const struct view *view, struct decision *decision)
         view->pg.ssn == SSN_NOBODY ||
         (view->pg.ssn == SSN_NAMES && names_covers(&view->pg.ssn_names, &sync->standbys));
     if (sync->standbys.n > 0 && !covered)
-        return say(decision, ACT_SYNC_SHRINK, "synchronous_standby_names does not cover /sync");
+        return say(decision, ACT_SYNC_SHRINK,
+                   "synchronous_standby_names does not include all standbys in /sync");
     char why[LIMIT_REASON];
     struct names keep = sync_keep(view, why);
     /* Strict mode keeps the last one and blocks (S5), unless somebody else can take its place. */
@@ -127,7 +131,7 @@ bool rule_sync_shrink(const struct view *view, struct decision *decision)
         names_match(view->pg.ssn_disk, &view->pg.ssn_disk_names, want, &sync->standbys))
         return false;
     decision->names = sync->standbys;
-    return say(decision, ACT_SYNC_SHRINK, "synchronous_standby_names does not agree with /sync");
+    return say(decision, ACT_SYNC_SHRINK, "synchronous_standby_names does not match /sync");
 }
 
 /* S5: PostgreSQL lets no commit go on for an answer that comes while the walsender catches up. A standby that
@@ -141,7 +145,7 @@ bool rule_sync_wake(const struct view *view, struct decision *decision)
         return false; /* they wait for somebody else: rule_sync_shrink */
     decision->names = view->store.sync.standbys;
     char list[LIMIT_REASON / 2];
-    return say(decision, ACT_SYNC_WAKE, "commits wait for WAL that is on %s already",
+    return say(decision, ACT_SYNC_WAKE, "commits are waiting for WAL that %s already confirmed",
                names_join(&decision->names, list, sizeof(list)));
 }
 
@@ -167,6 +171,6 @@ bool rule_settle(const struct view *view, struct decision *decision)
         view_fresh_primary(view))
         return false;
     return say(decision, ACT_SETTLE, "%s",
-               view->pg.slots_differ ? "member slots differ from the members"
+               view->pg.slots_differ ? "replication slots need updating"
                                      : "no checkpoint since the promotion");
 }

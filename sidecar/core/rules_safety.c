@@ -9,7 +9,8 @@ bool rule_guard_dead(const struct view *view, struct decision *decision)
 {
     if (!view->guard.dead || !view->guard.tree_alive)
         return false;
-    return say(decision, ACT_FENCE, "the guard is gone; what it started must not go on");
+    return say(decision, ACT_FENCE,
+               "the guard has exited; its PostgreSQL processes must be killed");
 }
 
 /* The guard's cookie and the key agree: the same holding, known to a process that is no more. */
@@ -37,12 +38,12 @@ bool rule_adopt(const struct view *view, struct decision *decision)
         if (!view_is_primary(view))
             return false;
         return say(decision, ACT_WAIT,
-                   "a primary of the former process runs under the guard's "
-                   "deadline; the store is not read yet");
+                   "the primary is still running after a sidecar restart; waiting for the cluster "
+                   "state from etcd");
     }
     if (!cookie_is_key(view))
         return false;
-    return say(decision, ACT_ADOPT, "the guard's cookie and the leader key agree");
+    return say(decision, ACT_ADOPT, "the guard is running PostgreSQL under the current leader key");
 }
 
 /* L6, L8: etcd may end our lease while it is away, and with it the key. Nobody else may take it, so that
@@ -53,10 +54,12 @@ bool rule_retake(const struct view *view, struct decision *decision)
         !view_may_retake(view))
         return false;
     if (view->lease.id == 0)
-        return say(decision, ACT_WAIT, "the leader key is gone; waiting for a lease to take it");
-    return say(decision, ACT_RETAKE, "the leader key is gone and nobody else may take it: %s",
-               view->guard.lifted ? "the last leader runs without a deadline"
-                                  : "every member of /failsafe has promised");
+        return say(decision, ACT_WAIT,
+                   "the leader key no longer exists; waiting for a lease to reacquire it");
+    return say(decision, ACT_RETAKE,
+               "the leader key no longer exists and no other member may acquire it: %s",
+               view->guard.lifted ? "fencing was suspended by a pause"
+                                  : "every member in /failsafe has acknowledged this primary");
 }
 
 /* The watch may show our key before the reply to our own taking. */
@@ -94,7 +97,7 @@ bool rule_primary_without_key(const struct view *view, struct decision *decision
         return false;
     if (view_holds_lease(view) && !was_replaced(view))
         return false;
-    return say(decision, ACT_FENCE, "running as primary without a lease that holds");
+    return say(decision, ACT_FENCE, "running as primary without a valid leader lease");
 }
 
 /* L2: "A primary that cannot renew starts an orderly demotion when less than margin + max(1 s,
@@ -106,7 +109,7 @@ bool rule_demote_before_expiry(const struct view *view, struct decision *decisio
     int64_t left_ms = lease_left_ms(&view->lease, view->now);
     if (left_ms >= lease_demote_ms(&view->lease, view->policy.cpu_limited))
         return false;
-    return say(decision, ACT_DEMOTE, "the lease could not be renewed, %d ms are left",
+    return say(decision, ACT_DEMOTE, "could not renew the leader lease, which expires in %d ms",
                (int)left_ms);
 }
 
@@ -132,13 +135,15 @@ bool rule_key_vanished(const struct view *view, struct decision *decision)
     if (!lost || view_may_retake(view) || !view->store.loaded || !view->store.reachable)
         return false;
     if ((view->lease.keyless || view->lease.lifted) && shows_our_try(view))
-        return say(decision, ACT_ABANDON, "the leader key was taken anew and nobody told us");
+        return say(decision, ACT_ABANDON,
+                   "the leader key was reacquired, but etcd's confirmation did not arrive");
     bool may_write = view_is_primary(view) || (view->guard.tree_alive && view->guard.has_deadline);
     if (may_write && !view->guard.connected)
         return false; /* nobody could carry it out, and the deadline needs nobody */
     if (may_write)
-        return say(decision, ACT_DEMOTE, "the leader key is not ours any more");
-    return say(decision, ACT_ABANDON, "the leader key is not ours any more and Postgres %s",
+        return say(decision, ACT_DEMOTE, "this member no longer holds the leader key");
+    return say(decision, ACT_ABANDON,
+               "this member no longer holds the leader key and PostgreSQL %s",
                view->guard.tree_alive ? "is a standby" : "is down");
 }
 
@@ -150,5 +155,5 @@ bool rule_holding_ran_out(const struct view *view, struct decision *decision)
         return false;
     if (view_is_primary(view) || !view->store.reachable)
         return false;
-    return say(decision, ACT_RELEASE, "our holding of the key has run out; it is given back");
+    return say(decision, ACT_RELEASE, "the leader lease was not renewed in time");
 }

@@ -17,7 +17,7 @@ bool rule_promote(const struct view *view, struct decision *decision)
     char why[LIMIT_REASON];
     if (!standby_up(view) || !view_self_leads(view) || !candidate_fit(view, why))
         return false;
-    return say(decision, ACT_PROMOTE, "we hold the key and are a standby");
+    return say(decision, ACT_PROMOTE, "this member holds the leader key and is still a standby");
 }
 
 bool rule_not_fit_to_lead(const struct view *view, struct decision *decision)
@@ -25,7 +25,8 @@ bool rule_not_fit_to_lead(const struct view *view, struct decision *decision)
     char why[LIMIT_REASON];
     if (!standby_up(view) || !view->lease.owns_key || candidate_fit(view, why))
         return false;
-    return say(decision, ACT_RELEASE, "we hold the key but must not lead: %s", why);
+    return say(decision, ACT_RELEASE, "this member holds the leader key but cannot be promoted: %s",
+               why);
 }
 
 /* One that waits for a restart could not promote: the restart comes first. */
@@ -58,10 +59,10 @@ bool rule_follow(const struct view *view, struct decision *decision)
         strcmp(view->pg.upstream, view->store.leader) == 0)
         return false;
     if (view_peer(view, view->store.leader) == NULL)
-        return say(decision, ACT_WAIT, "%s leads, but its member key is not there yet",
+        return say(decision, ACT_WAIT, "%s is the leader, but its member key does not exist yet",
                    view->store.leader);
     text_into(decision->peer, view->store.leader);
-    return say(decision, ACT_FOLLOW, "%s leads", view->store.leader);
+    return say(decision, ACT_FOLLOW, "%s is the leader", view->store.leader);
 }
 
 /* Asked for, or: the primary was restarted with higher settings than a standby can replay under. */
@@ -72,8 +73,9 @@ bool rule_restart(const struct view *view, struct decision *decision)
         return false;
     text_into(decision->peer, view_other_leads(view) ? view->store.leader : "");
     if (!view->orders.restart)
-        return say(decision, ACT_RESTART, "replay waits for settings as high as the primary's");
-    return say(decision, ACT_RESTART, "a person asked to restart Postgres");
+        return say(decision, ACT_RESTART,
+                   "recovery is paused because parameter settings are lower than on the primary");
+    return say(decision, ACT_RESTART, "a restart of PostgreSQL was requested");
 }
 
 bool rule_reload(const struct view *view, struct decision *decision)
@@ -82,8 +84,9 @@ bool rule_reload(const struct view *view, struct decision *decision)
     if (view->pg.state != PG_UP || !(view->orders.reload || pending))
         return false;
     return say(decision, ACT_RELOAD, "%s",
-               view->orders.reload ? "a person asked to reload"
-                                   : "the files are not what settings and role ask for");
+               view->orders.reload
+                   ? "a reload was requested"
+                   : "the configuration files do not match the current settings and role");
 }
 
 /* The rules for a stopped server start it again, and S7 is checked again before a promotion. */

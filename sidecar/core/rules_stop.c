@@ -9,8 +9,8 @@ bool rule_stop_primary(const struct view *view, struct decision *decision)
     if (!view->guard.stop_requested || !view_is_primary(view) || !view_holds_lease(view))
         return false;
     const struct peer *successor = view_ready_successor(view);
-    return say(decision, ACT_HANDOVER, "the node is to stop; %s%s",
-               successor != NULL ? "ready to take over: " : "nobody is ready to take over",
+    return say(decision, ACT_HANDOVER, "shutdown was requested; %s%s",
+               successor != NULL ? "ready to take over: " : "no standby is ready to take over",
                successor != NULL ? successor->member.name : "");
 }
 
@@ -19,14 +19,14 @@ bool rule_stop_standby(const struct view *view, struct decision *decision)
 {
     if (!view->guard.stop_requested || !view->guard.tree_alive)
         return false;
-    return say(decision, ACT_LEAVE, "the node is to stop");
+    return say(decision, ACT_LEAVE, "shutdown was requested");
 }
 
 bool rule_stop_release(const struct view *view, struct decision *decision)
 {
     if (!view->guard.stop_requested || !view->lease.owns_key)
         return false;
-    return say(decision, ACT_RELEASE, "the node is to stop and Postgres is down");
+    return say(decision, ACT_RELEASE, "shutdown was requested and PostgreSQL is down");
 }
 
 /* Who takes over writes to etcd before it is promoted: a raft leader that goes in that moment would cost it an
@@ -45,6 +45,8 @@ bool rule_stopped(const struct view *view, struct decision *decision)
     if (view->memory.handed_over)
         return say(decision, ACT_WAIT, "stopped");
     if (succession_is_new(view))
-        return say(decision, ACT_WAIT, "Postgres is down; clients may still be led here");
-    return say(decision, ACT_STOPPED, "Postgres is down and the key is not ours");
+        return say(decision, ACT_WAIT,
+                   "PostgreSQL is down; delaying exit while clients may still be routed here");
+    return say(decision, ACT_STOPPED,
+               "PostgreSQL is down and this member does not hold the leader key");
 }

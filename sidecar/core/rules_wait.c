@@ -19,21 +19,24 @@ bool rule_dizzy(const struct view *view, struct decision *decision)
 {
     if (view->clear_head)
         return false;
-    return say(decision, ACT_WAIT, "the process stood still or the clocks disagree: looking again");
+    return say(decision, ACT_WAIT,
+               "a process stall or clock jump was detected; refreshing state before acting");
 }
 
 bool rule_guard_away(const struct view *view, struct decision *decision)
 {
     if (view->guard.connected)
         return false;
-    return say(decision, ACT_WAIT, "no guard is connected (yet); its deadline protects the data");
+    return say(decision, ACT_WAIT,
+               "not connected to the guard; PostgreSQL cannot be started or stopped until it "
+               "responds");
 }
 
 bool rule_store_unread(const struct view *view, struct decision *decision)
 {
     if (view->store.loaded)
         return false;
-    return say(decision, ACT_WAIT, "etcd has not answered yet: nothing is known of the cluster");
+    return say(decision, ACT_WAIT, "etcd has not responded yet; the cluster state is unknown");
 }
 
 bool rule_store_away(const struct view *view, struct decision *decision)
@@ -42,16 +45,20 @@ bool rule_store_away(const struct view *view, struct decision *decision)
         return false;
     if (view_is_primary(view) && view->guard.lifted)
         return say(decision, ACT_WAIT,
-                   "etcd does not answer; the cluster is paused: primary without a deadline");
+                   "etcd is unreachable; remaining primary because the cluster is paused and "
+                   "fencing is suspended");
     if (view_is_primary(view) && mono_before(view->now, view->lease.promised_until))
         return say(decision, ACT_WAIT,
-                   "etcd does not answer; primary while every member of /failsafe acknowledges it");
+                   "etcd is unreachable; remaining primary while every member in /failsafe "
+                   "acknowledges it");
     if (view_is_primary(view))
-        return say(decision, ACT_WAIT,
-                   "etcd does not answer; primary until the lease ends, %d ms "
-                   "left",
-                   (int)lease_left_ms(&view->lease, view->now));
-    return say(decision, ACT_WAIT, "etcd does not answer (no quorum?): nothing is decided");
+        return say(
+            decision, ACT_WAIT,
+            "etcd is unreachable; remaining primary only while the lease is valid (%d ms left)",
+            (int)lease_left_ms(&view->lease, view->now));
+    return say(decision, ACT_WAIT,
+               "etcd is unreachable or has no quorum; this member cannot be promoted until it "
+               "responds");
 }
 
 static bool everybody_shows_pause(const struct view *view)
@@ -72,7 +79,8 @@ bool rule_lift(const struct view *view, struct decision *decision)
     if (view->guard.lifted || !everybody_shows_pause(view))
         return false;
     return say(decision, ACT_LIFT,
-               "every member shows the pause: Postgres runs on whatever becomes of etcd");
+               "every member has acknowledged the pause; the primary will keep running even "
+               "if etcd fails");
 }
 
 /* The one that ran without a deadline is down, and this is its data directory, or its very process. */
@@ -96,10 +104,11 @@ bool rule_lift_over(const struct view *view, struct decision *decision)
     if (!holder->exists || !holder->lifted || holder->released)
         return false;
     if (was_lifted_here(view))
-        return say(decision, ACT_UNLIFT, "what ran without a deadline is down");
+        return say(decision, ACT_UNLIFT, "the primary whose fencing was suspended is down");
     if (view->policy.pause || !view_self_leads(view))
         return false;
-    return say(decision, ACT_UNLIFT, "the pause is over: the lease counts again");
+    return say(decision, ACT_UNLIFT,
+               "the pause has ended; the primary requires a valid lease again");
 }
 
 /* What a person asked for goes through in pause, once it is due. A switchover includes that the former
@@ -119,8 +128,9 @@ bool rule_pause(const struct view *view, struct decision *decision)
     if (!view->policy.pause || view->pg.state == PG_UP || asked_for(view))
         return false;
     return say(decision, ACT_WAIT,
-               "the cluster is paused: nothing is started here before it ends, or before a person "
-               "asks for a restart");
+               "the cluster is paused, so PostgreSQL is not started automatically; run "
+               "\"pgvigilctl resume\" or \"pgvigilctl restart %s\"",
+               view->self);
 }
 
 /* Part 6: a wrong system identifier keeps out, says why, and deletes nothing. */
@@ -131,10 +141,13 @@ bool rule_foreign_system(const struct view *view, struct decision *decision)
         return false;
     if (view->pg.dir == DATA_DIR_FRESH)
         return false;
+    decision->needs_reinit = true;
     return say(decision, ACT_WAIT,
-               "the data directory belongs to another cluster (system identifier %llu, the "
-               "cluster's is %llu): staying out; reinit this member to replace its data",
-               (unsigned long long)view->pg.system_id, (unsigned long long)view->store.initialize);
+               "the data directory belongs to another cluster (system identifier %llu, "
+               "expected %llu), so this member cannot join; run \"pgvigilctl reinit %s\" to "
+               "replace its data",
+               (unsigned long long)view->pg.system_id, (unsigned long long)view->store.initialize,
+               view->self);
 }
 
 /* G1: nothing is decided about a tree that is on its way out until the guard says that it is gone. */
@@ -145,9 +158,9 @@ bool rule_stopping(const struct view *view, struct decision *decision)
     int64_t for_ms = mono_diff(view->now, view->pg.state_since);
     if (for_ms > STOPPING_MAX_MS)
         return say(decision, ACT_FENCE,
-                   "Postgres has been stopping for %d s: a backend does not end",
+                   "PostgreSQL has been stopping for %d s and its processes have not exited",
                    (int)(for_ms / 1000));
-    return say(decision, ACT_WAIT, "Postgres is stopping");
+    return say(decision, ACT_WAIT, "PostgreSQL is stopping");
 }
 
 /* A standby that is not consistent yet needs WAL that only the leader of now may have. */
@@ -164,16 +177,15 @@ static bool wal_is_missing(const struct view *view, struct decision *decision)
         return false;
     decision->needs_reinit = true;
     if (view->memory.clone_unproven)
-        return say(
-            decision, ACT_WAIT,
-            "%s has removed the WAL that comes after this member's clone; raise "
-            "max_slot_wal_keep_size or enlarge its volume, then run \"pgvigilctl reinit %s\"",
-            view->store.leader, view->self);
-    return say(
-        decision, ACT_WAIT,
-        "%s does not have the WAL any more that this member needs%s%s; run \"pgvigilctl reinit %s\"",
-        view->store.leader, view->pg.archive ? ", nor has the archive" : "",
-        history_room_note(view), view->self);
+        return say(decision, ACT_WAIT,
+                   "%s has removed WAL that this member's new clone needs; raise "
+                   "max_slot_wal_keep_size or enlarge its volume, then run "
+                   "\"pgvigilctl reinit %s\"",
+                   view->store.leader, view->self);
+    return say(decision, ACT_WAIT,
+               "%s no longer has the WAL that this member needs%s%s; run \"pgvigilctl reinit %s\"",
+               view->store.leader, view->pg.archive ? ", nor does the archive" : "",
+               history_room_note(view), view->self);
 }
 
 /* It would wait for ever for the WAL up to the end that pg_rewind, or a backup, says it must reach. */
@@ -211,7 +223,8 @@ bool rule_starting(const struct view *view, struct decision *decision)
                    (int)(for_ms / 1000), view_ready_successor(view)->member.name);
     if (starts_behind_another(view) && for_ms > STARTING_FOLLOW_MS) {
         text_into(decision->peer, view->store.leader);
-        return say(decision, ACT_FOLLOW, "a standby is starting without the leader %s",
+        return say(decision, ACT_FOLLOW,
+                   "the standby is starting but is not configured to follow leader %s",
                    view->store.leader);
     }
     if (reloads_without_session(view))
@@ -219,14 +232,14 @@ bool rule_starting(const struct view *view, struct decision *decision)
                    "the configuration changed while PostgreSQL cannot be queried");
     if (starts_in_vain(view, decision))
         return true;
-    return say(decision, ACT_WAIT, "Postgres is starting");
+    return say(decision, ACT_WAIT, "PostgreSQL is starting");
 }
 
 bool rule_data_unknown(const struct view *view, struct decision *decision)
 {
     if (view->guard.tree_alive || view->pg.dir != DATA_DIR_UNKNOWN)
         return false;
-    return say(decision, ACT_WAIT, "Postgres is down; looking at its data directory");
+    return say(decision, ACT_WAIT, "PostgreSQL is down; inspecting the data directory");
 }
 
 /* S5: "Acknowledging with one copy is visible at once"; strict mode blocks, and says so. */
@@ -239,13 +252,12 @@ static bool lead(const struct view *view, struct decision *decision)
                    "synchronous (synchronous_mode_strict)");
     const struct late *late = sync_late(view);
     if (view->pg.ssn != SSN_NAMES && late != NULL)
-        return say(
-            decision, ACT_WAIT,
-            "leading; commits are acknowledged with one copy: %s streams but did not confirm "
-            "in time (%u in a row); next try when it has flushed, else later",
-            late->name, late->times);
+        return say(decision, ACT_WAIT,
+                   "leading with no synchronous standby: %s is streaming but did not confirm WAL "
+                   "in time (%u in a row); retrying when it has flushed, or after a delay",
+                   late->name, late->times);
     if (view->pg.ssn != SSN_NAMES)
-        return say(decision, ACT_WAIT, "leading; commits are acknowledged with one copy");
+        return say(decision, ACT_WAIT, "leading with no synchronous standby");
     if (sync_keep(view, why).n < view->store.sync.standbys.n)
         return say(decision, ACT_WAIT,
                    "leading; no commit is acknowledged "

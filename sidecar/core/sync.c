@@ -60,20 +60,20 @@ static const char *leaves(const struct view *view, const char *name)
 {
     const struct peer *peer = view_peer(view, name);
     if (peer == NULL)
-        return "is not a member any more";
+        return "is no longer a member";
     if (peer->member.tags.nosync)
-        return "asked to leave";
+        return "is tagged nosync or asked to leave /sync";
     bool gone = view_walsender(view, name) == NULL;
     if (gone && stopped_in_order(peer))
         return "has stopped";
     if (gone && mono_diff(view->now, peer->walsender_gone) > SYNC_RETURN_MS)
-        return "closed its connection and did not return";
+        return "disconnected and did not reconnect";
     if (silent(view, peer))
-        return "has been silent for the ttl while commits wait";
+        return "has not confirmed WAL for one ttl while commits are waiting";
     if (lags(view, name))
-        return "lags more than maximum_lag_on_syncnode, and another can take its place";
+        return "lags more than maximum_lag_on_syncnode, and another standby can replace it";
     if (makes_room(view, peer))
-        return "could not take over, and another can take its place";
+        return "is not a failover candidate, and another standby can replace it";
     return NULL;
 }
 
@@ -85,7 +85,7 @@ struct names sync_keep(const struct view *view, char ret_why[LIMIT_REASON])
     for (size_t i = 0; i < now->n; i++) {
         const char *why = leaves(view, now->name[i]);
         if (why == NULL && (int)keep.n >= view->policy.sync_count)
-            why = "is one more than synchronous_node_count";
+            why = "exceeds synchronous_node_count";
         if (why == NULL)
             names_add(&keep, now->name[i]);
         else

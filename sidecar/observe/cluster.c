@@ -137,8 +137,9 @@ static void note_full(struct cluster *cluster)
 {
     bool full = etcd_table_full(&cluster->state->table);
     if (full && !cluster->full)
-        log_error("store: more than %d keys under %s -> it is not taken for read", LIMIT_KEYS,
-                  cluster->prefix);
+        log_error("etcd: more than %d keys under %s, so the cluster state cannot be loaded; "
+                  "delete unrelated keys under that prefix",
+                  LIMIT_KEYS, cluster->prefix);
     cluster->full = full;
 }
 
@@ -158,8 +159,7 @@ static void on_change(void *arg)
 static void on_forgotten(void *arg)
 {
     struct cluster *cluster = arg;
-    log_error("store: etcd is another cluster than before, or went back in time -> what was known "
-              "of it is forgotten");
+    log_error("etcd: cluster ID changed or revision decreased; discarding cached cluster state");
     cluster->read_once = false;
     cluster->gone_lease = 0;
     cluster->renewed_revision = 0;
@@ -180,8 +180,8 @@ static void on_question(void *arg, const struct etcd_lease_result *result)
                  result->outcome.header.revision >= cluster->asked_revision;
     if (gone && knows) {
         cluster->gone_lease = cluster->asked_lease;
-        log_info("store: lease %llx of the former holder is gone -> the key is free once its "
-                 "holding has ended",
+        log_info("etcd: lease %llx of the previous leader no longer exists; the leader key can "
+                 "be acquired once its last renewal has expired",
                  (unsigned long long)cluster->asked_lease);
         source_trigger(cluster->changed);
     } else {

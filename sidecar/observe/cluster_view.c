@@ -22,7 +22,9 @@
 static void complain(struct etcd_entry *entry, const struct err *err)
 {
     if (!entry->complained)
-        log_warn("store: key %s cannot be read: %s -> taken for the worst", entry->name, err->text);
+        log_warn("etcd: could not parse key %s: %s; assuming the most restrictive value until "
+                 "it is rewritten",
+                 entry->name, err->text);
     entry->complained = true;
 }
 

@@ -41,7 +41,7 @@ enum err_code peer_answer_parse(const char *bytes, size_t len, struct peer_answe
     if (code != ERR_OK)
         return code;
 
-    struct json_reader positions = { .object = xlog, .name = "answer: xlog" };
+    struct json_reader positions = { .object = xlog, .name = "response: xlog" };
     struct peer_answer answer = {
         .in_recovery = json_object_get(xlog, "location") == NULL,
         .timeline = timeline > 0 && timeline <= UINT32_MAX ? (uint32_t)timeline : 0,

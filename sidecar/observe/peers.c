@@ -103,7 +103,7 @@ static void on_answer(void *arg, const struct http_result *result)
         question->answer = answer;
     } else {
         question->vain = clock_mono();
-        log_debug("peer %s: no answer: %s", question->name, err.text);
+        log_debug("peer %s: status request failed: %s", question->name, err.text);
     }
     question->call = http_call_free(question->call); /* the body is gone with it */
     source_trigger(question->peers->changed);

@@ -88,8 +88,8 @@ START_TEST(the_key_is_taken_once)
     ck_assert(view->store.holder.exists && !view->store.holder.released);
     ck_assert_int_eq(view->store.holder.lease_id, lease_keeper_lease(a.keeper)->id);
     free(view);
-    STEP_FAILS(&b, STEP_TAKE_KEY, "", ERR_REFUSED, "may still live");
-    STEP_FAILS(&a, STEP_TAKE_KEY, "", ERR_REFUSED, "ours already");
+    STEP_FAILS(&b, STEP_TAKE_KEY, "", ERR_REFUSED, "may not have expired");
+    STEP_FAILS(&a, STEP_TAKE_KEY, "", ERR_REFUSED, "already holds");
 }
 END_TEST
 
@@ -163,7 +163,7 @@ START_TEST(an_unmarked_record_blocks_until_the_lease_is_gone)
     store_node_wait(&b, sees_no_leader, 500);
     run_for(loop, STORE_NODES_TTL_MS);
     ck_assert(!store_node_may_take(&b));
-    STEP_FAILS(&b, STEP_TAKE_KEY, "", ERR_REFUSED, "may still live");
+    STEP_FAILS(&b, STEP_TAKE_KEY, "", ERR_REFUSED, "may not have expired");
     int64_t id = lease_keeper_lease(a.keeper)->id;
     STEP_OK(&a, STEP_REVOKE_LEASE, "");            /* its Postgres is down */
     store_node_wait(&b, store_node_may_take, 200); /* the record is marked */
@@ -224,7 +224,7 @@ START_TEST(an_adoption_defeats_a_late_release)
     static struct store_node again;
     store_node_start(&again, &servers, "a", STORE_NODES_TTL_MS); /* the restarted sidecar */
     store_node_wait(&again, store_node_ready, 5000);
-    STEP_FAILS(&again, STEP_ADOPT_KEY, "", ERR_REFUSED, "no holding");
+    STEP_FAILS(&again, STEP_ADOPT_KEY, "", ERR_REFUSED, "no leader lease");
     again.guard = (struct guard_view){ .tree_alive = true,
                                        .has_deadline = true,
                                        .deadline = mono_add(clock_mono(), 2000),
@@ -264,7 +264,7 @@ START_TEST(our_own_key_is_adopted_anew)
 {
     take(&a);
     a.guard.tree_alive = true;
-    STEP_FAILS(&a, STEP_ADOPT_KEY, "", ERR_REFUSED, "Postgres runs");
+    STEP_FAILS(&a, STEP_ADOPT_KEY, "", ERR_REFUSED, "PostgreSQL is running");
     a.guard.tree_alive = false;
     int64_t before = lease_keeper_lease(a.keeper)->mod_revision;
     STEP_OK(&a, STEP_ADOPT_KEY, "");
@@ -285,7 +285,7 @@ START_TEST(sync_is_compared)
 {
     struct step step;
     names_one(&step, "b");
-    STEP_FAILS(&a, STEP_WRITE_SYNC, "", ERR_REFUSED, "not ours");
+    STEP_FAILS(&a, STEP_WRITE_SYNC, "", ERR_REFUSED, "does not hold");
     take(&a);
     STEP_OK(&a, STEP_WRITE_SYNC, "");
     ck_assert_str_eq(value(&a, "sync"), "{\"leader\":\"a\",\"quorum\":0,\"sync_standby\":null}");
@@ -399,12 +399,12 @@ static bool sees_no_lift(struct store_node *node)
  * the guard's deadline is back. */
 START_TEST(a_lift_is_marked)
 {
-    STEP_FAILS(&a, STEP_MARK_LIFTED, "", ERR_REFUSED, "not ours");
+    STEP_FAILS(&a, STEP_MARK_LIFTED, "", ERR_REFUSED, "does not hold");
     take(&a);
     STEP_OK(&a, STEP_MARK_LIFTED, "");
     store_node_wait(&b, sees_lift, 500);
     a.guard = (struct guard_view){ .connected = true, .tree_alive = true, .lifted = true };
-    STEP_FAILS(&a, STEP_CLEAR_LIFTED, "", ERR_REFUSED, "without a deadline");
+    STEP_FAILS(&a, STEP_CLEAR_LIFTED, "", ERR_REFUSED, "fencing");
     a.guard.lifted = false;
     STEP_OK(&a, STEP_CLEAR_LIFTED, "");
     store_node_wait(&b, sees_no_lift, 500);
@@ -450,8 +450,8 @@ START_TEST(one_node_initializes)
 {
     STEP_OK(&a, STEP_CREATE_INITIALIZE, "");
     STEP_OK(&a, STEP_CREATE_INITIALIZE, ""); /* idempotent */
-    STEP_FAILS(&b, STEP_CREATE_INITIALIZE, "", ERR_CONFLICT, "initialize is there already");
-    STEP_FAILS(&b, STEP_WRITE_INITIALIZE, "", ERR_CONFLICT, "another node");
+    STEP_FAILS(&b, STEP_CREATE_INITIALIZE, "", ERR_CONFLICT, "initialize already exists");
+    STEP_FAILS(&b, STEP_WRITE_INITIALIZE, "", ERR_CONFLICT, "another member");
     struct view *view = store_node_view(&b);
     ck_assert(view->store.initialize_exists);
     ck_assert_uint_eq(view->store.initialize, 0);
@@ -513,7 +513,7 @@ END_TEST
 
 START_TEST(history_is_written_by_the_leader)
 {
-    STEP_FAILS(&a, STEP_WRITE_HISTORY, "", ERR_REFUSED, "not ours");
+    STEP_FAILS(&a, STEP_WRITE_HISTORY, "", ERR_REFUSED, "does not hold");
     take(&a);
     STEP_OK(&a, STEP_WRITE_HISTORY, "");
     ck_assert_str_eq(value(&a, "history"), "[[1,100,\"no recovery target specified\"]]");

@@ -72,14 +72,15 @@ START_TEST(unseen_primary_refuses)
     view_of_leaderless(&view);
     view.store.same_cluster = false;
     judged(LEADING_NO, 0, NULL);
-    judged(LEADING_PROMISES, VIEW_KEY_REVISION, "b runs as primary (failsafe_mode)");
-    judged(LEADING_NO_DEADLINE, VIEW_KEY_REVISION, "b runs as primary (pause)");
-    judged(LEADING_LEASE, VIEW_KEY_REVISION, "Accept on b, or stop its Postgres first");
-    judged(LEADING_ENDING, 0, "b runs as primary and");
-    judged((enum leading_by)(LEADING_MAX + 1), 0, "b runs as primary and"); /* by whatever else */
+    judged(LEADING_PROMISES, VIEW_KEY_REVISION, "b is running as primary (failsafe_mode)");
+    judged(LEADING_NO_DEADLINE, VIEW_KEY_REVISION, "b is running as primary (pause)");
+    judged(LEADING_LEASE, VIEW_KEY_REVISION, "pgvigilctl accept b");
+    judged(LEADING_ENDING, 0, "b is running as primary but");
+    judged((enum leading_by)(LEADING_MAX + 1), 0,
+           "b is running as primary but"); /* by whatever else */
     view_of_standby(&view);
     view.store.leader[0] = 'd'; /* an etcd made anew counts from 1: the same revision, by chance */
-    judged(LEADING_LEASE, view.store.leader_create_revision, "does not know it");
+    judged(LEADING_LEASE, view.store.leader_create_revision, "unknown to this etcd");
 }
 END_TEST
 
@@ -89,17 +90,17 @@ START_TEST(leader_of_this_etcd_does_not)
     view_of_standby(&view);
     judged(LEADING_LEASE, view.store.leader_create_revision, NULL);
     judged(LEADING_ENDING, view.store.leader_create_revision, NULL);
-    judged(LEADING_LEASE, view.store.leader_create_revision + 1, "does not know it");
-    judged(LEADING_PROMISES, view.store.leader_create_revision, "does not know it");
-    judged(LEADING_NO_DEADLINE, view.store.leader_create_revision, "does not know it");
+    judged(LEADING_LEASE, view.store.leader_create_revision + 1, "unknown to this etcd");
+    judged(LEADING_PROMISES, view.store.leader_create_revision, "unknown to this etcd");
+    judged(LEADING_NO_DEADLINE, view.store.leader_create_revision, "unknown to this etcd");
     view.store.holder =
         (struct lease_holder){ .exists = true, .lease_id = 1, .lifted = true, .name = "b" };
     judged(LEADING_NO_DEADLINE, 0, NULL); /* L8: the mark bars everybody */
     view.store.holder.released = true;
-    judged(LEADING_NO_DEADLINE, 0, "does not know it");
+    judged(LEADING_NO_DEADLINE, 0, "unknown to this etcd");
     view.store.holder.released = false;
     view.store.holder.name[0] = 'd'; /* that mark goes when d has seen the pause end */
-    judged(LEADING_NO_DEADLINE, 0, "does not know it");
+    judged(LEADING_NO_DEADLINE, 0, "unknown to this etcd");
 }
 END_TEST
 
@@ -109,7 +110,7 @@ START_TEST(silence_refuses_until_a_person_knows)
     struct accept_answer answer = { "b", { LEADING_UNSAID, 0 }, false };
     char why[ACCEPT_WHY] = "";
     ck_assert(!accept_judge(&view, &answer, 1, why));
-    ck_assert_ptr_nonnull(strstr(why, "b does not say"));
+    ck_assert_ptr_nonnull(strstr(why, "whether b is running"));
     ck_assert_ptr_nonnull(strstr(why, "--dead b"));
     answer.known_dead = true;
     ck_assert(accept_judge(&view, &answer, 1, why));

@@ -212,7 +212,7 @@ START_TEST(only_in_the_known_store)
     expect_unfit(&view, "pgvigilctl accept");
     ck_assert(DECIDES(&view, "race", ACT_WAIT).refuses);
     view.store.recording = true; /* nothing for a person to do */
-    expect_unfit(&view, "the newest /sync is being written");
+    expect_unfit(&view, "saved to the state file");
     ck_assert(!DECIDES(&view, "race", ACT_WAIT).refuses);
     view.store.recording = false;
     view.accept_restored = true;
@@ -245,7 +245,7 @@ START_TEST(accepted_loss)
     view.store.failover.age_ms = VIEW_TTL_MS - 1;
     struct decision decision = DECIDES(&view, "race", ACT_TAKE);
     ck_assert(decision.accepts_loss);
-    SAYS(decision, "ACCEPTING THE LOSS");
+    SAYS(decision, "accepting the loss");
     view.store.sync.quorum = 1;
     DECIDES(&view, "race", ACT_TAKE);
 }
@@ -311,7 +311,7 @@ START_TEST(former_holder)
     struct view view;
     view_of_leaderless(&view);
     view.store.holder.released = false;
-    expect_wait(&view, "former holder's lease");
+    expect_wait(&view, "previous leader's lease");
     ck_assert(!DECIDES(&view, "race", ACT_WAIT).refuses);
     view.store.holder.lease_gone = true;
     DECIDES(&view, "race", ACT_TAKE);
@@ -320,7 +320,7 @@ END_TEST
 
 START_TEST(hindrances)
 {
-    static const char *const words[] = { "no lease of our own", "another node is making",
+    static const char *const words[] = { "no etcd lease", "another member is bootstrapping",
                                          "paused" };
     struct view view;
     view_of_leaderless(&view);
@@ -404,7 +404,7 @@ START_TEST(asks_rivals)
     SAYS(decision, "c is the better candidate");
     ck_assert(decision.ask_peers);
     c->in_recovery = false;
-    expect_wait(&view, "c still runs as primary");
+    expect_wait(&view, "c is still running as primary");
 }
 END_TEST
 
@@ -456,7 +456,7 @@ START_TEST(leaves_it_to_the_named)
     struct view view;
     named_other(&view);
     view.store.failover.age_ms = VIEW_TTL_MS;
-    expect_wait(&view, "leaving it to c");
+    expect_wait(&view, "waiting for c");
     view.store.failover.age_ms++;
     DECIDES(&view, "race", ACT_TAKE);
 }
@@ -498,7 +498,7 @@ START_TEST(named_without_sync)
     struct view view;
     without_sync(&view);
     view_ask_failover(&view, "b", "c");
-    expect_wait(&view, "leaving it to c");
+    expect_wait(&view, "waiting for c");
 }
 END_TEST
 
@@ -510,7 +510,7 @@ START_TEST(named_self)
     view_edit_peer(&view, "c")->asked = false;
     view_ask_failover(&view, "b", "a");
     struct decision decision = DECIDES(&view, "race", ACT_TAKE);
-    SAYS(decision, "this member was asked for");
+    SAYS(decision, "this member is the requested");
     ck_assert(!decision.accepts_loss);
     view.store.failover.due = false;
     expect_wait(&view, "asking c");

@@ -75,7 +75,7 @@ START_TEST(refuses_with_a_quorum)
     ask = ask_of("b");
     view.store.leader_exists = false;
     ck_assert_int_eq(failsafe_judge(&view, ACT_WAIT, &ask, why), FAILSAFE_REFUSED);
-    ck_assert_ptr_nonnull(strstr(why, "quorum"));
+    ck_assert_ptr_nonnull(strstr(why, "etcd is reachable"));
 }
 END_TEST
 
@@ -129,7 +129,7 @@ START_TEST(promise_bars_the_race)
     ck_assert_int_eq(view.memory.promised_until.ms, VIEW_NOW_MS + VIEW_TTL_MS);
     view.now = in_ms(VIEW_TTL_MS - 1);
     struct decision decision = DECIDES(&view, "race", ACT_WAIT);
-    SAYS(decision, "promised not to race");
+    SAYS(decision, "not joining the leader race");
     view.now = in_ms(VIEW_TTL_MS);
     DECIDES(&view, "race", ACT_TAKE);
 }
@@ -353,7 +353,7 @@ START_TEST(retakes_under_promises)
 {
     struct view view;
     view_of_promised(&view);
-    PLANS(&view, ACT_RETAKE, "take key, guard deadline");
+    PLANS(&view, ACT_RETAKE, "acquire key, guard deadline");
     view.lease.owns_key = false;
     view.lease.keyless = true;
     DECIDES(&view, "retake", ACT_RETAKE);
@@ -411,7 +411,7 @@ START_TEST(lifts_when_all_show_pause)
 {
     struct view view;
     view_of_pause(&view);
-    PLANS(&view, ACT_LIFT, "mark the lift, lift the guard's deadline");
+    PLANS(&view, ACT_LIFT, "record fencing suspension, suspend guard deadline");
     view.store.self_paused = false;
     DECIDES(&view, "idle", ACT_WAIT);
     view.store.self_paused = true;
@@ -432,7 +432,7 @@ START_TEST(lift_survives)
     view.store.reachable = false;
     view.lease.held_until = in_ms(-60000);
     struct decision decision = DECIDES(&view, "store-away", ACT_WAIT);
-    SAYS(decision, "without a deadline");
+    SAYS(decision, "fencing");
     view.lease = (struct lease){ .lifted = true }; /* a new process */
     view.store.loaded = false;
     DECIDES(&view, "adopt", ACT_WAIT);
@@ -447,7 +447,7 @@ START_TEST(lifted_retakes)
     view_of_lift(&view);
     view.store.leader_exists = false;
     view.lease = (struct lease){ .id = 701, .ttl_ms = VIEW_TTL_MS, .lifted = true };
-    PLANS(&view, ACT_RETAKE, "take key, lift the guard's deadline");
+    PLANS(&view, ACT_RETAKE, "acquire key, suspend guard deadline");
     view.store.holder.lease_id = 999; /* another has led since */
     DECIDES(&view, "primary-without-key", ACT_FENCE);
     view.lease.tried = 701; /* … whatever this process has tried */
@@ -486,7 +486,7 @@ START_TEST(a_retake_is_seen_before_its_reply)
     view.store.leader_lease = 701;
     view.store.leader_create_revision = 300;
     struct decision decision = DECIDES(&view, "key-vanished", ACT_ABANDON);
-    SAYS(decision, "nobody told us");
+    SAYS(decision, "confirmation did not arrive");
     ck_assert(!decide_interrupts(ACT_RETAKE, ACT_ABANDON));
     view.lease.tried = 0;
     ck_assert(decide(&view).action != ACT_ABANDON);
@@ -498,10 +498,10 @@ START_TEST(lift_is_taken_back)
     struct view view;
     view_of_lift(&view);
     view.policy.pause = false;
-    PLANS(&view, ACT_UNLIFT, "guard deadline, clear the lift's mark");
+    PLANS(&view, ACT_UNLIFT, "guard deadline, clear fencing suspension");
     view.guard.lifted = view.lease.lifted = false;
     view.guard.has_deadline = true;
-    PLANS(&view, ACT_UNLIFT, "clear the lift's mark");
+    PLANS(&view, ACT_UNLIFT, "clear fencing suspension");
     view.store.holder.lifted = false;
     DECIDES(&view, "idle", ACT_WAIT);
 }
@@ -541,7 +541,7 @@ START_TEST(last_leader_comes_back_down)
     view.store.holder = (struct lease_holder){
         .exists = true, .lease_id = 555, .lifted = true, .mod_revision = 90, .name = "a"
     };
-    PLANS(&view, ACT_UNLIFT, "clear the lift's mark");
+    PLANS(&view, ACT_UNLIFT, "clear fencing suspension");
     view.pg.was_primary = false;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.lease.tried = 555;

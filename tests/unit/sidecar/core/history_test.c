@@ -163,7 +163,7 @@ START_TEST(mends_after_the_checkpoint)
     struct peer *b = view_edit_peer(&view, "b");
     b->member.checkpoint_pending = true;
     (void)text_copy(b->member.version, LIMIT_NAME, "15.20");
-    expect(&view, ACT_WAIT, "waits for its checkpoint");
+    expect(&view, ACT_WAIT, "waits for a checkpoint");
     b->member.checkpoint_pending = false;
     expect(&view, ACT_REWIND, "has diverged");
     b->member.checkpoint_pending = true;
@@ -214,11 +214,11 @@ START_TEST(mends_only_in_the_known_store)
     struct decision decision = { .action = ACT_REWIND };
     ck_assert(history_mend(&view, &decision, HISTORY_DIVERGED));
     ck_assert_int_eq(decision.action, ACT_WAIT);
-    SAYS(decision, "a person must accept it");
+    SAYS(decision, "pgvigilctl accept");
     view.store.recording = true; /* nothing for a person to do */
     ck_assert(history_mend(&view, &decision, HISTORY_DIVERGED));
     ck_assert_int_eq(decision.action, ACT_WAIT);
-    SAYS(decision, "first the newest /sync is written");
+    SAYS(decision, "saved to the state file");
     view.store.recording = false;
     view.accept_restored = true;
     expect(&view, ACT_REWIND, "has diverged");

@@ -44,6 +44,12 @@ static void every_plan(plan_fn *fn, void *arg)
             decision.action = (enum action)action;
             struct plan plan = plan_make(&view, &decision);
             fn(&view, &plan, arg);
+            if (action != ACT_RECLONE)
+                continue;
+            struct decision keeping = decision;
+            keeping.keeps_data = true;
+            plan = plan_make(&view, &keeping);
+            fn(&view, &plan, arg);
         }
     }
 }
@@ -70,6 +76,7 @@ static void check_bounds(const struct view *view, const struct plan *plan, void 
         bool of_user = step->kind == STEP_INITDB || step->kind == STEP_POST_BOOTSTRAP;
         bool recovers = step->kind == STEP_AWAIT_PRIMARY && plan->action == ACT_BOOTSTRAP;
         bool as_long_as_data = step->kind == STEP_BASE_BACKUP || step->kind == STEP_REWIND ||
+                               step->kind == STEP_ARCHIVE_WAL || step->kind == STEP_SET_ASIDE ||
                                step->kind == STEP_REMOVE_DATA || of_user || recovers;
         if (as_long_as_data != (step->deadline_ms == 0) || step->deadline_ms < 0)
             ck_abort_msg("%s: deadline of %d ms", step_name(step->kind), (int)step->deadline_ms);

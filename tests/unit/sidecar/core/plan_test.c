@@ -32,20 +32,20 @@ START_TEST(take)
 {
     struct view view;
     view_of_leaderless(&view);
-    PLANS(&view, ACT_TAKE, "take key, " PROMOTION);
+    PLANS(&view, ACT_TAKE, "acquire key, " PROMOTION);
     /* In force is what /sync says, whatever `config` says. */
     view.policy.sync_on = false;
-    PLANS(&view, ACT_TAKE, "take key, " PROMOTION);
+    PLANS(&view, ACT_TAKE, "acquire key, " PROMOTION);
     view.store.sync = (struct sync_state){ .exists = false };
     view_edit_peer(&view, "b")->has_key = false;
     /* S7's key is not renewed then: it would bar everybody once its history is too old. */
     PLANS(&view, ACT_TAKE,
-          "take key, guard deadline, end blocking sessions?, drop confirmed, pg_promote, "
+          "acquire key, guard deadline, end blocking sessions?, drop confirmed, pg_promote, "
           "await primary, write history?");
     view.store.confirmed_exists = false;
     PLANS(
         &view, ACT_TAKE,
-        "take key, guard deadline, end blocking sessions?, pg_promote, await primary, write history?");
+        "acquire key, guard deadline, end blocking sessions?, pg_promote, await primary, write history?");
 }
 END_TEST
 
@@ -57,7 +57,7 @@ START_TEST(take_with_loss)
     view_ask_failover(&view, "", "a");
     view.store.confirmed_lsn = VIEW_LSN + 1;
     PLANS(&view, ACT_TAKE,
-          "take key, guard deadline, end blocking sessions?, drop confirmed, write /sync {}, "
+          "acquire key, guard deadline, end blocking sessions?, drop confirmed, write /sync {}, "
           "pg_promote, await primary, write history?");
 }
 END_TEST
@@ -70,10 +70,10 @@ START_TEST(take_in_strict_mode)
     view.policy.sync_strict = true;
     PLANS(
         &view, ACT_TAKE,
-        "take key, guard deadline, end blocking sessions?, set synchronous names=nobody, write /sync {}, "
+        "acquire key, guard deadline, end blocking sessions?, set synchronous names=nobody, write /sync {}, "
         "pg_promote, await primary, write history?");
     view.policy.sync_on = false;
-    PLANS(&view, ACT_TAKE, "take key, " PROMOTION);
+    PLANS(&view, ACT_TAKE, "acquire key, " PROMOTION);
 }
 END_TEST
 
@@ -124,7 +124,7 @@ START_TEST(bootstrap)
     struct view view;
     view_of_nothing(&view);
     PLANS(&view, ACT_BOOTSTRAP,
-          "create initialize, initdb, write initialize, move initdb into place, take key, guard "
+          "create initialize, initdb, write initialize, move initdb into place, acquire key, guard "
           "deadline, write /sync {}, start primary=empty, await primary, create roles, "
           "post_bootstrap, write config");
     view.store.initialize_exists = true;
@@ -132,9 +132,10 @@ START_TEST(bootstrap)
     view.pg.dir = DATA_DIR_FRESH;
     view.pg.system_id = 42;
     view.policy.sync_on = false;
-    PLANS(&view, ACT_BOOTSTRAP,
-          "move initdb into place, take key, guard deadline, start primary=empty, await primary, "
-          "create roles, post_bootstrap, write config");
+    PLANS(
+        &view, ACT_BOOTSTRAP,
+        "move initdb into place, acquire key, guard deadline, start primary=empty, await primary, "
+        "create roles, post_bootstrap, write config");
 }
 END_TEST
 
@@ -191,14 +192,16 @@ START_TEST(handover)
     struct view view;
     view_of_leader(&view);
     view.guard.stop_requested = true;
-    PLANS(&view, ACT_HANDOVER, "checkpoint?, " STOP ", await standby {b}?, release key");
+    PLANS(&view, ACT_HANDOVER,
+          "checkpoint?, fast stop {b}?, kill, await standby {b}?, release key");
     view_edit_peer(&view, "b")->has_key = false;
     PLANS(&view, ACT_HANDOVER, "checkpoint?, " STOP ", release key");
     view.pg.state = PG_STARTING;
     PLANS(&view, ACT_HANDOVER, STOP ", release key");
     view_of_leader(&view);
     view_ask_failover(&view, "a", "b");
-    PLANS(&view, ACT_HANDOVER, "checkpoint?, " STOP ", await standby:b {b}?, release key:b");
+    PLANS(&view, ACT_HANDOVER,
+          "checkpoint?, fast stop {b}?, kill, await standby:b {b}?, release key:b");
 }
 END_TEST
 
@@ -284,12 +287,14 @@ START_TEST(reclone)
     view_of_standby(&view);
     view.orders.reinit = true;
     PLANS(&view, ACT_RECLONE,
-          "ask to leave /sync, await leaving /sync, reach the leader:b, " STOP ", write data id, "
+          "ask to leave /sync, await leaving /sync, reach the leader:b, " STOP
+          ", archive pending WAL:b, write data id, "
           "remove data, base backup:b, start standby:b");
     view_of_stopped(&view);
     view.orders.reinit = true;
-    PLANS(&view, ACT_RECLONE,
-          "reach the leader:b, write data id, remove data, base backup:b, start standby:b");
+    PLANS(
+        &view, ACT_RECLONE,
+        "reach the leader:b, archive pending WAL:b, write data id, remove data, base backup:b, start standby:b");
 }
 END_TEST
 
@@ -301,7 +306,8 @@ START_TEST(rewind_and_follow)
     view.pg.follow_stuck = true;
     view_edit_peer(&view, "b")->member.timeline = 2;
     PLANS(&view, ACT_REWIND,
-          "reach the leader:b, " STOP ", write data id, pg_rewind:b, start standby:b");
+          "reach the leader:b, " STOP
+          ", archive pending WAL:b, write data id, pg_rewind:b, start standby:b");
     view_of_standby(&view);
     view.pg.upstream[0] = 'c';
     PLANS(&view, ACT_FOLLOW, "set primary_conninfo:b");
@@ -332,16 +338,17 @@ START_TEST(sync_shrink)
     view_of_leader(&view);
     view_edit_peer(&view, "b")->member.tags.nosync = true;
     PLANS(&view, ACT_SYNC_SHRINK,
-          "write /sync {}, set synchronous names=empty, await names shown=empty");
+          "write /sync {}, set synchronous names=empty, await synchronous names=empty");
     view_of_leader(&view);
     view.pg.ssn_names = view_names("b", "c");
-    PLANS(&view, ACT_SYNC_SHRINK,
-          "write /sync {b}, set synchronous names=names {b}, await names shown=names {b}, wake "
-          "waiters {b}?");
+    PLANS(
+        &view, ACT_SYNC_SHRINK,
+        "write /sync {b}, set synchronous names=names {b}, await synchronous names=names {b}, wake "
+        "waiters {b}?");
     view.policy.sync_strict = true;
     view.store.sync.standbys.n = 0;
     PLANS(&view, ACT_SYNC_SHRINK,
-          "write /sync {}, set synchronous names=nobody, await names shown=nobody");
+          "write /sync {}, set synchronous names=nobody, await synchronous names=nobody");
 }
 END_TEST
 
@@ -353,16 +360,17 @@ START_TEST(sync_grow)
     view_of_leader(&view);
     view.store.sync.standbys.n = 0;
     view.pg.ssn = view.pg.ssn_disk = SSN_EMPTY;
-    PLANS(&view, ACT_SYNC_GROW,
-          "see a commit not wait, set synchronous names=nobody, see a commit wait, read flush "
-          "position, set synchronous names=names {b}, await sync {b}, wake waiters {b}?, write "
-          "/sync {b}");
+    PLANS(
+        &view, ACT_SYNC_GROW,
+        "verify commits do not wait, set synchronous names=nobody, verify commits wait, read flush "
+        "position, set synchronous names=names {b}, await sync {b}, wake waiters {b}?, write "
+        "/sync {b}");
     view_of_leader(&view);
     view.policy.sync_count = 2;
     view_add_peer(&view, "c");
     view_add_walsender(&view, "c");
     PLANS(&view, ACT_SYNC_GROW,
-          "set synchronous names=nobody, see a commit wait, read flush position, set synchronous "
+          "set synchronous names=nobody, verify commits wait, read flush position, set synchronous "
           "names=names {b,c}, await sync {b,c}, wake waiters {b,c}?, write /sync {b,c}");
 }
 END_TEST

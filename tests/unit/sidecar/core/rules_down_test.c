@@ -32,7 +32,7 @@ START_TEST(asynchronous_restarts_first)
     view.policy.primary_start_timeout_ms = 300000;
     view.pg.state_since = view.now;
     struct decision decision = DECIDES(&view, "restart-in-place", ACT_START_PRIMARY);
-    SAYS(decision, "b may lack commits");
+    SAYS(decision, "b may lack acknowledged commits");
     view.pg.start_failures = 1;
     DECIDES(&view, "release-to-successor", ACT_RELEASE);
     view.pg.start_failures = 0;
@@ -134,7 +134,7 @@ START_TEST(releases_what_does_not_start)
     DECIDES(&view, "restart-in-place", ACT_START_PRIMARY);
     view.pg.start_failures = 3;
     struct decision decision = DECIDES(&view, "release-without-data", ACT_RELEASE);
-    SAYS(decision, "3 times in a row");
+    SAYS(decision, "3 consecutive");
     view.pg.start_failures = 0;
     view.pg.rewinding = true;
     decision = DECIDES(&view, "release-without-data", ACT_RELEASE);
@@ -157,7 +157,7 @@ START_TEST(never_restarts_without_what_was_confirmed)
     DECIDES(&view, "read-wal", ACT_READ_WAL);
     view.pg.wal_read = true;
     struct decision decision = DECIDES(&view, "release-without-data", ACT_RELEASE);
-    SAYS(decision, "S7");
+    SAYS(decision, "lacks WAL");
     view.pg.wal_whole = VIEW_LSN + 1;
     DECIDES(&view, "restart-in-place", ACT_START_PRIMARY);
     view.store.confirmed_lsn++; /* read up to another position */
@@ -197,7 +197,8 @@ START_TEST(broken_stays_out)
     view_of_stopped(&view);
     view.pg.dir = DATA_DIR_BROKEN;
     struct decision decision = DECIDES(&view, "data-broken", ACT_WAIT);
-    SAYS(decision, "nothing is deleted");
+    ck_assert(decision.needs_reinit);
+    SAYS(decision, "pgvigilctl reinit a");
 }
 END_TEST
 
@@ -254,7 +255,7 @@ START_TEST(empty_waits)
     view.pg.dir = DATA_DIR_EMPTY;
     view.store.leader_exists = false;
     struct decision decision = DECIDES(&view, "empty-waits", ACT_WAIT);
-    SAYS(decision, "nobody leads");
+    SAYS(decision, "no leader");
     view.store.leader_exists = true;
     view.policy.pause = view.orders.restart = true;
     DECIDES(&view, "empty-waits", ACT_WAIT);
@@ -296,7 +297,7 @@ START_TEST(old_primary_compares)
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view_edit_peer(&view, "b")->member.role = MEMBER_ROLE_REPLICA;
     decision = DECIDES(&view, "rewind-stopped", ACT_WAIT);
-    SAYS(decision, "waiting until b is");
+    SAYS(decision, "waiting for b");
 }
 END_TEST
 
@@ -372,7 +373,7 @@ START_TEST(interrupted_rewind)
     view_of_stopped(&view);
     view.pg.rewinding = true;
     struct decision decision = DECIDES(&view, "rewind-stopped", ACT_WAIT);
-    SAYS(decision, "pg_rewind was interrupted: staying out; reinit this member");
+    SAYS(decision, "pg_rewind was interrupted; run");
     view.policy.clone_on_divergence = true; /* says nothing about a failed rewind */
     DECIDES(&view, "rewind-stopped", ACT_WAIT);
     view.policy.clone_on_rewind_failure = true;
@@ -389,7 +390,7 @@ START_TEST(failing_starts_are_paced)
     view.pg.start_failures = 3;
     view.pg.state_since = mono_add(view.now, -(VIEW_TTL_MS - 1));
     struct decision decision = DECIDES(&view, "start-standby", ACT_WAIT);
-    SAYS(decision, "3 times in a row");
+    SAYS(decision, "3 consecutive");
     view.pg.state_since = mono_add(view.now, -VIEW_TTL_MS);
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
 }

@@ -22,7 +22,7 @@ START_TEST(bootstraps)
     DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
     view.store.initialize_lease = VIEW_OTHER_LEASE;
     struct decision decision = DECIDES(&view, "bootstrap", ACT_WAIT);
-    SAYS(decision, "another node");
+    SAYS(decision, "another member");
 }
 END_TEST
 
@@ -52,7 +52,7 @@ START_TEST(never_bootstraps_beside_data)
     DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
     view.orders.claim = false;
     decision = DECIDES(&view, "bootstrap", ACT_WAIT);
-    SAYS(decision, "the word of c");
+    SAYS(decision, "waiting for c");
     /* Begun already: everybody had said so. */
     view.store.initialize_exists = true;
     view.store.initialize_lease = VIEW_LEASE;
@@ -89,7 +89,7 @@ START_TEST(claims)
     view.store.initialize_exists = true;
     view.store.initialize_lease = VIEW_OTHER_LEASE;
     struct decision decision = DECIDES(&view, "claim", ACT_WAIT);
-    SAYS(decision, "another node");
+    SAYS(decision, "another member");
     view.store.initialize_lease = VIEW_LEASE; /* of our own bootstrap, before the data came */
     DECIDES(&view, "claim", ACT_CLAIM);
     view.store.initialize = 42;
@@ -109,7 +109,7 @@ START_TEST(claims_not_beside_another_primary)
     DECIDES(&view, "claim", ACT_CLAIM);
     b->member.role = MEMBER_ROLE_DEMOTED;
     struct decision decision = DECIDES(&view, "claim", ACT_WAIT);
-    SAYS(decision, "the data of b ended as a primary's, too");
+    SAYS(decision, "and b last ran as primary");
     view.orders.claim = true;
     DECIDES(&view, "claim", ACT_CLAIM);
     view.orders.claim = false;
@@ -141,7 +141,7 @@ START_TEST(claims_for_a_person)
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.orders.claim = true;
     struct decision decision = DECIDES(&view, "claim", ACT_CLAIM);
-    SAYS(decision, "a person");
+    SAYS(decision, "an administrator");
     view.store.same_cluster = false; /* S6 */
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.accept_restored = true;
@@ -222,7 +222,7 @@ START_TEST(finishes_its_own_initdb)
     view.pg.dir = DATA_DIR_FRESH;
     view.pg.system_id = 42;
     struct decision decision = DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
-    SAYS(decision, "our data were chosen");
+    SAYS(decision, "interrupted bootstrap");
     view.store.holder = (struct lease_holder){ .exists = true, .lease_id = VIEW_OTHER_LEASE };
     DECIDES(&view, "empty-waits", ACT_WAIT);
     view.store.holder.lease_gone = true;
@@ -249,7 +249,7 @@ START_TEST(finishes_its_own_restore)
     /* The holding under which it began has not ended yet, or its key is still there. */
     view.store.holder = (struct lease_holder){ .exists = true, .lease_id = VIEW_OTHER_LEASE };
     struct decision decision = DECIDES(&view, "start-standby", ACT_WAIT);
-    SAYS(decision, "the former holding");
+    SAYS(decision, "previous leader lease");
     view.store.leader_exists = true;
     ck_assert(text_copy(view.store.leader, LIMIT_NAME, view.self));
     DECIDES(&view, "start-standby", ACT_WAIT);

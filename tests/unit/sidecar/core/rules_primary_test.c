@@ -34,11 +34,11 @@ START_TEST(finishes_bootstrap)
     view_of_leader(&view);
     view.store.config_exists = false;
     struct decision decision = DECIDES(&view, "finish-bootstrap", ACT_FINISH_BOOTSTRAP);
-    SAYS(decision, "no config");
+    SAYS(decision, "/config");
     view.store.config_exists = true;
     view.store.initialize = 0;
     decision = DECIDES(&view, "finish-bootstrap", ACT_FINISH_BOOTSTRAP);
-    SAYS(decision, "no initialize");
+    SAYS(decision, "/initialize");
 }
 END_TEST
 
@@ -50,7 +50,7 @@ START_TEST(clears_old_requests)
     view_ask_failover(&view, "b", "a");
     view.store.failover.mod_revision = VIEW_KEY_REVISION - 1;
     struct decision decision = DECIDES(&view, "failover-request-done", ACT_CLEAR_FAILOVER);
-    SAYS(decision, "older than this leader");
+    SAYS(decision, "predates");
     view_ask_failover(&view, "a", "a");
     decision = DECIDES(&view, "failover-request-done", ACT_CLEAR_FAILOVER);
     SAYS(decision, "names the leader as candidate");
@@ -121,7 +121,7 @@ START_TEST(refuses_switchover_to_nobody)
     view_ask_failover(&view, "a", "");
     view_edit_peer(&view, "b")->member.state = MEMBER_STOPPED;
     decision = DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
-    SAYS(decision, "nobody is ready");
+    SAYS(decision, "no standby is ready");
 }
 END_TEST
 
@@ -153,7 +153,7 @@ START_TEST(switches_over_without_sync)
     DECIDES(&view, "switchover", ACT_HANDOVER);
     sender->flush--;
     struct decision decision = DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
-    SAYS(decision, "b does not stream or lags");
+    SAYS(decision, "b is not streaming or lags");
     sender->flush = LSN_NONE;
     DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
     sender->streaming = false;
@@ -233,7 +233,7 @@ START_TEST(foreign_names_shrink)
     view.pg.ssn_names = view_names("c", NULL);
     decision = DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
     ck_assert_uint_eq(decision.names.n, 0);
-    SAYS(decision, "does not cover");
+    SAYS(decision, "does not include");
 }
 END_TEST
 
@@ -267,7 +267,7 @@ START_TEST(shrinks)
     view_edit_peer(&view, "b")->member.tags.nosync = true;
     struct decision decision = DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
     ck_assert_uint_eq(decision.names.n, 0);
-    SAYS(decision, "b asked to leave");
+    SAYS(decision, "b is tagged nosync or asked to leave");
 }
 END_TEST
 
@@ -293,7 +293,7 @@ START_TEST(strict_replaces)
     DECIDES(&view, "idle", ACT_WAIT);
     view_edit_peer(&view, "b")->member.tags.nosync = true;
     PLANS(&view, ACT_SYNC_SHRINK,
-          "write /sync {}, set synchronous names=nobody, await names shown=nobody");
+          "write /sync {}, set synchronous names=nobody, await synchronous names=nobody");
     view.store.sync.standbys.n = 0;
     view.pg.ssn = view.pg.ssn_disk = SSN_NOBODY;
     struct decision decision = DECIDES(&view, "sync-grow", ACT_SYNC_GROW);
@@ -344,7 +344,7 @@ START_TEST(wakes_what_was_overlooked)
     DECIDES(&view, "idle", ACT_WAIT);
     view.pg.stalled_ms = 80;
     struct decision decision = DECIDES(&view, "sync-wake", ACT_SYNC_WAKE);
-    SAYS(decision, "on b already");
+    SAYS(decision, "b already");
     PLANS(&view, ACT_SYNC_WAKE, "wake waiters {b}");
     b->replay--;
     ck_assert(!rule_sync_wake(&view, &decision));
@@ -429,7 +429,7 @@ START_TEST(a_fresh_primary_does_no_housekeeping)
     DECIDES(&view, "idle", ACT_WAIT);
     view.orders.reload = true;
     struct decision decision = DECIDES(&view, "reload", ACT_RELOAD);
-    SAYS(decision, "a person");
+    SAYS(decision, "was requested");
     view.orders.reload = false;
     view.memory.promoted_at = mono_add(view.now, -1000);
     decision = DECIDES(&view, "reload", ACT_RELOAD);

@@ -93,11 +93,11 @@ START_TEST(stays_out_and_asks_nobody)
     view.policy.use_rewind = false;
     struct decision decision = DECIDES(&view, "rewind-running", ACT_FOLLOW);
     ck_assert_str_eq(decision.peer, "");
-    SAYS(decision, "staying out");
+    SAYS(decision, "pgvigilctl reinit");
     PLANS(&view, ACT_FOLLOW, "set primary_conninfo");
     view.pg.upstream[0] = '\0';
     decision = DECIDES(&view, "rewind-running", ACT_WAIT);
-    SAYS(decision, "staying out");
+    SAYS(decision, "pgvigilctl reinit");
     view.store.confirmed.entries[0].switch_at = VIEW_LSN; /* another leader, whose way it is on */
     decision = DECIDES(&view, "follow", ACT_FOLLOW);
     ck_assert_str_eq(decision.peer, "b");
@@ -135,7 +135,7 @@ START_TEST(follows)
     ck_assert_str_eq(decision.peer, "b");
     view.store.n_peers = 0;
     decision = DECIDES(&view, "follow", ACT_WAIT);
-    SAYS(decision, "its member key is not there yet");
+    SAYS(decision, "member key does not exist");
 }
 END_TEST
 
@@ -154,7 +154,7 @@ START_TEST(restarts)
     view.pg.replay_held = true;
     decision = DECIDES(&view, "restart", ACT_RESTART);
     ck_assert_str_eq(decision.peer, "b");
-    SAYS(decision, "settings as high as the primary's");
+    SAYS(decision, "lower than on the primary");
     view.policy.pause = true; /* L8: nothing is stopped but for a person */
     DECIDES(&view, "idle", ACT_WAIT);
     view_of_leaderless(&view); /* it could not promote as it is */
@@ -177,10 +177,10 @@ START_TEST(reloads)
     view_of_standby(&view);
     view.pg.pending_reload = true;
     struct decision decision = DECIDES(&view, "reload", ACT_RELOAD);
-    SAYS(decision, "the files are not what settings and role ask for");
+    SAYS(decision, "files do not match");
     view.orders.reload = true;
     decision = DECIDES(&view, "reload", ACT_RELOAD);
-    SAYS(decision, "a person");
+    SAYS(decision, "was requested");
 }
 END_TEST
 
@@ -207,8 +207,8 @@ START_TEST(wal_is_missing)
     view.pg.streaming = false;
     view.pg.follow_stuck = view.pg.wal_missing = true;
     struct decision decision = DECIDES(&view, "idle", ACT_WAIT);
-    SAYS(decision, "b does not have the WAL any more");
-    SAYS(decision, "reinit this member");
+    SAYS(decision, "b no longer has the WAL");
+    SAYS(decision, "pgvigilctl reinit");
     view.orders.reload = true; /* an archive may be what a person configures then */
     DECIDES(&view, "reload", ACT_RELOAD);
     view.orders.reload = false;
@@ -220,7 +220,7 @@ START_TEST(wal_is_missing)
     DECIDES(&view, "rewind-running", ACT_RECLONE);
     view.pg.archive = true;
     decision = DECIDES(&view, "idle", ACT_WAIT);
-    SAYS(decision, "nor has the archive");
+    SAYS(decision, "nor does the archive");
     view.pg.archive = false;
     view.store.same_cluster = false; /* S6 */
     DECIDES(&view, "idle", ACT_WAIT);

@@ -17,7 +17,7 @@ START_TEST(primary_hands_over)
     ck_assert_str_eq(decision.peer, "");
     view_edit_peer(&view, "b")->has_key = false;
     decision = DECIDES(&view, "stop-primary", ACT_HANDOVER);
-    SAYS(decision, "nobody is ready");
+    SAYS(decision, "no standby is ready");
 }
 END_TEST
 

@@ -40,7 +40,7 @@ START_TEST(store_away)
     view_of_leader(&view);
     view.store.reachable = false;
     decision = DECIDES(&view, "store-away", ACT_WAIT);
-    SAYS(decision, "primary until the lease ends, 9500 ms");
+    SAYS(decision, "lease is valid (9500 ms");
     view.store.loaded = false;
     DECIDES(&view, "store-unread", ACT_WAIT);
 }
@@ -53,7 +53,7 @@ START_TEST(pause)
     view_of_leaderless(&view);
     view.policy.pause = true;
     struct decision decision = DECIDES(&view, "race", ACT_WAIT);
-    SAYS(decision, "nobody leads: the cluster is paused");
+    SAYS(decision, "no leader: the cluster is paused");
     view_of_lost_postmaster(&view);
     view.policy.pause = true;
     DECIDES(&view, "pause", ACT_WAIT);
@@ -160,7 +160,8 @@ START_TEST(foreign_system)
     view_of_leaderless(&view);
     view.pg.system_id = 43;
     struct decision decision = DECIDES(&view, "foreign-system", ACT_WAIT);
-    SAYS(decision, "identifier 43, the cluster's is 42");
+    ck_assert(decision.needs_reinit);
+    SAYS(decision, "identifier 43, expected 42");
     view_of_stopped(&view);
     view.pg.system_id = 43;
     DECIDES(&view, "foreign-system", ACT_WAIT);
@@ -271,21 +272,21 @@ START_TEST(starting_in_vain)
     view.pg.state = PG_STARTING;
     view.pg.wal_missing = true;
     struct decision decision = DECIDES(&view, "starting", ACT_WAIT);
-    SAYS(decision, "b does not have the WAL any more");
-    SAYS(decision, "reinit this member");
+    SAYS(decision, "b no longer has the WAL");
+    SAYS(decision, "pgvigilctl reinit");
     view.policy.clone_on_rewind_failure = true;
     decision = DECIDES(&view, "starting", ACT_RECLONE);
     ck_assert_str_eq(decision.peer, "b");
     view.memory.clone_unproven = true; /* not again and again */
     decision = DECIDES(&view, "starting", ACT_WAIT);
-    SAYS(decision, "after this member's clone");
+    SAYS(decision, "new clone needs");
     view.memory.clone_unproven = false;
     view.policy.pause = true;
     DECIDES(&view, "starting", ACT_WAIT);
     view.policy.pause = false;
     view.store.leader_exists = false;
     decision = DECIDES(&view, "starting", ACT_WAIT);
-    SAYS(decision, "Postgres is starting");
+    SAYS(decision, "PostgreSQL is starting");
 }
 END_TEST
 
@@ -361,13 +362,13 @@ START_TEST(idle_with_one_copy)
     view.pg.ssn = view.pg.ssn_disk = SSN_EMPTY;
     view.pg.n_walsenders = 0;
     struct decision decision = DECIDES(&view, "idle", ACT_WAIT);
-    SAYS(decision, "one copy");
+    SAYS(decision, "no synchronous standby");
     view_add_walsender(&view, "b");
     view_edit_walsender(&view, "b")->flush--;
     view.memory.late[view.memory.n_late++] =
         (struct late){ "b", 3, VIEW_LSN, mono_add(view.now, 1) };
     decision = DECIDES(&view, "idle", ACT_WAIT);
-    SAYS(decision, "one copy: b streams but did not confirm in time (3 in a row)");
+    SAYS(decision, "b is streaming but did not confirm WAL in time (3 in a row)");
 }
 END_TEST
 

@@ -39,7 +39,7 @@ START_TEST(closed_connection)
     gone(&view, 500);
     expect_stays(&view);
     gone(&view, 501);
-    expect_leaves(&view, "b closed its connection");
+    expect_leaves(&view, "b disconnected");
 }
 END_TEST
 
@@ -63,9 +63,9 @@ START_TEST(asked_to_leave)
     struct view view;
     view_of_leader(&view);
     view_edit_peer(&view, "b")->member.tags.nosync = true;
-    expect_leaves(&view, "b asked to leave");
+    expect_leaves(&view, "b is tagged nosync or asked to leave");
     view.store.n_peers = 0;
-    expect_leaves(&view, "b is not a member any more");
+    expect_leaves(&view, "b is no longer a member");
 }
 END_TEST
 
@@ -79,7 +79,7 @@ START_TEST(silence)
     b->progress_at = mono_add(view.now, -VIEW_TTL_MS);
     expect_stays(&view);
     b->progress_at = mono_add(view.now, -(VIEW_TTL_MS + 1));
-    expect_leaves(&view, "b has been silent");
+    expect_leaves(&view, "b has not confirmed WAL");
     view.pg.waiters = 0; /* nobody waits: an idle cluster is not silent */
     expect_stays(&view);
 }
@@ -99,7 +99,7 @@ START_TEST(silence_of_one)
     char why[LIMIT_REASON];
     struct names keep = sync_keep(&view, why);
     ck_assert(keep.n == 1 && names_has(&keep, "b"));
-    ck_assert_str_eq(why, "c has been silent for the ttl while commits wait");
+    ck_assert_str_eq(why, "c has not confirmed WAL for one ttl while commits are waiting");
 }
 END_TEST
 
@@ -134,14 +134,14 @@ START_TEST(could_not_take_over)
     expect_stays(&view);
     view_add_peer(&view, "c");
     view_add_walsender(&view, "c");
-    expect_leaves(&view, "b could not take over");
+    expect_leaves(&view, "b is not a failover candidate");
     view_edit_peer(&view, "c")->member.tags.nofailover = true;
     expect_stays(&view);
     b->member.tags.nofailover = false;
     b->has_key = false;
     expect_stays(&view);
     view_edit_peer(&view, "c")->member.tags.nofailover = false;
-    expect_leaves(&view, "b could not take over");
+    expect_leaves(&view, "b is not a failover candidate");
     view.policy.sync_count = 2; /* there is room for both */
     expect_stays(&view);
     view.policy.sync_count = 1;
@@ -149,7 +149,7 @@ START_TEST(could_not_take_over)
     *late = (struct late){ .name = "c", .times = 1, .retry_at = view.now };
     expect_stays(&view);
     late->retry_at = mono_add(view.now, -SYNC_LATE_MAX_MS);
-    expect_leaves(&view, "b could not take over");
+    expect_leaves(&view, "b is not a failover candidate");
 }
 END_TEST
 
@@ -174,7 +174,7 @@ START_TEST(one_makes_room)
     ck_assert(keep.n == 1 && names_has(&keep, "b"));
     view.store.sync.standbys = view_names("away", "c");
     ck_assert_uint_eq(sync_keep(&view, why).n, 0);
-    ck_assert_str_eq(why, "c could not take over, and another can take its place");
+    ck_assert_str_eq(why, "c is not a failover candidate, and another standby can replace it");
 }
 END_TEST
 
@@ -189,7 +189,7 @@ START_TEST(one_too_many)
     struct names keep = sync_keep(&view, why);
     ck_assert_uint_eq(keep.n, 1);
     ck_assert(names_has(&keep, "b"));
-    ck_assert_str_eq(why, "c is one more than synchronous_node_count");
+    ck_assert_str_eq(why, "c exceeds synchronous_node_count");
     view.policy.sync_count = 2;
     expect_stays(&view);
 }
