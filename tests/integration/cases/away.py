@@ -1,13 +1,9 @@
 """A lost primary that comes back after its successor has written far more than wal_keep_size (part 6)."""
 from lab.cluster import wait_for
 
-from . import case
+from . import case, evidence
 
 SMALL = {"wal_keep_size": "32MB", "max_wal_size": "64MB", "min_wal_size": "32MB"}
-
-
-def reason(node):
-    return node.rest("/patroni", timeout=1)[1].get("pgvigil", {}).get("reason", "")
 
 
 def segments(node):
@@ -53,9 +49,10 @@ def away_for_long(context):
     cluster, old, new, fork = left_behind(context)
     there = segments(new)
     assert there[0] <= fork < there[-1] - 8, (there[0], fork, there[-1])
+    clones = evidence.planned(old, "base backup")
     old.start()
     back(context, cluster, old)
-    assert "base backup" not in old.logs().split("-> rewind")[-1], f"{old} was cloned"
+    assert evidence.planned(old, "base backup") == clones, f"{old} was cloned"
     return f"{(there[-1] - fork) * 16} MB behind"
 
 
@@ -71,7 +68,8 @@ def without_wal(context, **postgresql):
 def away_for_too_long(context):
     """Nobody has the WAL any more that it needs to become consistent: it says so, and reinit mends it as it starts."""
     cluster, old = without_wal(context, auto_reclone=False)
-    words = wait_for("the reason in REST", lambda: "does not have the WAL any more" in reason(old) and reason(old), 60, 0.2)
+    words = wait_for("the alarm", lambda: old.alarms().get("reinit-required"), 60, 0.2)
+    assert "no longer has the WAL" in words, words
     assert old.rest("/patroni")[1]["state"] == "starting"
     status, body = old.rest("/reinitialize", "POST", {}, timeout=30)
     assert status == 200, (status, body)
@@ -84,5 +82,5 @@ def away_cloned(context):
     """The same where the configuration allows a clone: by itself."""
     cluster, old = without_wal(context, remove_data_directory_on_rewind_failure=True)
     back(context, cluster, old)
-    assert "does not have the WAL any more" in old.logs()
+    assert "no longer has the WAL" in old.logs()
     return "cloned again"

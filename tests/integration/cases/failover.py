@@ -6,7 +6,7 @@ import signal
 from lab.cluster import BIN, DATA, wait_for
 from lab.docker import docker
 
-from . import case, now, within
+from . import case, evidence, now, within
 
 ROUTED = 1.2  # seconds: kube-proxy holds a change back for one at most, and has to write it
 
@@ -118,7 +118,7 @@ def switched(context, body):
     context.settle()
     wait_for("the old primary follows", lambda: old.rest("/replica")[0] == 200, 30)
     # with the shutdown record on both sides there is nothing to rewind, even where pg_rewind was asked
-    assert old.logs().count("-> rewind") == old.logs().count("no rewind required"), f"{old} was rewound"
+    assert evidence.planned(old, "pg_rewind") == old.logs().count("no rewind required"), f"{old} was rewound"
     return within("write gap", gap, 1.0)
 
 
@@ -148,7 +148,7 @@ def node_stopped(context, stop, **options):
     stayed = ended - min(ack.at for ack in list(writer.acks) if ack.node == new.name and ack.at > began)
     assert stayed > ROUTED, f"{old} was gone {stayed:.2f} s after {new} had its first write: whom kube-proxy still led there had no answer"
     came_after_shutdown(old, new)
-    assert "the guard has died" not in old.logs(), "an end in order was taken for a death"
+    assert evidence.message("the guard exited unexpectedly") not in old.logs(), "an end in order was taken for a death"
     old.start()
     context.settle()
     return within("write gap", gap, 1.0)

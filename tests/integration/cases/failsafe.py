@@ -48,7 +48,7 @@ def pause(cluster, on=True):
     wait_for(f"the deadline is {'lifted' if on else 'back'}",
              lambda: bool(json.loads(cluster.key("pgvigil/release")).get("lifted")) == on, 20, 0.1)
     if on:
-        wait_for("the guard says so", lambda: "runs without a deadline" in leader.logs(), 10, 0.2)
+        wait_for("the guard says so", lambda: "suspending the fencing deadline" in leader.logs(), 10, 0.2)
 
 
 def etcd_away(context, ttl, seconds, **options):

@@ -84,7 +84,7 @@ def etcd_data_spoilt(context):
     began = now()
     wait_for("three voters again", lambda: len(cluster.voters_started()) == 3, 180, 0.5)
     took = now() - began
-    assert "the others are well -> set its data aside" in victim.logs(), "it did not come by the way that was meant"
+    assert "are healthy; action: move the etcd data aside" in victim.logs(), "it did not come by the way that was meant"
     writer.wait_writes(30)
     assert primary.postmaster() == postmaster, "the primary was restarted"
     cluster.wait_sync(120, standby=victim)
@@ -132,7 +132,7 @@ def two_lost(context, which, ttl=3):
     last = writer.last_ack()
     assert last < began + ttl, f"a commit was acknowledged {last - began:.1f} s after the quorum was lost"
     left = next(n for n in [primary, standby, cluster.witness] if n not in lost)
-    wait_for("the log says what is missing", lambda: "no quorum: no word of" in left.logs(), 20, 0.3)
+    wait_for("the log says what is missing", lambda: "no quorum: no response from" in left.logs(), 20, 0.3)
     for node in lost:
         node.start()
     writer.wait_writes(60)
@@ -183,7 +183,7 @@ def all_killed(context):
 
 @case("all-stopped")
 def all_stopped_in_order(context):
-    """All three stopped at once and started, n1 first."""
+    """All three failed at once and started, n1 first."""
     return all_stopped(context, lambda n: n.stop(30), ["n1", "n2", "w"])
 
 
@@ -199,6 +199,7 @@ def reinit_as_leader_dies(context):
     wait_for("/sync names nobody", lambda: not cluster.sync_standbys(), 20, 0.1)
     writer.stop()
     wait_for("every acknowledged row on the standby", lambda: not writer.missing(standby), 20, 0.2)
+    standby.exec("touch", f"{DATA}/pg/data/base/kept")
     primary.kill()
     status, body = standby.rest("/reinitialize", "POST", {}, timeout=10)
     assert status == 200, (status, body)
@@ -206,7 +207,8 @@ def reinit_as_leader_dies(context):
     missing = writer.missing(standby)
     assert not missing, f"{len(missing)} acknowledged rows are missing: {missing[:5]}"
     log = standby.logs()
-    said = [line for line in log.splitlines() if "reach the leader" in line and "stopped at" in line]
+    said = [line for line in log.splitlines() if "reach the leader" in line and "failed at" in line]
     assert said, "the log does not say that the leader was asked in vain"
-    assert "the order to clone it again is dropped" in log and " removing " not in log
-    return said[0].split("stopped at ")[1][:110]
+    assert "reinit: request canceled" in log
+    standby.exec("test", "-f", f"{DATA}/pg/data/base/kept")
+    return said[0].split("failed at ")[1][:110]

@@ -5,7 +5,7 @@ from clusters import ClusterOnEtcd, PatroniCluster, wait_ready
 from lab.cluster import BIN, DATA, IMAGE, PASSWORDS, wait_for
 from lab.docker import docker
 
-from . import case, now
+from . import case, evidence, now
 
 ROWS = 1000
 
@@ -75,7 +75,7 @@ def from_patroni(context):
     ours.wait_sync(90)
     rows_are_there(ours)
     assert {identifier(n) for n in ours.data} == {system}
-    assert not any("base backup" in n.logs() for n in ours.data), "a member was cloned"
+    assert not any(evidence.planned(n, "base backup") for n in ours.data), "a member was cloned"
     context.load()
     context.settle()
     return f"{first} led {took:.1f} s after its start; nobody was cloned"
@@ -100,7 +100,7 @@ def to_managed(context):
     wait_for(f"{n2} leads", lambda: cluster.leader() is n2, 60, 0.2)
     cluster.wait_healthy()
     rows_are_there(cluster)
-    assert "plan: bootstrap" not in n1.logs(), "the empty node made a cluster of its own"
+    assert not evidence.planned(n1, "initdb"), "the empty node made a cluster of its own"
     assert json.loads(cluster.key("config"))["ttl"] == 7, "the kept settings were not taken over"
     assert n2.sql("select count(*) from pg_replication_slots where slot_name = 'theirs'") == [(1,)]
     context.load()
@@ -122,7 +122,7 @@ def to_empty_etcd(context):
     cluster.start()
     leader = cluster.wait_leader(60)
     other = n2 if leader is n1 else n1
-    words = wait_for("the other says why", lambda: "another cluster" in reason(other) and reason(other), 40, 0.2)
+    words = wait_for("the other says why", lambda: evidence.rule(other) == "foreign-system" and reason(other), 40, 0.2)
     assert other.postmaster() is None
     other.exec("test", "-f", f"{DATA}/pg/data/PG_VERSION")
     other.stop()

@@ -4,7 +4,7 @@ import threading
 
 from lab.cluster import PASSWORDS, wait_for
 
-from . import case, now
+from . import case, evidence, now
 from .three import streaming, up_three
 
 
@@ -164,7 +164,7 @@ def outside(context):
     assert cluster.leader() is None
     status, body = third.rest("/failover", "POST", {"candidate": third.name}, timeout=30)
     wait_for(f"{third} leads", lambda: cluster.leader() is third, 40)
-    assert "accept" in third.logs().lower(), "the accepted loss is not in the log"
+    wait_for("the event of the accepted loss", lambda: evidence.events(cluster, "accepted-loss"), 10, 0.2)
     # /primary is 200 with the key, as Patroni's; the promotion may take a moment more
     wait_for("a commit", lambda: third.sql("insert into kept values (2) returning n"), 20)
     for node in (primary, sync):

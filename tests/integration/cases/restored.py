@@ -8,7 +8,7 @@ from . import case, now
 from .tools import Patronictl
 
 ETCD_DATA = f"{DATA}/etcd/data"
-ACCEPT = "a person must accept it"
+ACCEPT = "may have been replaced or restored"
 
 
 def reason(node):
@@ -111,7 +111,7 @@ def beside_a_quorum(context):
         finally:
             standby.heal()
         out = order.result()
-    assert "votes with the others" in out, out
+    assert "has rejoined" in out, out
     wait_for("three voters again", lambda: len(cluster.voters_started()) == 3, 90, 0.5)
     context.settle()
     clusters = {n.rest("/pgvigil/etcd")[1]["cluster"] for n in cluster.voters}

@@ -154,7 +154,7 @@ def guard_killed(context):
     writer.wait_writes(30)
     gap = writer.gap(began - 1)
     context.settle()
-    assert "a new guard is started" in old.logs()
+    assert "started a new guard" in old.logs()
     return within("write gap", gap, 1.0)
 
 
@@ -242,9 +242,9 @@ def two_of_one_name(context):
     after = record(cluster, "leader")
     assert context.settle() is primary and not both.new.acks
     both.stop()
-    fenced = primary.logs().count("another sidecar has connected -> the one before is fenced")
+    fenced = primary.logs().count("another sidecar has connected")
     assert fenced >= 1, "the guard fenced nobody"
-    assert "this process ends" in said and int(after["version"]) > int(before["version"]), (said[-500:], after)
+    assert "another sidecar has taken over" in said and int(after["version"]) > int(before["version"]), (said[-500:], after)
     assert (after["value"], after["create_revision"]) == (before["value"], before["create_revision"]), (before, after)
     assert primary.postmaster() == postmaster and primary.sql("select pg_postmaster_start_time()") == started
     adopted = int(after["version"]) - int(before["version"])

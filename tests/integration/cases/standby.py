@@ -10,7 +10,7 @@ from psycopg2.extras import PhysicalReplicationConnection
 
 from lab.cluster import PASSWORDS, wait_for
 
-from . import case, now, within
+from . import case, evidence, now, within
 from .failsafe import freeze_etcd, thaw_etcd, wait_failsafe
 
 
@@ -30,12 +30,13 @@ def standby_stopped(context):
     cluster = context.up()
     writer = context.load()
     primary, standby = standby_of(cluster)
+    before = len(evidence.events(cluster, "one-copy"))
     began = now()
     standby.stop(30)
     writer.wait_writes(10)
     gap = writer.gap(began - 1, now())
     assert cluster.sync_standbys() == [] and cluster.leader() is primary
-    assert "ONE copy" in primary.logs(), "acknowledging with one copy is not in the log"
+    wait_for("the one-copy event", lambda: len(evidence.events(cluster, "one-copy")) > before, 10, 0.2)
     standby.start()
     context.settle()
     return within("stall", gap, 1.0)
@@ -102,7 +103,7 @@ def returns_without_etcd(context):
     primary, standby = standby_of(cluster)
     wait_failsafe(cluster)
     freeze_etcd(cluster)
-    wait_for("the primary misses etcd", lambda: "store-away:" in primary.logs(), 20, 0.2)
+    wait_for("the primary misses etcd", lambda: evidence.decided(primary, "store-away"), 20, 0.2)
     stalls = [stall_of_a_return(primary, standby, writer) for _ in range(30)]
     thaw_etcd(cluster)
     context.settle()
@@ -306,7 +307,7 @@ def does_not_flush(context):
     began = now()
     try:
         said = wait_for("it is said why", lambda: [w for w in [primary.rest("/patroni")[1]["pgvigil"]["reason"]]
-                                                   if "did not confirm in time (3 in a row)" in w], 60)[0]
+                                                   if "did not confirm WAL in time (3 in a row)" in w], 60)[0]
         tries = now() - began  # each up to three seconds long; pauses of 2 and 4 s, then one of 8 s
         assert tries > 6, f"three tries within {tries:.1f} s"
         quiet = now() + 0.3

@@ -5,7 +5,7 @@ import signal
 
 from lab.cluster import BIN, DATA, wait_for
 
-from . import case, now
+from . import case, evidence, now
 
 
 @case("empty-start-one-late", short=True)
@@ -22,7 +22,7 @@ def one_late(context):
     cluster.wait_healthy()
     context.load()
     context.settle()
-    both = sum(n.logs().count("initdb -> done") or ("plan: bootstrap -> done" in n.logs()) for n in cluster.data)
+    both = sum(n.logs().count("plan: bootstrap completed") for n in cluster.data)
     assert both == 1, f"{both} nodes ran initdb to its end"
     one_cluster(cluster)
     return f"one initdb; {words[:80]}"
@@ -67,14 +67,15 @@ def restarted(context):
     cluster.start()
     n1 = cluster.data[0]
     # before that nothing of it is on a disk, and the next one rightly founds anew
-    wait_for("n1 has founded etcd", lambda: "write the mark" in n1.logs(), 30, 0.02)
+    wait_for("n1 has founded etcd", lambda: "write the marker file" in n1.logs(), 30, 0.02)
     n1.kill()
     n1.start()
     cluster.wait_healthy(120)
     context.load()
     context.settle()
     one_cluster(cluster)
-    assert "found a new cluster" not in n1.logs().split("start: pgvigil-sidecar")[-1], "etcd was founded twice"
+    since_restart = n1.logs().split("start: pgvigil-sidecar")[-1]
+    assert evidence.message("action: bootstrap a new cluster") not in since_restart, "etcd was founded twice"
     return "founder killed and back"
 
 
@@ -116,10 +117,9 @@ def foreign(context):
     victim.wipe("pg/data")
     victim.on_volume(f"initdb -D {DATA}/pg/data -U postgres")
     victim.start()
-    reason = wait_for("the reason in REST", lambda: "another cluster" in
-                      victim.rest("/patroni", timeout=1)[1].get("pgvigil", {}).get("reason", "") and
-                      victim.rest("/patroni")[1]["pgvigil"]["reason"], 40)
-    assert "another cluster" in victim.logs()
+    reason = wait_for("the alarm", lambda: victim.alarms().get("reinit-required"), 40)
+    assert evidence.decided(victim, "foreign-system") and reason in victim.logs()
+    assert reason.split('"')[1] == f"pgvigilctl reinit {victim.name}", reason
     stays_down(victim)
     victim.exec("test", "-f", "/var/lib/pgvigil/pg/data/PG_VERSION")
     context.load()
@@ -174,7 +174,7 @@ def diverged_cloned(context):
     """pg_rewind is not allowed, but a clone is: the old primary is cloned again."""
     _, old = diverge(context, {"use_pg_rewind": False, "remove_data_directory_on_diverged_timelines": True})
     context.settle()
-    assert "base backup" in old.logs() and old.sql("select count(*) from lonely")[0][0] < 20
+    assert evidence.planned(old, "remove data") and old.sql("select count(*) from lonely")[0][0] < 20
     return "cloned again"
 
 

@@ -19,11 +19,6 @@ def streaming(primary):
         "select application_name from pg_stat_replication where state = 'streaming'"))
 
 
-def led(node):
-    """Whether the node's log tells of a promotion."""
-    return "pg_promote" in node.logs() or "plan: promote" in node.logs()
-
-
 @case("three-clonefrom")
 def clone_from(context):
     """A member with the tag clonefrom serves the base backup of another; the leader is the upstream all the same."""

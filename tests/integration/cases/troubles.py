@@ -122,7 +122,7 @@ def read_only(context):
     new = cluster.wait_leader(30, other_than=old)
     writer.wait_writes(30)
     gap = writer.gap(began - 1)
-    reason = wait_for("the reason in REST", lambda: "cannot be written" in said(old) and said(old), 30, 0.2)
+    reason = wait_for("the reason in REST", lambda: "is not writable" in said(old) and said(old), 30, 0.2)
     assert "ead-only file system" in old.logs() and cluster.leader() is new
     left = set(before.split()) - set(old.exec("ls", data).split()) - {"postmaster.pid"}
     assert not left, f"deleted: {left}"

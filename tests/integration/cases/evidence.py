@@ -1,0 +1,49 @@
+"""What a member decided and did, by rule, action, step and event kind instead of message text.
+
+An unknown name is an error, so that a check for absence cannot pass because something was renamed.
+"""
+import functools
+import json
+import pathlib
+import re
+
+SIDECAR = pathlib.Path(__file__).resolve().parents[3] / "sidecar"
+
+
+def rule(node):
+    """The rule of the member's current decision."""
+    return node.rest("/patroni", timeout=1)[1].get("pgvigil", {}).get("rule")
+
+
+def decided(node, name):
+    """How often a rule has decided since the sidecar started."""
+    count = node.metric("pgvigil_rule_total", f'rule="{name}"')
+    assert count is not None, f"{node} has no rule {name}"
+    return int(count)
+
+
+def events(cluster, kind):
+    """The events of this kind in etcd."""
+    values = cluster.etcd("get", "--prefix", "/service/demo/pgvigil/events/", "--print-value-only")
+    return [event for event in map(json.loads, filter(None, values.splitlines())) if event["kind"] == kind]
+
+
+@functools.cache
+def _literals():
+    source = "".join(path.read_text(encoding="utf-8") for path in SIDECAR.rglob("*.[ch]"))
+    source = re.sub(r'"\s*\n\s*"', "", source)
+    return "\n".join(re.findall(r'''(?s)/\*.*?\*/|'(?:\\.|[^'])'|("(?:\\.|[^"\\\n])*")''', source))
+
+
+def message(text):
+    """Returns `text` after checking that the sidecar can still log it."""
+    assert text in _literals(), f"no message of the sidecar contains {text!r}; update this test"
+    return text
+
+
+def planned(node, step):
+    """How many plans with this step the member has started. Read from the log, so it spans restarts."""
+    message(f'"{step}"')
+    plans = re.findall(r"plan: .* started \(steps: (.*)\)", node.logs())
+    assert plans, f"the log of {node} shows no plan"
+    return sum(step in steps.split(", ") for steps in plans)
