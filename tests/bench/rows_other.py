@@ -112,11 +112,14 @@ def throughput(node, seconds):
     report = docker("run", "--rm", "--network", node.cluster.network, "--sysctl", "net.ipv4.ip_local_port_range=1024 65000",
                     PATRONI_IMAGE, "wrk", "-t", "1", "-c", "8", "-d", f"{seconds}s", "--timeout", "1s",
                     "-H", "Connection: close", f"http://{node.ip}:8008/primary")
-    errors = sum(map(int, re.findall(r"(?:connect|read|write|timeout|3xx responses:) (\d+)", report)))
-    if errors:
+    requests = int(re.search(r"(\d+) requests in", report).group(1))
+    counts = {kind: int(n) for kind, n in re.findall(r"(connect|read|write|timeout|3xx responses:) (\d+)", report)}
+    if counts.get("read", 0) >= requests:  # wrk counts one for each complete response without Content-Length
+        counts["read"] = counts.get("read", 0) - requests
+    errors = sum(counts.values())
+    if errors or not requests:
         raise OSError(f"wrk: {errors} errors: {report[-400:]}")
-    return (float(re.search(r"Requests/sec:\s+([\d.]+)", report).group(1)),
-            {"requests": int(re.search(r"(\d+) requests in", report).group(1)), "errors": errors})
+    return float(re.search(r"Requests/sec:\s+([\d.]+)", report).group(1)), {"requests": requests, "errors": errors}
 
 
 # --- from nothing ---
