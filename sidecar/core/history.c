@@ -101,12 +101,15 @@ bool history_wal_missing(const struct view *view, struct decision *decision)
     bool removes = (view->policy.clone_on_divergence || view->policy.clone_on_rewind_failure) &&
                    !view->pg.archive;
     bool known_store = view->store.same_cluster || view->accept_restored; /* S6 */
+    /* In strict mode the leader removes its last standby only on request, which the plan makes. */
+    bool asks_out = view->policy.sync_strict && names_has(&view->store.sync.standbys, view->self);
+    bool awaits_removal = sync_names(&view->store.sync, view->self) && !asks_out;
     /* The leader removes WAL faster than a clone takes: the next one would fare no better, and load it again. */
     if (view->memory.clone_unproven)
         return false;
     if (!view->pg.wal_missing || strcmp(view->pg.upstream, view->store.leader) != 0 ||
         !(removes || may_set_aside(view)) || !known_store || !leader_is_ready(view) ||
-        sync_names(&view->store.sync, view->self))
+        awaits_removal)
         return false;
     text_into(decision->peer, view->store.leader);
     decision->keeps_data = !removes;

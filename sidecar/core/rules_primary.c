@@ -120,8 +120,10 @@ bool rule_sync_shrink(const struct view *view, struct decision *decision)
                    "synchronous_standby_names does not include all standbys in /sync");
     char why[LIMIT_REASON];
     struct names keep = sync_keep(view, why);
-    /* Strict mode keeps the last one and blocks (S5), unless somebody else can take its place. */
-    bool blocks = keep.n == 0 && view->policy.sync_strict && !sync_has_joiner(view);
+    /* Strict mode keeps the last one and blocks (S5), unless somebody else can take its place or it
+     * needs a clone. Commits block with an empty set, too. */
+    bool blocks = keep.n == 0 && view->policy.sync_strict && !sync_has_joiner(view) &&
+                  !sync_awaits_clone(view);
     if (!names_equal(&keep, &sync->standbys) && !blocks) {
         decision->names = keep;
         return say(decision, ACT_SYNC_SHRINK, "%s", why);

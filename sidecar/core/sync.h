@@ -44,3 +44,6 @@ bool sync_overlooked(const struct view *view);
 
 /* On the primary: a standby that holds up commits, or is out of the set because its replay did. NULL: none. */
 const struct peer *sync_stalled(const struct view *view);
+
+/* A standby in /sync waits for a clone, which S2 forbids until it has left the set. */
+bool sync_awaits_clone(const struct view *view);

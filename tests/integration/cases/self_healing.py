@@ -148,3 +148,15 @@ def pgdata_lost(context):
     reinit(standby)
     context.settle()
     assert standby.sql("select n from spaced") == [(42,)]
+
+
+@case("strict-standby-loses-data")
+def strict_standby_loses_data(context):
+    """In strict mode the only standby returns empty. It is cloned, and commits resume."""
+    cluster = context.up(ttl=3, dcs={"synchronous_mode_strict": True})
+    context.load()
+    primary, standby = roles(cluster)
+    standby.kill()
+    standby.wipe("pg/data")
+    standby.start()
+    assert context.settle(timeout=60) is primary

@@ -41,10 +41,36 @@ START_TEST(missing_wal_keeps_the_data)
     view.pg.streaming = false;
     view.pg.wal_missing = view.policy.auto_reclone = true;
     DECIDES(&view, "idle", ACT_WAIT); /* S2: /sync still names it */
+    view.policy.sync_strict = true;
+    struct decision decision = DECIDES(&view, "rewind-running", ACT_RECLONE);
+    struct plan plan = plan_make(&view, &decision);
+    ck_assert(plan.steps[1].kind == STEP_AWAIT_OUT && !plan.steps[1].optional);
     view.store.sync.standbys.n = 0;
     ck_assert(DECIDES(&view, "rewind-running", ACT_RECLONE).keeps_data);
     view.policy.clone_on_rewind_failure = true;
     ck_assert(!DECIDES(&view, "rewind-running", ACT_RECLONE).keeps_data);
+}
+END_TEST
+
+START_TEST(strict_mode_lets_its_last_standby_clone)
+{
+    view_of_leader(&view);
+    view.policy.sync_strict = true;
+    view.pg.n_walsenders = 0;
+    view_add_peer(&view, "c")->member.role = MEMBER_ROLE_UNINITIALIZED;
+    struct peer *standby = view_edit_peer(&view, "b");
+    standby->walsender_gone = mono_add(view.now, -1000);
+    standby->member.tags.nosync = true;
+    DECIDES(&view, "idle", ACT_WAIT);
+    standby->walsender_gone = mono_add(view.now, -2 * VIEW_TTL_MS);
+    struct decision decision = DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
+    ck_assert_int_eq(plan_make(&view, &decision).steps[1].ssn, SSN_NOBODY);
+    standby->member.tags.nosync = false;
+    DECIDES(&view, "idle", ACT_WAIT);
+    standby->member.role = MEMBER_ROLE_UNINITIALIZED;
+    DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
+    standby->has_key = false;
+    DECIDES(&view, "idle", ACT_WAIT);
 }
 END_TEST
 
@@ -95,6 +121,7 @@ int main(void)
     tcase_add_test(tests, disk_space);
     tcase_add_test(tests, failed_rewind_keeps_the_data);
     tcase_add_test(tests, missing_wal_keeps_the_data);
+    tcase_add_test(tests, strict_mode_lets_its_last_standby_clone);
     tcase_add_test(tests, hung_restore_command);
     tcase_add_test(tests, slow_crash_restart);
     suite_add_tcase(suite, tests);
