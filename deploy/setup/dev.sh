@@ -32,6 +32,9 @@ mkdir -p "$cache"
 # The engine starts the container, not we: it would forget `nice make …`.
 niceness=$(nice)
 [ "$niceness" = 0 ] || set -- nice -n "$niceness" "$@"
+# Niceness only counts within a cgroup, so the container needs a lower weight too.
+shares=
+[ "$niceness" -le 0 ] || shares=$((1024 / (1 + niceness * niceness / 6)))
 
 # A Kubernetes of one's own for the tests: the first file, which is to need no other (kubectl config view --flatten).
 kubeconfig=${KUBECONFIG:-}
@@ -45,7 +48,7 @@ mount=
 # and to look into foreign processes.
 # PGVIGIL_HOST_DIR: what a bind mount of a test must call /src, since the engine reads it with the host's eyes.
 # shellcheck disable=SC2086 # $tty is one word or none
-exec docker run --rm $tty --name "pgvigil-dev-$$" \
+exec docker run --rm $tty --name "pgvigil-dev-$$" ${shares:+--cpu-shares "$shares"} \
 	--network host --pid host --ipc host \
 	--cap-add SYS_ADMIN --cap-add NET_ADMIN --cap-add SYS_PTRACE --cap-add SYS_NICE --cap-add DAC_READ_SEARCH \
 	--security-opt seccomp=unconfined --security-opt apparmor=unconfined \
