@@ -6,10 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "cluster/keys.h"
 #include "cluster/timeline.h"
-
-#define ARCHIVE_LEDGER_KEY "pgvigil/archive"
-#define ARCHIVE_REPORT_PREFIX "pgvigil/archived/"
 
 /* PostgreSQL never uses segment number 0, so it stands for the timeline's history file. */
 enum { WAL_HISTORY = 0, WAL_NAME_MAX = 64, ARCHIVE_RANGES_MAX = 32 };

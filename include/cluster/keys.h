@@ -1,0 +1,28 @@
+#pragma once
+/* The names of a cluster's etcd keys, relative to its prefix ("/service/<scope>/"). They are a stored
+ * format. A name that ends in a slash is a prefix. */
+
+/* Shared with Patroni. */
+#define KEY_LEADER "leader"
+#define KEY_INITIALIZE "initialize"
+#define KEY_CONFIG "config"
+#define KEY_SYNC "sync"
+#define KEY_FAILOVER "failover"
+#define KEY_FAILSAFE "failsafe"
+#define KEY_HISTORY "history"
+#define KEY_STATUS "status"
+#define KEY_MEMBERS "members/" /* + member name */
+
+/* Written by the sidecars. */
+#define KEY_RELEASE "pgvigil/release"     /* who holds or last held the leader key */
+#define KEY_RENEWED "pgvigil/renewed"     /* the leader's last lease renewal */
+#define KEY_CONFIRMED "pgvigil/confirmed" /* the confirmed WAL position */
+#define KEY_DATA "pgvigil/data/"          /* + member name: identity of its data directory */
+#define KEY_WITNESS "pgvigil/witness/"    /* + witness name */
+#define KEY_EVENTS "pgvigil/events/"      /* + position in the ring of events */
+#define ARCHIVE_LEDGER_KEY "pgvigil/archive"
+#define ARCHIVE_REPORT_PREFIX "pgvigil/archived/" /* + member name */
+
+/* Written by the controller. */
+#define KEY_VALUES "pgvigil/values"   /* the chart's settings as last applied */
+#define KEY_ROLLOUT "pgvigil/rollout" /* progress of the rollout */

@@ -1,0 +1,26 @@
+#pragma once
+/* The paths of a member's REST API, for the server and its clients. Health checks such as /primary are
+ * matched by substring and have no constant. */
+
+/* Shared with Patroni. */
+#define REST_PATRONI "/patroni" /* also the path of a member's api_url */
+#define REST_CLUSTER "/cluster"
+#define REST_HISTORY "/history"
+#define REST_CONFIG "/config"
+#define REST_FAILSAFE "/failsafe"
+#define REST_METRICS "/metrics"
+#define REST_LIVENESS "/liveness"
+#define REST_READINESS "/readiness"
+#define REST_RELOAD "/reload"
+#define REST_RESTART "/restart"
+#define REST_REINITIALIZE "/reinitialize"
+#define REST_SWITCHOVER "/switchover"
+#define REST_FAILOVER "/failover"
+
+/* pgvigil's own. */
+#define REST_PGVIGIL "/pgvigil"
+#define REST_ACCEPT REST_PGVIGIL "/accept"
+#define REST_ETCD REST_PGVIGIL "/etcd"
+#define REST_ETCD_RECOVER REST_ETCD "/recover"
+#define REST_MEMBERS REST_PGVIGIL "/members/" /* + member name */
+#define REST_VIEWS REST_PGVIGIL "/views"
