@@ -64,7 +64,8 @@ def backlog(context, primary):
     context.cluster.witness.exec("touch", "/shared/down")
     names = write_segments(primary, 4)
     primary.sql("checkpoint", timeout=30)
-    primary.sql("create table after_backlog as select 42 as n", options="-c synchronous_commit=remote_apply", timeout=30)
+    primary.sql("create table after_backlog as select 42 as n",
+                options="-c synchronous_commit=remote_apply", timeout=30)
     return names
 
 
@@ -98,7 +99,8 @@ def filled_by_successor(context):
     cluster.witness.exec("sh", "-ec", """cd /tmp/restore; touch recovery.signal
         echo "restore_command='cp /shared/%f %p'" >>postgresql.conf
         pg_ctl start -D . -l log -o '-c archive_mode=off -c hba_file=pg_hba.conf -c ident_file=pg_ident.conf'""")
-    wait_for("every acknowledged row in the restored backup", lambda: not context.writer.missing(cluster.witness), 60, 0.5)
+    wait_for("every acknowledged row in the restored backup",
+             lambda: not context.writer.missing(cluster.witness), 60, 0.5)
 
 
 def hole(context):

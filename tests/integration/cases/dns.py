@@ -70,7 +70,7 @@ def up_with_names(context, tls=False):
         if not node.witness:
             config["postgresql"]["connect_address"] = f"{name_of(node)}:5432"
         etcd = config["pgvigil"]["etcd"]
-        for member, voter in zip(etcd["members"], node.cluster.voters):
+        for member, voter in zip(etcd["members"], node.cluster.voters, strict=True):
             host = name_of(voter)
             member.update(peer_url=f"{scheme}://{host}:2380", client_url=f"{scheme}://{host}:2379",
                           api_url=f"http://{host}:8008")

@@ -37,7 +37,8 @@ def slot_would_fill_disk(context):
     cluster = context.up(ttl=5, disk_mb=600, edit=small_wal)
     context.load()
     primary, standby = roles(cluster)
-    started = primary.sql("select pg_postmaster_start_time(), pid from pg_stat_activity where backend_type = 'checkpointer'")
+    started = primary.sql("select pg_postmaster_start_time(), pid from pg_stat_activity "
+                          "where backend_type = 'checkpointer'")
     standby.cut_ports([primary], [5432])  # stopping the container would discard its small volume
     wait_for("the standby leaves /sync", lambda: not cluster.sync_standbys(), 30, 0.2)
     write_wal(primary, 160)

@@ -46,7 +46,8 @@ def restore_hung(context):
     words = within("write gap", writer.gap(began), cluster.ttl)
     context.settle()
     for node in cluster.data:
-        wait_for(f"restore_command is set again on {node}", lambda n=node: n.sql("show restore_command") == [(RESTORE,)], 20)
+        wait_for(f"restore_command is set again on {node}",
+                 lambda n=node: n.sql("show restore_command") == [(RESTORE,)], 20)
     return words
 
 

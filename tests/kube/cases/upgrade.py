@@ -1,5 +1,6 @@
 """Upgrade from the last release, installed with its own chart, to this tree."""
 import yaml
+
 from kubelab import images
 from kubelab.cluster import wait_for
 from kubelab.release import CHART
