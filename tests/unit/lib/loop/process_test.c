@@ -123,7 +123,7 @@ START_TEST(not_there)
     struct process *process = NULL;
     struct err err;
     ck_assert_int_eq(process_start(loop, &spec, &process, &err), ERR_SYSTEM);
-    ck_assert_str_eq(err.text, "start /no/such/program: No such file or directory");
+    ck_assert_str_eq(err.text, "could not start /no/such/program: No such file or directory");
     ck_assert_ptr_null(process);
     loop_free(loop);
 }

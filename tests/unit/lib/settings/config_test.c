@@ -324,7 +324,7 @@ START_TEST(warnings_name_the_place)
     write_file("warn.yml", text_str(&yaml));
     ck_assert_int_eq(load("warn.yml", false, &config, &warnings), ERR_OK);
     unsetenv("PGVIGIL_NAME");
-    ck_assert_ptr_nonnull(strstr(text_str(&warnings), "name: zürich: letters beyond ASCII"));
+    ck_assert_ptr_nonnull(strstr(text_str(&warnings), "name: zürich: PostgreSQL escapes"));
     ck_assert_ptr_nonnull(strstr(text_str(&warnings), "warn.yml: postgresql.nonsense: unknown"));
     ck_assert_ptr_nonnull(strstr(text_str(&warnings), "warn.yml: ttl: ignored here"));
     ck_assert_ptr_nonnull(strstr(text_str(&warnings), "warn.yml: consul: ignored"));
@@ -346,7 +346,7 @@ static const struct {
     { minimal, "name: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa\n",
       "name: longer than 63 bytes" },
     { minimal, "name: yes\n", "name: expected a string (quote it), not true" },
-    { minimal, "scope: a,b\n", "scope: a,b: a name" },
+    { minimal, "scope: a,b\n", "scope: a,b: must not contain" },
     { minimal, "restapi: 5\n", "restapi.listen: missing" },
     { minimal, "restapi: {listen: 'x:99999', connect_address: 'a:1'}\n",
       "restapi.listen: expected" },
@@ -401,15 +401,15 @@ static const struct {
     { minimal, "tags: [a]\n", "tags: expected a mapping" },
     { minimal, "tags: {nofailover: maybe}\n", "tags.nofailover: \"maybe\" is not true or false" },
     { minimal, "tags: {failover_priority: abc}\n", "tags.failover_priority: \"abc\" is not" },
-    { minimal, "tags: {sync_priority: -1}\n", "tags.sync_priority: -1 is not a whole number" },
+    { minimal, "tags: {sync_priority: -1}\n", "tags.sync_priority: -1 is not a non-negative integer" },
     { minimal, "bootstrap: {pg_hba: [[1]]}\n", "bootstrap.pg_hba: expected a string as list item" },
     { minimal, "pgvigil: {state_dir: here}\n",
       "pgvigil.state_dir: here: must be an absolute path" },
-    { managed, "pgvigil: {etcd: {members: []}}\n", "name 1 to 16 members" },
+    { managed, "pgvigil: {etcd: {members: []}}\n", "must list 1 to 16 members" },
     { managed, "pgvigil: {etcd: {members: [{name: n1}]}}\n", "member 1 has no peer_url" },
     { managed, "pgvigil: {etcd: {members: [{name: n1, peer_url: a}]}}\n",
       "expected http://host:port" },
-    { managed, "pgvigil: {etcd: {name: nn}}\n", "pgvigil.etcd.name: nn is none of" },
+    { managed, "pgvigil: {etcd: {name: nn}}\n", "pgvigil.etcd.name: nn is not listed in" },
     { managed, "pgvigil: {etcd: {data_dir: null}}\n", "pgvigil.etcd.data_dir" },
 };
 

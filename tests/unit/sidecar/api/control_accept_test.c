@@ -102,8 +102,8 @@ END_TEST
 START_TEST(one_runs_unseen)
 {
     peers[1].body = SAYS_OF("c", "lift");
-    refused(NULL, 409, "c runs as primary (pause)");
-    refused("{\"dead\":[\"c\"]}", 409, "c runs as primary (pause)"); /* it is not */
+    refused(NULL, 409, "c is running as primary (pause)");
+    refused("{\"dead\":[\"c\"]}", 409, "c is running as primary (pause)"); /* it is not */
 }
 END_TEST
 

@@ -314,7 +314,7 @@ START_TEST(member_removed)
     rest_expect(&world->rest, "DELETE /pgvigil/members/a", NULL, 409, NULL);
     ck_assert_ptr_nonnull(strstr(world->rest.body, "a is the leader"));
     rest_expect(&world->rest, "DELETE /pgvigil/members/b", NULL, 409, NULL);
-    ck_assert_ptr_nonnull(strstr(world->rest.body, "/sync names b"));
+    ck_assert_ptr_nonnull(strstr(world->rest.body, "b is listed in /sync"));
     rest_expect(&world->rest, "DELETE /pgvigil/members/x", NULL, 404,
                 "no member x, and no slot that was made for it");
     ck_assert_int_eq(world->slots_dropped, 0);
