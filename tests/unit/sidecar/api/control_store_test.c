@@ -316,14 +316,14 @@ START_TEST(member_removed)
     rest_expect(&world->rest, "DELETE /pgvigil/members/b", NULL, 409, NULL);
     ck_assert_ptr_nonnull(strstr(world->rest.body, "b is listed in /sync"));
     rest_expect(&world->rest, "DELETE /pgvigil/members/x", NULL, 404,
-                "no member x, and no slot that was made for it");
+                "no member or replication slot found for x");
     ck_assert_int_eq(world->slots_dropped, 0);
     rest_expect(&world->rest, "DELETE /pgvigil/members/gone", NULL, 200, "gone is removed");
     ck_assert_int_eq(world->slots_dropped, 1);
     put_living_member(world, "gone");
     key_is(world, "members/gone", "{}");
     rest_expect(&world->rest, "DELETE /pgvigil/members/gone", NULL, 409, NULL);
-    ck_assert_ptr_nonnull(strstr(world->rest.body, "gone is alive"));
+    ck_assert_ptr_nonnull(strstr(world->rest.body, "gone is still registered"));
     key_is(world, "members/gone", "{}");
     ck_assert_int_eq(world->slots_dropped, 1);
     put(world, "members/gone", "{\"left\":\"behind\"}");
