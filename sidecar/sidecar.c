@@ -406,6 +406,8 @@ void sidecar_cycle(void *arg)
         drop_claim(sidecar);
         drop_start_timeout(sidecar);
         sidecar->decision = decide(sidecar->view);
+        if (must_wait(sidecar))
+            decision_defer(&sidecar->decision, runner_plan(sidecar->runner)->action);
         note_decision(sidecar);
         sidecar_publish(sidecar);
         act(sidecar);

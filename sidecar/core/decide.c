@@ -152,3 +152,12 @@ bool decide_interrupts(enum action running, enum action wanted)
 {
     return wanted != running && weights[wanted].urgency > weights[running].resistance;
 }
+
+void decision_defer(struct decision *decision, enum action running)
+{
+    if (running != ACT_REWIND && running != ACT_CLONE && running != ACT_RECLONE)
+        return;
+    decision->needs_reinit = false;
+    (void)say(decision, decision->action, "%s is in progress",
+              running == ACT_REWIND ? "pg_rewind" : "a base backup");
+}

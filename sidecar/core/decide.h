@@ -60,6 +60,10 @@ struct decision {
 
 struct decision decide(const struct view *view);
 
+/* For a decision that waits behind the plan for `running`. To the rules, a data directory that is being
+ * rewound or replaced looks damaged; this withdraws their advice to reinitialize it. */
+void decision_defer(struct decision *decision, enum action running);
+
 const char *action_name(enum action action);
 
 /* The rules in their order, for --print-rules; NULL past the end. */

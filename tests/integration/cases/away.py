@@ -53,6 +53,7 @@ def away_for_long(context):
     old.start()
     back(context, cluster, old)
     assert evidence.planned(old, "base backup") == clones, f"{old} was cloned"
+    assert not [e for e in evidence.events(cluster, "alarm") if "reinit-required" in str(e)], "an alarm during pg_rewind"
     return f"{(there[-1] - fork) * 16} MB behind"
 
 

@@ -1,4 +1,6 @@
 /* Decisions about disk space, automatic reclones, and servers that are stuck. */
+#include <string.h>
+
 #include "sidecar/core/await.h"
 #include "sidecar/core/space.h"
 #include "tests/unit/support/suite.h"
@@ -32,6 +34,19 @@ START_TEST(failed_rewind_keeps_the_data)
     view.pg.no_room = false;
     view.memory.clone_unproven = true;
     ck_assert(DECIDES(&view, "rewind-stopped", ACT_WAIT).needs_reinit);
+}
+END_TEST
+
+START_TEST(no_reinit_advice_while_the_data_changes)
+{
+    static const enum action running[] = { ACT_REWIND, ACT_CLONE, ACT_RECLONE, ACT_RELOAD };
+    view_of_stopped(&view);
+    view.pg.rewinding = true;
+    struct decision decision = decide(&view);
+    ck_assert(decision.needs_reinit);
+    decision_defer(&decision, running[_i]);
+    ck_assert_int_eq(decision.needs_reinit, running[_i] == ACT_RELOAD);
+    ck_assert_int_eq(strstr(decision.reason, "reinit") != NULL, running[_i] == ACT_RELOAD);
 }
 END_TEST
 
@@ -120,6 +135,7 @@ int main(void)
     TCase *tests = tcase_create("self_healing");
     tcase_add_test(tests, disk_space);
     tcase_add_test(tests, failed_rewind_keeps_the_data);
+    tcase_add_loop_test(tests, no_reinit_advice_while_the_data_changes, 0, 4);
     tcase_add_test(tests, missing_wal_keeps_the_data);
     tcase_add_test(tests, strict_mode_lets_its_last_standby_clone);
     tcase_add_test(tests, hung_restore_command);
