@@ -7,6 +7,7 @@
 #   etcd        etcd and etcdctl, nothing of ours
 #   runtime     the shared libraries of our programs
 #   node-base   one node of demo and tests without our programs: PostgreSQL (17; PG=15: Debian 12's) and etcd
+#   demo        gcc, Python and the Docker client: what `make demo` needs instead of dev
 #   build       compiles the tree
 #   sidecar     our programs and their libraries; no PostgreSQL
 #   node        node-base and our programs
@@ -15,6 +16,7 @@
 # Plain Dockerfile syntax throughout: an engine of 2020 without BuildKit builds
 # it. Such an engine builds all stages before the wanted one, hence the order:
 # the sources come in last, after everything that only changes with a package list.
+# deploy/setup/images.sh builds only the stages that the wanted one depends on.
 
 # deploy/setup/images.sh passes an image that already holds etcd when the host has built it.
 ARG ETCD_FROM=base
@@ -71,6 +73,10 @@ COPY --from=etcd-build /usr/local/bin/ /usr/local/bin/
 RUN git config --system --add safe.directory '*'
 ENV PATH=/usr/lib/postgresql/17/bin:$PATH PGVIGIL_DEV=1
 WORKDIR /src
+# For tests/lint/python. pip fetches ruff if the host could not (deploy/setup/ruff.sh).
+RUN apt-get update \
+    && apt-get install -y mypy python3-pip \
+    && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 
 FROM base AS postgres
 RUN apt-get update \
@@ -127,7 +133,17 @@ STOPSIGNAL SIGTERM
 ENTRYPOINT ["pgvigil-guard", "--supervise", "--"]
 CMD ["pgvigil-sidecar", "/etc/pgvigil/pgvigil.yml"]
 
-FROM dev AS build
+FROM runtime AS demo
+RUN apt-get update \
+    && apt-get install -y \
+        gcc make musl-tools pkg-config libc6-dev ccache \
+        libcurl4-openssl-dev libssl-dev libjansson-dev libpq-dev libwebsockets-dev libuv1-dev libyaml-dev \
+        python3 python3-psycopg2 python3-yaml docker-cli \
+    && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
+ENV PGVIGIL_DEV=1
+WORKDIR /src
+
+FROM demo AS build
 COPY . /src
 RUN make -j"$(nproc)" all && make install DESTDIR=/install PREFIX=/usr/local
 

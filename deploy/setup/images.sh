@@ -11,14 +11,44 @@ set -eu
 # The builder that every engine since 2020 has.
 export DOCKER_BUILDKIT=0
 
-# Of the stages without our sources the recipe alone decides, so that a look at
-# the label answers for them.
 cd "$repo"
-recipe=$(cat Dockerfile deploy/etcd/*/go.* deploy/setup/etcd.sh | sha256sum | cut -c1-16)
+
+# Prints the Dockerfile without comments, reduced to $stage and the stages it depends on. The classic builder would
+# otherwise build every earlier stage, and a change to one stage would make all images stale.
+recipe() {
+	awk -v wanted="$stage" '
+		/^[ \t]*(#|$)/ { next }
+		$1 == "FROM" { name[++n] = $4; uses[n] = $2 == "${ETCD_FROM}" ? "base" : $2 }
+		$1 == "COPY" && $2 ~ /^--from=/ { uses[n] = uses[n] " " substr($2, 8) }
+		{ text[n + 0] = text[n + 0] $0 "\n" }
+		END {
+			needed[wanted] = 1
+			for (i = n; i > 0; i--)
+				if (name[i] in needed)
+					for (j = split(uses[i], used); j > 0; j--)
+						needed[used[j]] = 1
+			for (i = 0; i <= n; i++)
+				if (name[i] in needed || (i == 0 && "etcd-build" in needed))
+					printf "%s", text[i]
+		}' Dockerfile
+}
+
+has_etcd() {
+	recipe | grep -q ' AS etcd-build$'
+}
+
+# Identifies an image that holds none of our sources.
+checksum() {
+	{
+		recipe
+		! has_etcd || cat "deploy/etcd/$etcd"/go.*
+	} | sha256sum | cut -c1-16
+}
 
 # Sets etcd_from. The host's Go is preferred: it has the user's module cache and proxy settings.
 prepare_etcd() {
 	etcd_from=base
+	has_etcd || return 0
 	folder=$(deploy/setup/etcd.sh --optional "$etcd")
 	[ -n "$folder" ] || return 0
 	etcd_from=pgvigil/etcd-programs:${folder##*/}
@@ -27,7 +57,7 @@ prepare_etcd() {
 }
 
 build() {
-	docker build --target "$stage" -t "$image" --build-arg "ETCD_FROM=$etcd_from" --build-arg "ETCD=$etcd" \
+	recipe | docker build -f - --target "$stage" -t "$image" --build-arg "ETCD_FROM=$etcd_from" --build-arg "ETCD=$etcd" \
 		${pg:+--build-arg "PG=$pg"} "$@" .
 }
 
@@ -47,7 +77,8 @@ for stage; do
 		;;
 	esac
 	has=$(docker image inspect -f '{{index .Config.Labels "pgvigil.recipe"}}' "$image" 2>/dev/null || true)
-	[ "$has" != "$recipe" ] || continue
+	sum=$(checksum)
+	[ "$has" != "$sum" ] || continue
 	prepare_etcd
-	step "image-$stage" "building the image $image" build --label "pgvigil.recipe=$recipe"
+	step "image-$stage" "building the image $image" build --label "pgvigil.recipe=$sum"
 done
