@@ -10,10 +10,13 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 
 from lab.cluster import Cluster, Timeout, wait_for  # noqa: E402
+from lab.docker import CommandFailed  # noqa: E402
+from lab.processes import ProcessCluster  # noqa: E402
 from lab.writer import Writer  # noqa: E402
 
 NAME = os.environ.get("DEMO_NAME", "pgvigil-demo")
 LANE = int(os.environ.get("DEMO_LANE", "250"))
+NATIVE = os.environ.get("PGVIGIL_NATIVE") == "1"
 COLOUR = sys.stdout.isatty()
 
 
@@ -72,7 +75,7 @@ def doing(cluster):
 
 
 def table(cluster):
-    body = wait_for("an answer of /cluster", cluster.view, 20)
+    body = wait_for("a response from /cluster", cluster.view, 20)
     line(paint(f"{'member':8} {'role':14} {'state':12} {'timeline':>8}  lag", "1"))
     for member in body["members"]:
         line(f"{member['name']:8} {member['role']:14} {member['state']:12} {str(member.get('timeline', '')):>8}  "
@@ -81,87 +84,88 @@ def table(cluster):
         line(f"{witness['name'] if isinstance(witness, dict) else witness:8} witness")
 
 
-def show_failover(node, since):
-    """The lines of a node's log that tell of the failover."""
-    words = ("plan: take", "plan: release", "plan: hand", "race:", "release-to", "demote", "fence", "sync:")
-    told = node.logs(since=since)
-    for log_line in told.splitlines():
-        if f" {node.name} " in log_line and any(w in log_line for w in words):
+def show_failover(node, known):
+    """The plans that the node has logged, apart from the lines in `known`."""
+    for log_line in node.logs().splitlines():
+        if f" {node.name} " in log_line and "plan: " in log_line and log_line not in known:
             line(paint(log_line[11:165], "2"))
 
 
 def broken(cluster, writer, title, act, heal):
     head(title)
-    old = cluster.leader()
-    since = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+    old = cluster.wait_leader()
+    known = {log_line for node in cluster.data for log_line in node.logs().splitlines()}
     began = time.monotonic()
     act(old)
-    with Progress("another node has become primary", lambda: doing(cluster)):
+    with Progress("promote the standby", lambda: doing(cluster)):
         new = cluster.wait_leader(60, other_than=old)
     writer.wait_writes(30)
     gap = writer.gap(began - 1, time.monotonic())
-    line(f"primary was {old}, is {paint(new.name, '1;32')}; the writer saw a gap of {paint(f'{gap:.2f} s', '1;33')}")
-    show_failover(new, since)
+    line(f"The new primary is {paint(new.name, '1;32')}. Writes were interrupted for {paint(f'{gap:.2f} s', '1;33')}.")
+    show_failover(new, known)
     heal(old)
-    with Progress(f"{old} is back as synchronous standby", lambda: doing(cluster)):
+    with Progress(f"rejoin {old} as the synchronous standby", lambda: doing(cluster)):
         cluster.wait_sync(120, standby=old)
     table(cluster)
     return gap
 
 
 def kill_postmaster(node):
-    line(f"kill -9 of the postmaster of {node}")
+    line(f"Sending SIGKILL to the postmaster of {node}.")
     os.kill(node.postmaster(), signal.SIGKILL)
 
 
 def up(cluster):
-    head("A cluster of two data nodes and a witness")
-    with Progress("containers and their network are there"):
+    head("Starting two PostgreSQL members and a witness")
+    with Progress(f"start the members as processes in {cluster.directory}" if NATIVE else "start the containers"):
         cluster.make()
         cluster.start()
-    with Progress("three etcd members, a primary", lambda: doing(cluster)):
+    with Progress("bootstrap etcd and the primary", lambda: doing(cluster)):
         cluster.wait_leader(180)
-    with Progress("a synchronous standby", lambda: doing(cluster)):
+    with Progress("clone the synchronous standby", lambda: doing(cluster)):
         cluster.wait_sync(180)
-    with Progress("three voters"):
-        wait_for("three voters", lambda: len(cluster.voters_started()) == 3, 120, 0.3)
+    with Progress("wait for three voting etcd members"):
+        wait_for("three voting etcd members", lambda: len(cluster.voters_started()) == 3, 120, 0.3)
     table(cluster)
 
 
+def log_command(node):
+    return f"tail -f {node.log_path}" if NATIVE else f"docker logs -f {node.container}"
+
+
 def farewell(cluster):
-    leader = cluster.leader()
-    head("The cluster goes on running. Look at it, break it, end it:")
-    line(f"docker exec {cluster.data[0].container} pgvigilctl -c /etc/pgvigil/pgvigil.yml list")
-    line(f"curl -s http://{leader.ip}:8008/cluster")
-    line(f"PGPASSWORD=demo-superuser psql 'host={','.join(n.ip for n in cluster.data)} user=postgres "
-         "target_session_attrs=read-write'")
-    line(f"docker logs -f {leader.container}")
-    line(f"docker kill {leader.container}        docker start {leader.container}")
-    line("make demo-down")
+    leader, first = cluster.wait_leader(), cluster.data[0]
+    ctl = f"{first.bin}/pgvigilctl" if NATIVE else f"docker exec -it {first.container} pgvigilctl"
+    ctl += f" -c {first.config_path}"
+    psql = "PGPASSWORD=demo-superuser psql" if NATIVE else \
+        f"docker exec -it -e PGPASSWORD=demo-superuser {first.container} psql"
+    hosts = f"host={','.join(n.ip for n in cluster.data)} port={','.join(str(n.pg_port) for n in cluster.data)}"
+    head("The cluster is still running")
+    for what, how in (("Status page", f"http://{first.ip}:{first.rest_port}/ui"),
+                      ("List members", f"{ctl} list"),
+                      ("Health check", f"{ctl} doctor"),
+                      ("Switch over", f"{ctl} switchover"),
+                      ("Connect", f"{psql} '{hosts} user=postgres target_session_attrs=read-write'"),
+                      ("Follow a log", log_command(leader)),
+                      ("Remove it", "make demo-down")):
+        line(f"{what:13} {how}")
 
 
-def down():
-    cluster = Cluster(NAME, LANE)
-    cluster.destroy()
-    print("the demo is down, nothing of it is left")
-
-
-def play():
-    cluster = Cluster(NAME, LANE, ttl=int(os.environ.get("DEMO_TTL", "10")))
+def play(cluster):
     up(cluster)
     with Writer(cluster) as writer:
         writer.wait_writes(30)
-        broken(cluster, writer, "The primary's postmaster is killed", kill_postmaster, lambda node: None)
+        broken(cluster, writer, "Failover 1: PostgreSQL crashes on the primary", kill_postmaster, lambda node: None)
 
         def kill_node(node):
-            line(f"the whole node {node} is gone (ttl {cluster.ttl} s)")
+            line(f"Killing all processes of {node}. Its leader lease expires within {cluster.ttl} s (ttl).")
             node.kill()
 
-        broken(cluster, writer, "A whole node is lost", kill_node, lambda node: node.start())
+        broken(cluster, writer, "Failover 2: the primary's node fails", kill_node, lambda node: node.start())
     leader = cluster.wait_leader()
     missing = writer.missing(leader)
-    head("What was acknowledged")
-    line(f"{len(writer.acks)} commits were acknowledged, {paint(str(len(missing)), '1;31' if missing else '1;32')} are missing")
+    head("Checking the data on the new primary")
+    line(f"Acknowledged commits: {len(writer.acks)}, missing: {paint(str(len(missing)), '1;31' if missing else '1;32')}")
     if missing:
         return 1
     farewell(cluster)
@@ -169,14 +173,12 @@ def play():
 
 
 def main():
-    if sys.argv[1:] == ["down"]:
-        down()
-        return 0
+    cluster = (ProcessCluster if NATIVE else Cluster)(NAME, LANE, ttl=int(os.environ.get("DEMO_TTL", "10")))
     try:
-        return play()
-    except Timeout as error:
-        print(f"\ndemo: {error}\nThe containers {NAME}-* are left as they are; `docker logs {NAME}-n1` tells more; "
-              "`make demo-down` ends them.", file=sys.stderr)
+        return cluster.destroy() if sys.argv[1:] == ["down"] else play(cluster)
+    except (Timeout, TimeoutError, CommandFailed) as error:
+        print(f"\nThe demo failed: {error}\nRead a member's log with: {log_command(cluster.data[0])}\n"
+              "Remove the cluster with: make demo-down", file=sys.stderr)
         return 1
 
 

@@ -1,1 +1,1 @@
-"""A pgvigil cluster of containers on this machine, for the demo and the integration tests."""
+"""A pgvigil cluster of containers or processes on this machine, for the demo and the integration tests."""

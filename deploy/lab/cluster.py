@@ -39,6 +39,9 @@ def wait_for(what, look, timeout, pause=0.05):
 
 
 class Node:
+    pg_port, rest_port, etcd_port, peer_port = 5432, 8008, 2379, 2380
+    config_path = "/etc/pgvigil/pgvigil.yml"
+
     def __init__(self, cluster, name, number, witness):
         self.cluster = cluster
         self.name = name
@@ -129,7 +132,7 @@ class Node:
         """What pgvigilctl says there, with the node's own configuration; `answers` are typed to its questions. `ok`:
         whether it must succeed or fail; None: either."""
         try:
-            said = self.exec("pgvigilctl", "-c", "/etc/pgvigil/pgvigil.yml", verb, *argv, stdin=answers, timeout=timeout)
+            said = self.exec("pgvigilctl", "-c", self.config_path, verb, *argv, stdin=answers, timeout=timeout)
         except CommandFailed as error:
             if ok:
                 raise
@@ -221,7 +224,7 @@ class Node:
 
     def rest(self, path, method="GET", body=None, timeout=2.0, auth=True):
         """(status, parsed JSON or text)."""
-        request = urllib.request.Request(f"http://{self.ip}:8008{path}", method=method)
+        request = urllib.request.Request(f"http://{self.ip}:{self.rest_port}{path}", method=method)
         if auth and method != "GET":
             import base64
             request.add_header("Authorization", "Basic " + base64.b64encode(b"admin:demo-rest").decode())
@@ -249,11 +252,11 @@ class Node:
 
     def etcd_metric(self, name):
         """What its etcd member says of itself."""
-        with urllib.request.urlopen(f"http://{self.ip}:2379/metrics", timeout=2) as answer:
+        with urllib.request.urlopen(f"http://{self.ip}:{self.etcd_port}/metrics", timeout=2) as answer:
             return float(re.search(rf"^{name} (\S+)$", answer.read().decode(), re.MULTILINE).group(1))
 
     def connect(self, user="postgres", dbname="postgres", timeout=2, options=""):
-        return psycopg2.connect(host=self.ip, port=5432, user=user, password=PASSWORDS.get(user, ""), dbname=dbname,
+        return psycopg2.connect(host=self.ip, port=self.pg_port, user=user, password=PASSWORDS.get(user, ""), dbname=dbname,
                                 connect_timeout=timeout, application_name="lab", options=options,
                                 tcp_user_timeout=int(timeout * 1000))
 
@@ -303,6 +306,12 @@ class Cluster:
         return next(n for n in self.nodes if n.name == name)
 
     def config_of(self, node):
+        config = self.default_config(node)
+        if self.edit:
+            self.edit(node, config)
+        return config
+
+    def default_config(self, node):
         config = {
             "scope": "demo",
             "name": node.name,
@@ -340,8 +349,6 @@ class Cluster:
                                "unix_socket_directories": "/tmp"},
             }
             config["pgvigil"]["state_dir"] = f"{DATA}/pg/pgvigil"
-        if self.edit:
-            self.edit(node, config)
         return config
 
     # --- life ---
@@ -400,7 +407,7 @@ class Cluster:
         last = None
         for candidate in nodes:
             try:
-                return candidate.exec("etcdctl", f"--endpoints=http://{candidate.ip}:2379", *argv, timeout=timeout)
+                return candidate.exec("etcdctl", f"--endpoints=http://{candidate.ip}:{candidate.etcd_port}", *argv, timeout=timeout)
             except CommandFailed as error:
                 last = error
         raise last or CommandFailed("no node runs")
@@ -445,7 +452,7 @@ class Cluster:
             if not node.running:
                 continue
             try:
-                out = json.loads(node.exec("etcdctl", f"--endpoints=http://{node.ip}:2379", "endpoint", "status",
+                out = json.loads(node.exec("etcdctl", f"--endpoints=http://{node.ip}:{node.etcd_port}", "endpoint", "status",
                                            "-w", "json", timeout=10))
                 status = out[0]["Status"]
                 if status["leader"] == status["header"]["member_id"]:
@@ -480,7 +487,7 @@ class Cluster:
         def moved():
             holder = self.raft_leader()
             if holder is not node:  # etcd gives a transfer up that takes longer than an election
-                holder.exec("etcdctl", f"--endpoints=http://{holder.ip}:2379", "move-leader", format(wanted, "x"))
+                holder.exec("etcdctl", f"--endpoints=http://{holder.ip}:{holder.etcd_port}", "move-leader", format(wanted, "x"))
             return self.raft_leader() is node
         wait_for(f"raft leader {node}", moved, 20)
         if not settle:

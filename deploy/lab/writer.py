@@ -74,7 +74,7 @@ class Writer:
                 continue
             try:
                 connection = psycopg2.connect(
-                    host=node.ip, user="postgres", password=PASSWORDS["postgres"], dbname="postgres",
+                    host=node.ip, port=node.pg_port, user="postgres", password=PASSWORDS["postgres"], dbname="postgres",
                     connect_timeout=2, tcp_user_timeout=2000, keepalives_idle=1, keepalives_interval=1,
                     keepalives_count=2, application_name=f"load-{lane}", target_session_attrs="read-write",
                     options=f"-c synchronous_commit={self.synchronous_commit}")

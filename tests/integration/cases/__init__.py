@@ -4,10 +4,12 @@ import re
 import time
 
 from lab.cluster import Cluster, wait_for
+from lab.processes import ProcessCluster
 from lab.writer import Writer
 
 CASES = {}
 bounded = True   # False: bounds of time are not held against a case (a node with sanitizers is slow)
+processes = False  # True: the members are processes on loopback instead of containers
 REPORT = re.compile(r"ERROR: \w+Sanitizer.*|\S+: runtime error: .*|Sanitizer has encountered .*")
 
 
@@ -43,8 +45,8 @@ class Context:
         self.more = []
 
     def make(self, **options):
-        """A cluster of containers, not started."""
-        self.cluster = Cluster(self.name, self.lane, **options)
+        """A cluster, not started."""
+        self.cluster = (ProcessCluster if processes else Cluster)(self.name, self.lane, **options)
         self.cluster.make()
         return self.cluster
 

@@ -1,23 +1,43 @@
 """The demo, in short."""
 import os
+import re
 import subprocess
-import sys
+
+from lab.processes import ProcessCluster
 
 from . import case
 
-DEMO = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "deploy", "demo", "demo.py")
+DEMO = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "deploy", "demo", "demo.sh")
+
+
+def run_demo(context, native):
+    """Runs the demo with ttl 3, then removes it."""
+    environment = {**os.environ, "DEMO_NAME": context.name, "DEMO_LANE": str(context.lane), "DEMO_TTL": "3",
+                   "PGVIGIL_NATIVE": native}
+    try:
+        done = subprocess.run([DEMO], env=environment, capture_output=True, text=True, timeout=300)
+    finally:
+        down = subprocess.run([DEMO, "down"], env=environment, capture_output=True, text=True, timeout=120)
+    print(done.stdout, flush=True)
+    assert done.returncode == 0, (done.stdout + done.stderr)[-2000:]
+    assert re.search(r"Acknowledged commits: [1-9]\d*, missing: 0\n", done.stdout), done.stdout[-2000:]
+    assert down.returncode == 0, (down.stdout, down.stderr)
 
 
 @case("demo-short", demo=True)
 def demo_short(context):
     """`make demo` with ttl 3 from the first line to the last, then down: nothing is left."""
-    environment = {**os.environ, "DEMO_NAME": context.name, "DEMO_LANE": str(context.lane), "DEMO_TTL": "3"}
-    done = subprocess.run([sys.executable, DEMO], env=environment, capture_output=True, text=True, timeout=180)
-    print(done.stdout, flush=True)
-    down = subprocess.run([sys.executable, DEMO, "down"], env=environment, capture_output=True, text=True, timeout=60)
-    assert done.returncode == 0, (done.stdout + done.stderr)[-2000:]
-    assert "0 are missing" in done.stdout and "goes on running" in done.stdout, done.stdout[-2000:]
+    run_demo(context, "0")
     left = [subprocess.run(["docker", *what, "--filter", f"label=pgvigil={context.name}"], capture_output=True,
                            text=True).stdout.strip() for what in (["ps", "-aq"], ["volume", "ls", "-q"],
                                                                   ["network", "ls", "-q"])]
-    assert down.returncode == 0 and not any(left), (down.stdout, down.stderr, left)
+    assert not any(left), left
+
+
+@case("demo-processes", demo=True)
+def demo_processes(context):
+    """The same without containers: no process and no file is left."""
+    run_demo(context, "1")
+    cluster = ProcessCluster(context.name, context.lane)
+    assert not cluster.directory.exists()
+    assert not [process for node in cluster.nodes for process in node.processes()]
