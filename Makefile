@@ -2,18 +2,20 @@
 #
 #   make              the programs, built with what this machine has
 #   make install      PREFIX=/usr/local DESTDIR=
-#   make check        everything that a change must pass
+#   make demo         a three-member cluster and two failovers; make demo-down removes it
+#   make check        lint, unit tests, simulation, chart rendering and the main failover cases
+#   make check-kube   the short Kubernetes run; make check-all: every stage. STAGES="a b" selects stages.
 #   make unit         what answers in seconds; ALL=1: all of it
 #   make fuzz SECONDS=n [FUZZ=name]   every harness of tests/fuzz for so long (120)
 #   make sim SEEDS=n | mutations [QUICK=1] | lint | format | coverage | integration CASE=name | soak | cross | bench
-#   make demo         a cluster to look at and to break; make demo-down ends it
 #   make images       the images that the chart runs; make push REGISTRY=host/folder
 #   make kube-check CASE=name | bench-kube | kube-up | kube-down   a real Kubernetes: tests/kube
 #
 # The targets below `install` run in the dev container (Debian 13, the
 # Dockerfile's stage `dev`), which is made when it is missing. PGVIGIL_DEV=1 says
 # "this is it already": so it is set there, and so may a Debian 13 with all of its
-# packages be told.
+# packages be told. Where no container engine can run, the targets in PORTABLE install Debian's packages and run on
+# this machine; PGVIGIL_NATIVE=1 forces that and PGVIGIL_NATIVE=0 forbids it. See CONTRIBUTING.md.
 #
 # Variables: BUILD (directory), SANITIZE=address,undefined, WERROR=1, CC, V=1, CHECKS (of lint),
 # PG=15 (integration: the main cases on Debian 12's PostgreSQL), ETCD=3.6 (integration: the main cases on
@@ -45,7 +47,7 @@ space := $(empty) $(empty)
 comma := ,
 
 # A variable that was given here is given in the dev container, too.
-HANDED_ON := BUILD SANITIZE COVERAGE WERROR SEEDS QUICK SECONDS FUZZ CASE V CC NODE_IMAGE LANES CHECKS ALL PG ETCD
+HANDED_ON := BUILD SANITIZE COVERAGE WERROR SEEDS QUICK SECONDS FUZZ CASE V CC NODE_IMAGE LANES CHECKS ALL PG ETCD STAGES
 HANDED_ON := $(foreach v,$(HANDED_ON),$(if $(filter command environment,$(origin $(v))),'$(v)=$($(v))'))
 
 BUILD   ?= build
@@ -56,11 +58,12 @@ MUSL_CC ?= musl-gcc
 # Empty where there is none.
 CCACHE  := $(shell command -v ccache)
 
-# What runs in the dev container.
-INNER := check unit fuzz sim mutations lint format coverage integration soak cross bench demo demo-down images node-image kube-check bench-kube manifests \
+# What runs in the dev container. The PORTABLE targets also run without one.
+PORTABLE := check check-all check-kube unit fuzz sim mutations lint format coverage integration demo manifests
+INNER := $(PORTABLE) soak cross bench images node-image kube-check bench-kube \
 	kube-cluster-up kube-cluster-down dev-shell
 # What this machine does itself, or hands on under another name.
-OUTER := push kube-up kube-down kube-programs kube-programs-here kube-helm etcd-next
+OUTER := demo-down push kube-up kube-down kube-programs kube-programs-here kube-helm etcd-next
 
 # ---- which compiler, which flags --------------------------------------------------
 
@@ -195,12 +198,12 @@ FLAGS_STAMP := $(BUILD)/flags
 FLAGS_NOW = $(shell $(CC) --version 2>/dev/null | head -n 1) $(shell . /etc/os-release 2>/dev/null; echo $$PRETTY_NAME) $(COMPILE_FLAGS)
 
 # Goals that run elsewhere compile nothing here.
-COMPILES := $(if $(MAKECMDGOALS),$(filter-out clean $(if $(PGVIGIL_DEV),,$(INNER) $(OUTER)),$(MAKECMDGOALS)),all)
+COMPILES := $(if $(MAKECMDGOALS),$(filter-out clean demo-down $(if $(PGVIGIL_DEV),,$(INNER) $(OUTER)),$(MAKECMDGOALS)),all)
 ifneq ($(COMPILES),)
 MISSING := $(shell for program in $(CC) $(firstword $(MUSL_CC)) pkg-config; do command -v $$program >/dev/null || echo $$program; done; \
 	for package in $(PACKAGES); do pkg-config --exists $$package 2>/dev/null || echo $$package; done)
 ifneq ($(MISSING),)
-$(error not here: $(MISSING). On Debian 13: apt-get install $(DEBIAN_PACKAGES))
+$(error missing build dependencies: $(MISSING). On Debian 12 or 13, run: apt-get install $(DEBIAN_PACKAGES))
 endif
 ifneq ($(file <$(FLAGS_STAMP)),$(strip $(FLAGS_NOW)))
 $(shell mkdir -p $(BUILD))
@@ -215,6 +218,8 @@ $(BUILD)/obj/%.o: %.c $(FLAGS_STAMP)
 	$(Q)$(CCACHE) $(CC) $(COMPILE_FLAGS) $(OBJECT_CFLAGS) -MMD -MP -c -o $@ $<
 
 $(BUILD)/obj/tests/%.o: OBJECT_CFLAGS = $(CHECK_CFLAGS)
+# Embedded with .incbin, which -MMD does not see.
+$(BUILD)/obj/sidecar/api/page.o: sidecar/api/page.html
 
 $(BUILD)/tidy/%.ok: %.c $(BUILD)/obj/%.o .clang-tidy
 	@mkdir -p $(@D)
@@ -304,7 +309,7 @@ UNITS := $(wildcard deploy/systemd/*.service)
 
 install: $(PROGRAMS)
 	install -d $(DESTDIR)$(PREFIX)/bin $(DESTDIR)$(PREFIX)/lib/systemd/system
-	install -m 0755 $(PROGRAMS) $(DESTDIR)$(PREFIX)/bin/
+	install -m 0755 $(PROGRAMS) $(wildcard deploy/kubectl/kubectl-pgvigil) $(DESTDIR)$(PREFIX)/bin/
 	for unit in $(UNITS); do \
 		sed 's|/usr/local/bin/|$(PREFIX)/bin/|g' $$unit >$(DESTDIR)$(PREFIX)/lib/systemd/system/$${unit##*/} && \
 		chmod 0644 $(DESTDIR)$(PREFIX)/lib/systemd/system/$${unit##*/} || exit 1; \
@@ -330,9 +335,12 @@ manifests: kube-helm
 kube-up: kube-cluster-up
 kube-down: kube-cluster-down
 
+demo-down:
+	@deploy/demo/demo.sh down
+
 # By the engine and the login of this machine.
 push: $(if $(REGISTRY),images)
-	@test -n '$(REGISTRY)' || { echo 'make push REGISTRY=<host>/<folder>: where to?' >&2; exit 1; }
+	@test -n '$(REGISTRY)' || { echo 'REGISTRY is not set. Usage: make push REGISTRY=<host>/<folder>' >&2; exit 1; }
 	@for image in sidecar etcd controller; do \
 		docker tag pgvigil/$$image:$(VERSION) $(REGISTRY)/$$image:$(VERSION) && \
 		docker push $(REGISTRY)/$$image:$(VERSION) || exit 1; \
@@ -340,13 +348,18 @@ push: $(if $(REGISTRY),images)
 
 ifneq ($(PGVIGIL_DEV),1)
 
-check: kube-programs-here
 # The etcd upgrade case needs 3.6 as well.
-check $(if $(CASE),$(if $(filter etcd-upgrade%,$(CASE)),integration),integration): etcd-next
+ifeq ($(filter 1,$(PGVIGIL_NATIVE)),)
+$(if $(CASE),$(if $(filter etcd-upgrade%,$(CASE)),integration),integration): etcd-next
+endif
 etcd-next:
 	@deploy/setup/etcd.sh --optional 3.6 >/dev/null
-$(filter-out dev-shell,$(INNER)):
-	@deploy/setup/dev.sh make --no-print-directory $(if $(filter -j%,$(MAKEFLAGS)),,-j$$(nproc)) $(HANDED_ON) $@
+
+INNER_MAKE = make --no-print-directory $(if $(filter -j%,$(MAKEFLAGS)),,-j$$(nproc)) $(HANDED_ON) $@
+$(PORTABLE):
+	@deploy/setup/run.sh $@ $(INNER_MAKE)
+$(filter-out dev-shell $(PORTABLE),$(INNER)):
+	@deploy/setup/dev.sh $(INNER_MAKE)
 
 dev-shell:
 	@deploy/setup/dev.sh bash
@@ -391,11 +404,14 @@ coverage: $(TESTS) $(if $(SIM_SRC),$(BUILD)/pgvigil-sim)
 	@tests/coverage.py $(BUILD)
 endif
 
-check:
-	@tests/check.sh
+check check-all check-kube:
+	@STAGES='$(STAGES)' tests/check.sh $@
 
-integration: node-image
-	NODE_IMAGE=$(NODE_IMAGE) PG=$(PG) ETCD=$(ETCD) tests/integration/run $(CASE)
+# Without containers the members are processes, started from $(BUILD).
+NODES := $(if $(filter 1,$(PGVIGIL_NATIVE)),all,node-image)
+
+integration: $(NODES)
+	BUILD=$(BUILD) NODE_IMAGE=$(NODE_IMAGE) PG=$(PG) ETCD=$(ETCD) tests/integration/run $(CASE)
 
 soak: node-image
 	NODE_IMAGE=$(NODE_IMAGE) PG=$(PG) tests/integration/run --soak $(CASE)
@@ -406,11 +422,8 @@ cross:
 bench: node-image
 	tests/bench/run
 
-demo: node-image
-	@deploy/demo/demo.sh
-
-demo-down:
-	@deploy/demo/demo.sh down
+demo: $(NODES)
+	@BUILD=$(BUILD) NODE_IMAGE=$(NODE_IMAGE) deploy/demo/demo.sh
 
 # The image of one node for demo and tests: what was just built here, put on top of
 # the stage node-base. The stage `node` is the same for those who have no make.

@@ -1,53 +1,73 @@
 #!/bin/bash
-# Everything that a change must pass, stage by stage; `make check` runs it in the dev
-# container. Each stage prints to its log and says here what it is, how
-# long it took and how it ended; a failed one shows the end of its log. The last
-# line sums what the stages counted: N passed, N failed, N skipped.
+# check.sh [check | check-kube | check-all]: runs the stages of that make target, or only those named in $STAGES.
+# Each stage writes to a log, of which the end is shown if it fails. The last line has the totals:
+# N passed, N failed, N skipped.
 set -u
 cd "$(dirname "$0")/.." || exit 1
-unset MAKEFLAGS MAKELEVEL MFLAGS SANITIZE WERROR CC
+target=${1:-check}
+selected=${STAGES:-}
+# make exports the variables of its command line; the stages set their own.
+unset MAKEFLAGS MAKELEVEL MFLAGS SANITIZE WERROR CC STAGES ALL CASE
 export BUILD=${BUILD:-build}
 
-logs=$BUILD/check-logs
+logs=$BUILD/$target-logs
 rm -rf "$logs"
 mkdir -p "$logs"
 jobs=-j$(nproc)
 export UNIT_TIMEOUT=300
 
-# name | command. A stage counts by its own line 'N passed, N failed, N skipped'; one
-# that prints none counts as one test.
-stages=(
-	"build|make $jobs all unit-programs"
-	"lint|make $jobs lint"
-	"unit|make $jobs unit"
-	"unit-sanitized|make $jobs unit ALL=1 SANITIZE=address,undefined"
-	"coverage|make $jobs coverage SEEDS=1000"
+# Without containers, the cluster cases run on processes and need no image.
+nodes="make $jobs node-image"
+[ "${PGVIGIL_NATIVE:-}" != 1 ] || nodes="make $jobs all"
+sanitized="SANITIZE=address,undefined"
+
+# name | flags | command. A stage counts by its last line 'N passed, N failed, N skipped'. It counts as one test if it
+# prints none or has the flag 'one'. The flag 'engine' marks a stage that needs a container engine.
+check=(
+	"build||make $jobs all"
+	"lint||make $jobs lint"
+	"unit-sanitized||make $jobs unit $sanitized"
+	"simulation|one|make $jobs sim SEEDS=10000"
+	"guard||make $jobs guard && tests/integration/guard/run"
+	"chart||tests/kube/build helm && tests/kube/render"
+	"demo||$nodes && tests/integration/run demo-short demo-processes"
+	"failover||$nodes && tests/integration/run --main"
 )
-[ -e tests/integration/guard/run ] && stages+=("guard|tests/integration/guard/run")
-[ -n "$(find tests/sim -name '*.c' 2>/dev/null)" ] &&
-	stages+=(
-		"simulation|make $jobs $BUILD/pgvigil-sim && $BUILD/pgvigil-sim --seconds 300 --at-least 20000"
-		"mutations|make mutations QUICK=1"
-	)
-[ -e tests/integration/run ] &&
-	stages+=(
-		"images|tests/images/run"
-		"node-image|make $jobs node-image"
-		"demo-short|tests/integration/run demo-short"
-		"integration-short|tests/integration/run --short"
-		"integration-sanitized|export NODE_IMAGE=pgvigil/node:sanitized && make $jobs node-image SANITIZE=address,undefined && tests/integration/run --sanitized"
-	)
-
+[ ! -e tests/plugin/run ] || check+=("plugin||tests/plugin/run")
 # Never on a cluster that happens to be in KUBECONFIG.
-[ -e tests/kube/run ] &&
-	stages+=(
-		"kubernetes-programs|tests/kube/build"
-		"kubernetes-short|make $jobs images && env -u KUBECONFIG tests/kube/run --short"
-	)
+kubernetes="tests/kube/build && make $jobs images && env -u KUBECONFIG tests/kube/run"
+rest=(
+	"unit||make $jobs unit"
+	"unit-sanitized-all||make $jobs unit ALL=1 $sanitized"
+	"coverage|one|make $jobs coverage SEEDS=1000"
+	"simulation-long|one|make $jobs $BUILD/pgvigil-sim && $BUILD/pgvigil-sim --first 10001 --seeds 60000"
+	"mutations||make $jobs mutations QUICK=1"
+	"images|engine|tests/images/run"
+	"processes||make $jobs all && tests/integration/run --processes"
+	"integration|engine|$nodes && tests/integration/run"
+	"integration-sanitized|engine|export NODE_IMAGE=pgvigil/node:sanitized && $nodes $sanitized && tests/integration/run --sanitized"
+	"kubernetes|engine|$kubernetes"
+)
+case $target in
+check) stages=("${check[@]}") ;;
+check-kube) stages=("kubernetes-short|engine|$kubernetes --short") ;;
+check-all) stages=("${check[@]}" "${rest[@]}") ;;
+*)
+	echo "unknown target $target; use check, check-kube or check-all" >&2
+	exit 2
+	;;
+esac
+for name in $selected; do
+	[[ " ${stages[*]%%|*} " = *" $name "* ]] && continue
+	echo "make $target has no stage $name. Its stages are: ${stages[*]%%|*}" >&2
+	exit 2
+done
 
-# A skip whose line has no reason of this list in it is a failure; in CI none has.
-allowed_skips=tests/allowed-skips
-[ -z "${CI:-}" ] || allowed_skips=/dev/null
+# A skip is a failure unless its reason is in tests/allowed-skips. CI accepts only the lack of a container engine.
+allowed_skips() {
+	[ -n "${CI:-}" ] || cat tests/allowed-skips
+	[ "${PGVIGIL_NATIVE:-}" != 1 ] || echo 'needs a container engine'
+}
 
 passed=0 failed=0 skipped=0
 table=()
@@ -61,14 +81,18 @@ watch_log() {
 }
 
 run_stage() {
-	local name=$1 command=$2 log=$logs/$1.log begin=$SECONDS rc=0 watcher counted
+	local name=$1 flags=$2 command=$3 log=$logs/$1.log begin=$SECONDS rc=0 watcher counted
 	printf '== %s\n' "$name"
+	if [[ $flags = *engine* && ${PGVIGIL_NATIVE:-} = 1 ]]; then
+		command="echo 'skip stage $name: needs a container engine'; echo '0 passed, 0 failed, 1 skipped'"
+	fi
 	watch_log "$log" &
 	watcher=$!
 	bash -c "$command" >"$log" 2>&1 </dev/null || rc=$?
 	{ kill "$watcher" && wait "$watcher"; } 2>/dev/null
 
 	counted=$(sed -n 's/^\([0-9]*\) passed, \([0-9]*\) failed\(, \([0-9]*\) skipped\)\{0,1\}$/\1 \2 \4/p' "$log" | tail -n 1)
+	[[ $flags != *one* ]] || counted=
 	local p f s
 	read -r p f s <<<"${counted:-none}"
 	if [ "$p" = none ]; then
@@ -78,7 +102,7 @@ run_stage() {
 	fi
 	s=${s:-0}
 	local forbidden
-	forbidden=$(grep -iE '^skip ' "$log" | grep -cvFf "$allowed_skips")
+	forbidden=$(grep -iE '^skip ' "$log" | grep -cvFf <(allowed_skips))
 	f=$((f + forbidden)) s=$((s - forbidden))
 	passed=$((passed + p)) failed=$((failed + f)) skipped=$((skipped + s))
 
@@ -86,7 +110,7 @@ run_stage() {
 	if [ "$f" != 0 ]; then
 		word=FAILED
 		grep -E '^(FAIL|not ok|ERROR|skip)|error:|warning:' "$log" | head -n 40 | sed 's/^/    /'
-		echo "    the end of $log:"
+		echo "    Last lines of $log:"
 		tail -n 40 "$log" | sed 's/^/    /'
 	fi
 	local line
@@ -96,11 +120,17 @@ run_stage() {
 }
 
 for stage in "${stages[@]}"; do
-	run_stage "${stage%%|*}" "${stage#*|}"
+	IFS='|' read -r name flags command <<<"$stage"
+	[[ -z $selected || " $selected " = *" $name "* ]] || continue
+	run_stage "$name" "$flags" "$command"
 done
 
 printf '\n'
 printf '%s\n' "${table[@]}"
-printf '%d s in all\n' "$SECONDS"
-printf '%d passed, %d failed, %d skipped\n' "$passed" "$failed" "$skipped"
+if [ "$skipped" != 0 ]; then
+	echo "Skipped:"
+	sed -n 's/^skip */    /Ip' "$logs"/*.log | sed -E 's/ +[0-9.]+ s  /: /'
+fi
+printf 'Total time: %d s\n' "$SECONDS"
+printf '%d passed, %d failed, %d skipped\n' "$passed" "$failed" "$skipped" | tee "$logs/totals"
 [ "$failed" = 0 ]

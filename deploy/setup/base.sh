@@ -18,17 +18,17 @@ pull() {
 	timeout 300 docker pull "$image"
 }
 
-say "looking for $image in the registry"
+say "pulling $image"
 if pull >"$logs/pull.log" 2>&1; then
 	exit 0
 fi
-say "no registry answers: making $image from Debian's packages"
+say "could not pull $image; building it from Debian packages"
 
-[ "$(id -u)" = 0 ] || fail "making $image needs root (debootstrap); or load it yourself with docker load"
+[ "$(id -u)" = 0 ] || fail "building $image with debootstrap requires root. Run this as root, or load the image with docker load."
 
 if ! command -v debootstrap >/dev/null || [ ! -e /usr/share/keyrings/debian-archive-keyring.gpg ]; then
 	command -v apt-get >/dev/null || fail "debootstrap is missing; install it, or load $image with docker load"
-	step apt-update "reading the package lists" apt-get update -q
+	step apt-update "updating the package lists" apt-get update -q
 	step debootstrap-install "installing debootstrap" env DEBIAN_FRONTEND=noninteractive \
 		apt-get install -q -y --no-install-recommends debootstrap debian-archive-keyring
 fi
@@ -42,7 +42,7 @@ root=$(mktemp -d /var/tmp/pgvigil-base.XXXXXX)
 trap 'rm -rf "$root"' EXIT INT TERM
 
 # shellcheck disable=SC2086 # $script is one word or none
-step debootstrap "debootstrap of Debian 13 from $mirror" \
+step debootstrap "running debootstrap for Debian 13 from $mirror" \
 	debootstrap --variant=minbase --keyring=/usr/share/keyrings/debian-archive-keyring.gpg \
 	trixie "$root" "$mirror" $script
 

@@ -47,7 +47,7 @@ step() {
 	wait "$step_pid" || step_rc=$?
 	trap - INT TERM
 	if [ "$step_rc" != 0 ]; then
-		say "$step_text: failed. The end of $step_log:"
+		say "$step_text failed. Last lines of $step_log:"
 		tail -n 25 "$step_log" | sed 's/^/    /' >&2
 		return "$step_rc"
 	fi
@@ -58,4 +58,41 @@ step() {
 
 step_last_line() {
 	tr '\r' '\n' <"$step_log" | grep -v '^[[:space:]]*$' | tail -n 1 | tr -d '\033' | cut -c1-70
+}
+
+# Prints Debian's major version; nothing on other systems.
+debian_version() {
+	grep -qx ID=debian /etc/os-release 2>/dev/null || return 0
+	sed -n 's/^VERSION_ID=//p' /etc/os-release | tr -d '"'
+}
+
+can_be_root() {
+	[ "$(id -u)" = 0 ] || sudo -n true 2>/dev/null
+}
+
+as_root() {
+	if [ "$(id -u)" = 0 ]; then "$@"; else sudo -n "$@"; fi
+}
+
+# Sets $go. Debian's versioned Go packages are not on PATH. Only Go 1.21 and later know GOTOOLCHAIN.
+find_go() {
+	[ "$(uname -s)" = Linux ] || return 1
+	for go in go /usr/local/go/bin/go /usr/lib/go-*/bin/go; do
+		if "$go" version 2>/dev/null | grep -Eq ' go1\.(2[1-9]|[3-9][0-9])'; then
+			return 0
+		fi
+	done
+	return 1
+}
+
+# Like find_go, but installs Go on Debian if it is missing.
+need_go() {
+	find_go && return
+	[ -n "$(debian_version)" ] && can_be_root || return 1
+	if [ "$(debian_version)" = 12 ]; then
+		step go-install "installing Go from bookworm-backports" \
+			as_root "$repo/deploy/setup/apt.sh" --backports golang-1.23-go ca-certificates
+	else
+		step go-install "installing Go" as_root "$repo/deploy/setup/apt.sh" golang-go ca-certificates
+	fi && find_go
 }

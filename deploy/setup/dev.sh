@@ -2,7 +2,7 @@
 # dev.sh COMMAND…: runs a command in the dev container, with this tree at /src and the
 # machine's docker engine, network and processes in reach: tests start
 # containers beside this one, cut their network and look into it. What is missing (engine, base
-# image, dev image) is made first.
+# image, dev image) is made first. PGVIGIL_STAGE=demo selects the smaller image that only builds and runs the demo.
 set -eu
 # shellcheck source=common.sh
 . "$(dirname -- "$0")/common.sh"
@@ -17,7 +17,8 @@ etcd_build=$!
 "$repo/deploy/setup/engine.sh"
 "$repo/deploy/setup/base.sh"
 wait "$etcd_build"
-"$repo/deploy/setup/images.sh" dev
+stage=${PGVIGIL_STAGE:-dev}
+"$repo/deploy/setup/images.sh" "$stage"
 
 tty=
 if [ -t 0 ] && [ -t 1 ]; then
@@ -58,4 +59,4 @@ exec docker run --rm $tty --name "pgvigil-dev-$$" ${shares:+--cpu-shares "$share
 	${mount:+-v "$kubeconfig:$kubeconfig:ro"} ${kubeconfig:+-e KUBECONFIG="$kubeconfig"} -e PGVIGIL_CLIENT_IMAGE -e PGVIGIL_KUBE_TMPFS \
 	-e CCACHE_DIR="$cache/ccache" -e CCACHE_MAXSIZE=1G \
 	${NODE_IMAGE:+-e NODE_IMAGE="$NODE_IMAGE"} -e PGVIGIL_HOST_DIR="$repo" -e CI="${CI:-}" -e TERM="${TERM:-dumb}" \
-	pgvigil/dev "$@"
+	-e DEMO_NAME -e DEMO_LANE -e DEMO_TTL "pgvigil/$stage" "$@"

@@ -7,32 +7,35 @@ set -eu
 . "$(dirname -- "$0")/common.sh"
 
 answers() {
-	timeout 10 docker version --format '{{.Server.Version}}' >/dev/null 2>&1
+	timeout 60 docker version --format '{{.Server.Version}}' >/dev/null 2>&1
 }
 
 answers && exit 0
 
 if [ -n "${DOCKER_HOST:-}" ]; then
-	fail "no docker engine answers at DOCKER_HOST=$DOCKER_HOST"
+	fail "could not connect to Docker at DOCKER_HOST=$DOCKER_HOST"
 fi
 
 os=$(sed -n 's/^ID=//p; s/^ID_LIKE=//p' /etc/os-release 2>/dev/null | tr -d '"' | tr '\n' ' ')
 case " $os " in
 *" debian "* | *" ubuntu "*) ;;
-*) fail "no docker engine answers. Install one (https://docs.docker.com/engine/install), start it, and run this again." ;;
+*) fail "could not connect to Docker. Install and start it (https://docs.docker.com/engine/install)." ;;
 esac
 
 if [ "$(id -u)" != 0 ]; then
 	if command -v dockerd >/dev/null || [ -S /var/run/docker.sock ]; then
-		fail "the docker engine does not answer you: start it, join the group docker, or run this as root."
+		fail "could not connect to Docker. Start it, join the group docker, or run this as root."
 	fi
-	fail "no docker engine here: run this as root once (it installs docker.io), or install one and join the group docker."
+	fail "Docker is not installed. Run this once as root to install docker.io, or install it and join the group docker."
 fi
 
+# An unprivileged container is root but cannot create namespaces; installing an engine there is useless.
+unshare --mount --net true 2>/dev/null || fail "Docker cannot run here: creating namespaces is not permitted."
+
 if ! command -v dockerd >/dev/null; then
-	step apt-update "reading the package lists" apt-get update -q
+	step apt-update "updating the package lists" apt-get update -q
 	# With an init system the package starts the engine itself.
-	step docker-install "installing the docker engine (docker.io)" env DEBIAN_FRONTEND=noninteractive \
+	step docker-install "installing Docker (docker.io)" env DEBIAN_FRONTEND=noninteractive \
 		apt-get install -q -y --no-install-recommends docker.io iptables
 	# Ubuntu's and Debian 13's docker.io leave the client to a package of its own.
 	command -v docker >/dev/null || step docker-cli-install "installing the docker client" \
@@ -44,7 +47,7 @@ wait_for_answer() {
 	until answers; do
 		tries=$((tries + 1))
 		[ "$tries" -lt "$1" ] || return 1
-		[ "$tries" != 5 ] || say "waiting for the docker engine"
+		[ "$tries" != 5 ] || say "waiting for Docker to start"
 		sleep 0.5
 	done
 }
@@ -64,14 +67,14 @@ start_by_hand() {
 	forget_pid containerd /var/run/docker/containerd/containerd.pid
 	setsid nohup dockerd >>"$log" 2>&1 </dev/null &
 	wait_for_answer 60 && return
-	say "dockerd does not answer. The end of $log:"
+	say "dockerd did not start. Last lines of $log:"
 	tail -n 20 "$log" | sed 's/^/    /' >&2
 	exit 1
 }
 
 if [ -d /run/systemd/system ]; then
-	systemctl start docker || fail "systemd could not start docker: journalctl -u docker"
-	wait_for_answer 60 || fail "docker was started and does not answer: journalctl -u docker"
+	systemctl start docker || fail "systemd could not start Docker; see journalctl -u docker"
+	wait_for_answer 60 || fail "Docker was started but does not respond; see journalctl -u docker"
 elif ! wait_for_answer 1; then
 	start_by_hand
 fi

@@ -2,7 +2,7 @@
 # etcd.sh [--optional] [SERIES]: builds etcd, etcdctl and etcdutl and prints the directory that holds them.
 # SERIES is 3.5 (default) or 3.6. deploy/etcd/SERIES pins the version (go.mod) and the checksums (go.sum).
 # The programs are static and are kept in $PGVIGIL_CACHE (~/.cache/pgvigil). No root and no container is needed.
-# Requires Go 1.21 or later, which downloads the toolchain that go.mod names.
+# Requires Go 1.21 or later, which downloads the toolchain that go.mod names. On Debian, as root, Go is installed.
 #
 #   --optional   without a suitable Go, print nothing and succeed (the Dockerfile then builds etcd)
 set -eu
@@ -21,17 +21,6 @@ version=$(awk '$1 == "go.etcd.io/etcd/server/v3" && NF > 1 { print substr($2, 2)
 cache=${PGVIGIL_CACHE:-$HOME/.cache/pgvigil}/etcd
 folder=$cache/$version-$(cat "$module/go.mod" "$module/go.sum" | sha256sum | cut -c1-8)
 
-# Debian's versioned Go packages are not on PATH. Only Go 1.21 and later know GOTOOLCHAIN.
-find_go() {
-	[ "$(uname -s)" = Linux ] || return 1
-	for go in go /usr/local/go/bin/go /usr/lib/go-*/bin/go; do
-		if "$go" version 2>/dev/null | grep -Eq ' go1\.(2[1-9]|[3-9][0-9])'; then
-			return 0
-		fi
-	done
-	return 1
-}
-
 compile() {
 	cd "$module"
 	CGO_ENABLED=0 GOFLAGS="-mod=readonly -buildvcs=false" GOTOOLCHAIN=auto GOWORK=off \
@@ -39,11 +28,9 @@ compile() {
 }
 
 if [ ! -d "$folder" ]; then
-	if ! find_go; then
-		[ -z "$optional" ] || exit 0
-		fail "building etcd $version requires Linux and Go 1.21 or later." \
-			"Install golang-go (on Debian 12: from bookworm-backports) and run this again."
-	fi
+	[ -z "$optional" ] || find_go || exit 0
+	need_go || fail "building etcd $version requires Linux and Go 1.21 or later." \
+		"Install golang-go (on Debian 12: from bookworm-backports) and run this again."
 	mkdir -p "$cache"
 	exec 9>"$folder.lock"
 	flock 9

@@ -1,0 +1,68 @@
+#!/bin/sh
+# native.sh TARGET COMMAND…: installs what the make target TARGET needs on Debian 12 or 13, then runs COMMAND on this
+# machine. Installing requires root or passwordless sudo; no service is started.
+set -eu
+# shellcheck source=common.sh
+. "$(dirname -- "$0")/common.sh"
+
+target=$1
+shift
+
+debian=$(debian_version)
+case $debian in
+12) pg=15 ;;
+13) pg=17 ;;
+*) fail "running without containers requires Debian 12 or 13. On other systems, install and start Docker." ;;
+esac
+
+# Both releases have this version of clang, so formatting and findings match the dev container's.
+clang=19
+
+packages="gcc make pkg-config musl-tools libc6-dev libuv1-dev libcurl4-openssl-dev libwebsockets-dev
+	libwebsockets-evlib-uv libjansson-dev libpq-dev libyaml-dev libssl-dev ca-certificates
+	postgresql-$pg python3 python3-psycopg2 python3-yaml"
+if [ "$target" != demo ]; then
+	packages="$packages check clang-$clang clang-format-$clang clang-tidy-$clang libclang-rt-$clang-dev ccache
+		gdb shellcheck mypy python3-pip systemd haproxy patroni python3-etcd curl openssl procps git"
+	[ "$debian" = 12 ] || packages="$packages promtool"
+fi
+
+missing=
+for package in $packages; do
+	[ "$(dpkg-query -W -f '${db:Status-Status}\n' "$package" 2>/dev/null | sort -u)" = installed ] ||
+		missing="$missing $package"
+done
+if [ -n "$missing" ]; then
+	can_be_root || fail "packages are missing. Run this as root, or install them:" \
+		"sudo apt-get install --no-install-recommends$missing"
+	# shellcheck disable=SC2086 # a list of names
+	step packages "installing Debian packages" as_root "$repo/deploy/setup/apt.sh" $missing
+fi
+
+export PGVIGIL_CACHE="${PGVIGIL_CACHE:-$HOME/.cache/pgvigil}"
+bin=$PGVIGIL_CACHE/debian-$debian/bin
+mkdir -p "$bin"
+
+# Debian 12 has promtool only in the package of the Prometheus server, which must not be installed as a side effect.
+unpack_promtool() {
+	scratch=$(mktemp -d)
+	(cd "$scratch" && apt-get download prometheus && dpkg-deb -x prometheus_*.deb . && mv usr/bin/promtool "$bin/")
+	rm -rf "$scratch"
+}
+
+# Another python3 on PATH (pyenv, a virtual environment) would not find Debian's modules.
+ln -sf /usr/bin/python3 "$bin/python3"
+if [ "$target" != demo ]; then
+	for program in clang clang-format clang-tidy; do
+		ln -sf "/usr/bin/$program-$clang" "$bin/$program"
+	done
+	[ "$debian" != 12 ] || [ -x "$bin/promtool" ] || step promtool "unpacking promtool" unpack_promtool
+fi
+etcd=$("$repo/deploy/setup/etcd.sh" "${ETCD:-3.5}")
+
+# Separate from the dev container's cache, whose files belong to root.
+export CCACHE_DIR="${CCACHE_DIR:-$PGVIGIL_CACHE/debian-$debian/ccache}" CCACHE_MAXSIZE=1G
+export PATH="$bin:$etcd:/usr/lib/postgresql/$pg/bin:$PATH:/usr/sbin"
+export PGVIGIL_DEV=1 PGVIGIL_NATIVE=1 PG="$pg" LANG=C.UTF-8
+unset LC_ALL
+exec "$@"

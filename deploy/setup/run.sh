@@ -1,0 +1,67 @@
+#!/bin/sh
+# run.sh TARGET COMMAND…: prepares what the make target TARGET needs and runs COMMAND, in a container if an engine can
+# run one and otherwise on this machine (native.sh). PGVIGIL_NATIVE=1 forces the latter; PGVIGIL_NATIVE=0 forbids it.
+set -eu
+# shellcheck source=common.sh
+. "$(dirname -- "$0")/common.sh"
+setup=$repo/deploy/setup
+
+target=$1
+shift
+
+case ${PGVIGIL_NATIVE:-} in
+1) exec "$setup/native.sh" "$target" "$@" ;;
+0 | '') ;;
+*) fail "invalid PGVIGIL_NATIVE=$PGVIGIL_NATIVE. Use 1 (no containers) or 0 (containers), or unset it." ;;
+esac
+
+# The mount fails in a dev container that only has the socket of an engine on another machine or file system.
+containers_work() {
+	"$setup/engine.sh" && "$setup/base.sh" &&
+		step probe "starting a test container" docker run --rm --network host \
+			--mount "type=bind,source=$repo,target=/src" debian:trixie-slim test -e /src/Makefile
+}
+
+# The host has the user's Go and pip caches and proxy settings, so it fetches what it can. Failures are not fatal:
+# the stage that needs a program tries again and reports the error.
+fetch_tools() {
+	case $target in check | check-all | lint)
+		! python3 -m pip --version >/dev/null 2>&1 || "$setup/ruff.sh" >/dev/null || true
+		;;
+	esac
+	find_go || return 0
+	case $target in
+	check) families=helm ;;
+	check-kube | check-all) families= ;;
+	*) return 0 ;;
+	esac
+	[ "$target" != check-all ] || "$setup/etcd.sh" 3.6 >/dev/null || true
+	# Retried once, since a module download can fail transiently.
+	"$repo/tests/kube/build" $families || "$repo/tests/kube/build" $families || true
+}
+
+# Go compiles while packages are downloaded and installed.
+"$setup/etcd.sh" --optional "${ETCD:-3.5}" >/dev/null &
+etcd_build=$!
+
+if ! containers_work; then
+	wait "$etcd_build" || true
+	[ "${PGVIGIL_NATIVE:-}" != 0 ] || fail "containers cannot run here, and PGVIGIL_NATIVE=0 requires them."
+	say "containers cannot run here; continuing without them (PGVIGIL_NATIVE=1 skips this test)"
+	exec "$setup/native.sh" "$target" "$@"
+fi
+
+if [ "$target" = demo ]; then
+	export PGVIGIL_STAGE=demo
+	"$setup/images.sh" runtime
+	"$setup/images.sh" demo &
+else
+	fetch_tools &
+fi
+background=$!
+case $target in
+demo) "$setup/images.sh" node-base ;;
+check | check-all | integration) "$setup/images.sh" dev node-base ;;
+esac
+wait "$background"
+exec "$setup/dev.sh" "$@"
