@@ -124,7 +124,7 @@ def external(context):
     wait_for("two ttl passed", lambda: now() - began > 6, 20, 0.2)  # the tokens from before are forgotten
     writer.wait_writes(30)
     etcd.set_password("other")
-    wait_for("the refusal in a log", lambda: any("etcd refuses us" in n.logs() for n in cluster.data), 20, 0.2)
+    wait_for("the refusal in a log", lambda: any("etcd denied access" in n.logs() for n in cluster.data), 20, 0.2)
     etcd.set_password("lab-demo")
     writer.wait_writes(30, after=now() + cluster.ttl)  # an earlier commit may be of a lease that is running out (L2)
     context.settle()

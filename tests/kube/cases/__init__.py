@@ -40,8 +40,8 @@ def stages(release, writer, watch, since, until):
     """What happened in a gap and when, in seconds from the last commit before it."""
     def within(moments):
         return [m for m in moments if m is not None and since <= m <= until]
-    found = [("key", within(release.said_at("plan: take the key -> take key"))),
-             ("read-write", within(release.said_at("role: PRIMARY")))]
+    found = [("key", within(release.said_at("plan: acquire leader key started"))),
+             ("read-write", within(release.said_at("role: primary")))]
     for kind, name in (("pods", "label"), ("slices", "slice")):
         for empty, word in ((True, "off"), (False, "on")):
             found.append((f"{name} {word}", within(t for t, k, names in watch.changes if k == kind and (not names) == empty)))

@@ -122,7 +122,7 @@ def api_server_away(context):
         back = time.time()
     release.wait_primary(other_than=primary)
     labelled = next(t for t, kind, names in context.watch.changes if kind == "pods" and names and names != [primary])
-    promoted = release.said_at("role: PRIMARY")[-1]
+    promoted = release.said_at("role: primary")[-1]
     assert promoted - began <= 5, f"read-write only {promoted - began:.1f} s after the postmaster was killed"
     assert labelled - back <= 10, f"the label followed {labelled - back:.1f} s after the API was back"
     wait_for("the Event of the failover", lambda: release.event("Failover", began), 20)
