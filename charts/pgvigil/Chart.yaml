@@ -1,6 +1,6 @@
 apiVersion: v2
 name: pgvigil
-description: A self-healing PostgreSQL 17 cluster; a commit is acknowledged when two nodes have it
+description: PostgreSQL 17 with automatic failover and synchronous replication
 type: application
 version: 0.1.0
 appVersion: 0.1.0

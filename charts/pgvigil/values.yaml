@@ -1,39 +1,39 @@
 # What a commit waits for.
-#   on   until a standby has flushed it: losing a node loses nothing that was acknowledged. Each commit
-#        costs a round trip to the standby; while there is none the primary goes on alone and says so.
-#   off  until the primary has flushed it: fastest; a failover can lose the last moments of commits.
+#   on   A standby has flushed it, which costs one round trip. While no standby is available the primary continues
+#        alone and reports it; set settings.synchronous_mode_strict=true to block writes instead.
+#   off  The primary has flushed it. Fastest, but a failover can lose the most recent commits.
 synchronousMode: "on"
 
-# Data pods: a primary and standbys. Two are enough; the third vote is the witness's, which has no data.
+# Number of data pods: one primary and its standbys. The witness, which has no data, is the third etcd voter.
 replicas: 2
 
-# How soon a lost node is noticed, and how much silence is forgiven:
-#   fast 3 s · default 10 s · calm 30 s
+# Lifetime of the leader lease: fast (3 s), default (10 s) or calm (30 s). A shorter one detects a lost node
+# sooner; a longer one tolerates longer network or etcd outages.
 ttl: default
 
-# laptop: one node is enough (kind, minikube): soft anti-affinity, small volumes.
+# spread, or laptop for a single node (kind, minikube): preferred anti-affinity and small volumes.
 topology: spread
 
-# Dynamic settings of the cluster, as in `pgvigilctl edit-config`. What stands here is kept in force by the
-# controller; what was set by edit-config alone stays.
+# Dynamic cluster settings, as in `pgvigilctl edit-config`. The controller enforces the keys listed here and
+# leaves other keys unchanged.
 settings:
   maximum_lag_on_failover: 1048576
 
 postgresql:
-  # Parameters of PostgreSQL. Those that need a restart are taken over standby first.
+  # PostgreSQL parameters. If one needs a restart, the controller restarts the standbys first.
   parameters:
     max_connections: 100
     shared_buffers: 128MB
-  # Lines of pg_hba.conf, after those that the cluster itself needs. Empty: everybody with a password.
+  # pg_hba.conf lines, added after pgvigil's own. Empty: any user from any address, with a password.
   hba: []
-  # Made once, when the cluster is new. The password is in the secret <release>-app.
+  # Application database and its owner, created at bootstrap. The password is in the Secret <release>-app.
   database: app
   owner: app
-  # SQL that is run once in that database, as its owner, in one transaction (no COMMIT in it); the database's own setting
-  # pgvigil.first says that it was. Until then only superusers can connect to the database. If it fails, the Event
-  # BootstrapFailed has the error: correct it with `helm upgrade`.
+  # SQL that runs once in that database, as its owner, in one transaction (do not use COMMIT). Until it succeeds,
+  # only superusers can connect to the database; the database setting pgvigil.first records success. If it fails,
+  # the Event BootstrapFailed has the error: correct it with `helm upgrade`.
   initSQL: ""
-  # Options of initdb.
+  # Options for initdb.
   initdb:
     - encoding: UTF8
     - locale-provider: builtin
@@ -42,12 +42,13 @@ postgresql:
     - data-checksums
 
 postgres:
-  # Any image with PostgreSQL 17. An exact tag: one that moves changes the C library, and with it the order of text.
+  # Any PostgreSQL 17 image. Use an exact tag or a digest: a different C library can change the sort order and
+  # corrupt indexes.
   image: postgres:17.12-trixie
   binDir: /usr/lib/postgresql/17/bin
   resources:
     requests: {cpu: 100m, memory: 256Mi}
-  # Size of /dev/shm; it counts as the container's memory.
+  # Size of /dev/shm. It counts towards the container's memory.
   shm: 256Mi
   extraEnv: []
   extraVolumeMounts: []
@@ -55,98 +56,103 @@ postgres:
 sidecar:
   image: pgvigil/sidecar:0.1.0
   logLevel: info
-  # It needs a tenth of that, but a takeover on a busy node is as quick as its share of the processors.
+  # The CPU request is well above normal use so that failover stays fast on a busy node.
   resources:
     requests: {cpu: 50m, memory: 32Mi}
     limits: {memory: 128Mi}
 
 etcd:
   image: pgvigil/etcd:0.1.0
-  # Each step of a takeover is a write here, and two of three members have to get a processor for it.
+  # Each failover step writes to etcd, so CPU starvation here delays failover.
   resources:
     requests: {cpu: 100m, memory: 96Mi}
     limits: {memory: 512Mi}
-  # Your own etcd instead of the built-in one. No witness then, and no etcd containers do any work.
+  # Use an existing etcd cluster (host:port) instead of the built-in one. No witness is deployed.
   external:
     endpoints: []
-    # Secret with ca.crt, which turns TLS on, and where it wants them username and password. Empty: plain HTTP.
+    # Secret with ca.crt, which enables TLS, and optionally username and password. Empty: plain HTTP.
     secret: ""
-    # The secret has tls.crt and tls.key too, and etcd wants them.
+    # Authenticate with the Secret's tls.crt and tls.key.
     clientCertificate: false
 
 controller:
   image: pgvigil/controller:0.1.0
   replicas: 2
   logLevel: info
-  # A cordon of the primary's node makes a switchover, and an upgrade waits with the pod of a cordoned node; wants a
+  # Switch over when the primary's node is cordoned, and delay the rollout of a pod on a cordoned node. Creates a
   # ClusterRole to read nodes.
   watchNodes: false
-  # patroni: role=primary|replica · spilo: spilo-role=master|replica · cloudnativepg: cnpg.io/instanceRole=primary|replica
-  # or your own: {key: example.org/role, primary: leader, replica: follower}
+  # Role label of the pods.
+  #   patroni        role=primary|replica
+  #   spilo          spilo-role=master|replica
+  #   cloudnativepg  cnpg.io/instanceRole=primary|replica
+  # Or your own: {key: example.org/role, primary: leader, replica: follower}
   labels: patroni
   resources:
     requests: {cpu: 50m, memory: 16Mi}
     limits: {memory: 64Mi}
 
-# After `helm upgrade`, wait until the controller has rolled the pods; the upgrade fails where it has not in time.
-# Helm itself waits 5 minutes unless its --timeout says more.
+# Make `helm upgrade` and `helm rollback` wait until the controller has finished the rollout, and fail on timeout.
+# Helm's own limit is 5 minutes; raise it with --timeout.
 rolloutHook:
   enabled: false
   timeoutSeconds: 270
-  # Of the pod of `helm test`, too.
+  # Also used for the `helm test` pod.
   resources:
     requests: {cpu: 10m, memory: 16Mi}
     limits: {memory: 64Mi}
 
-# How <release>-primary finds the primary.
-#   label  the Service selects by label: plain, and a second slower where kube-proxy's rules are at their defaults
-#   slice  the controller writes the Service's EndpointSlice itself: follows within 100 ms
-# From label to slice in an installed release: new connections find nobody until the controllers are new, some seconds.
+# How the Service <release>-primary finds the primary.
+#   label  The Service selects by role label. With kube-proxy's defaults it can follow a failover a second later.
+#   slice  The controller writes the Service's EndpointSlice directly, which avoids that delay.
+# When an installed release changes from label to slice, new connections fail until the controllers have restarted.
 routing: label
 
-# Of <release>-primary.
+# The Service <release>-primary.
 service:
   type: ClusterIP
   annotations: {}
   port: 5432
-  # Of <release>-replicas, with the same port. Empty: the same type; annotations are never the primary's, so that a load
-  # balancer which is internal by one has to be told twice.
+  # The Service <release>-replicas, on the same port. Empty type: same as above. Annotations are not inherited, so
+  # repeat any that make a load balancer internal.
   replicas:
     type: ""
     annotations: {}
 
 storage:
-  # Empty sizes: 10Gi for data and 1Gi for etcd; 2Gi and 512Mi with topology=laptop.
+  # Empty size: 10Gi for data and 1Gi for etcd, or 2Gi and 512Mi with topology=laptop.
   data: {size: "", storageClass: ""}
   etcd: {size: "", storageClass: ""}
-  # A volume of its own for pg_wal. Empty size: none.
+  # Separate volume for pg_wal. Empty size: none.
   wal: {size: "", storageClass: ""}
 
 tls:
-  # off · make: CA and certificates are made and renewed by the controller · given: they are in the secrets
-  # <release>-server and <release>-client
+  # off    No TLS.
+  # make   The controller creates and renews the CA and the certificates.
+  # given  You provide the Secrets <release>-server and <release>-client.
   mode: "off"
-  # More names and addresses in the server certificate.
+  # Additional DNS names and IP addresses for the server certificate.
   names: []
 
 restapi:
-  # With TLS: client certificates for nothing (none) or for what changes something (optional).
-  # `required` cannot be: the probes of Kubernetes are GET requests without a certificate.
+  # With TLS: none, or optional to require a client certificate for requests that change state.
+  # `required` is rejected because Kubernetes probes send no certificate.
   verifyClient: none
 
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []
 clusterDomain: cluster.local
 
-# All containers of a pod run as one uid. OpenShift: set all three to null, its SCC picks.
+# All containers of a pod run as one user. On OpenShift, set all three to null so that the SCC assigns them.
 podSecurityContext: {runAsUser: 999, runAsGroup: 999, fsGroup: 999}
 
-# From a stop signal until Kubernetes kills; the guard is told the same.
+# Time for a graceful shutdown before Kubernetes kills the pod. The guard uses the same limit.
 terminationGracePeriodSeconds: 120
 
-# required: no two voters and no two data pods on one node · preferred · none. Default: required, with topology=laptop preferred.
+# required (no two etcd voters or data pods on one node), preferred or none.
+# Empty: required, or preferred with topology=laptop.
 antiAffinity: ""
-# E.g. topology.kubernetes.io/zone: voters are spread over zones where they can be.
+# Topology key over which the etcd voters are spread if possible, such as topology.kubernetes.io/zone.
 spreadOver: ""
 nodeSelector: {}
 tolerations: []
@@ -154,7 +160,7 @@ priorityClassName: ""
 podAnnotations: {}
 podLabels: {}
 
-# Tags of members, e.g. {clonefrom: true}.
+# Tags for all data pods, such as {clonefrom: true}.
 tags: {}
 
 extraContainers: []
@@ -164,22 +170,24 @@ podDisruptionBudget: {enabled: true}
 
 networkPolicy:
   enabled: true
-  # Who may reach PostgreSQL. Empty: everybody who can reach the pod.
+  # Peers that may connect to PostgreSQL. Empty: any.
   clients: []
-  # Who may read metrics and status on 8008 beside the cluster itself. Empty: everybody.
+  # Peers outside the release that may connect to port 8008 (metrics and status). Empty: any.
   monitoring: []
-  # More rules for the members: ports of extraContainers are closed without one, e.g. {ports: [{port: 9187}]}.
+  # Additional ingress rules. Ports of extraContainers need one, such as {ports: [{port: 9187}]}.
   ingress: []
-  # Where to the pods may connect beside each other, DNS and the Kubernetes API: archive, backup, your own etcd.
-  # The empty rule is everywhere.
+  # Egress rules for destinations other than the release's pods, DNS and the Kubernetes API, such as a WAL archive
+  # or an external etcd. The empty rule allows all destinations.
   egress: [{}]
 
 monitoring:
-  # Objects of the Prometheus operator.
+  # Objects for the Prometheus Operator.
   podMonitor: false
   serviceMonitor: false
   prometheusRule: false
   labels: {}
+  # URL of your copy of docs/runbook.md, for the alerts' runbook_url. Empty: that relative path.
+  runbookURL: ""
   # A ConfigMap with a Grafana dashboard, and the labels by which Grafana's sidecar finds it.
   dashboard: false
   dashboardLabels: {grafana_dashboard: "1"}

@@ -304,7 +304,7 @@ data:
     set -eu
     user=$(cat /etc/pgvigil/app/user)
     case $user in postgres | replicator | rewinder)
-      echo "secret db-app: the user $user is the cluster's own; name another" >&2
+      echo "secret db-app: the user name $user is reserved; choose another" >&2
       exit 1 ;;
     esac
     psql -X -q -v ON_ERROR_STOP=1 "$1" <<'SQL'

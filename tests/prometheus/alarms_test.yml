@@ -53,3 +53,17 @@ tests:
           - {labels: '{alertname="PgvigilDataSetAside", severity="info"}', value: 1}
       - expr: count by (alertname, code, severity) (ALERTS{alertstate="firing"})
         eval_time: 21m
+
+  - name: an alert for two alarm codes links to the runbook entry of the active one
+    interval: 1m
+    input_series:
+      - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="hba-rejected"}', values: '1x5'}
+    alert_rule_test:
+      - alertname: PgvigilConfigRejected
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {scope: demo, name: n1, code: hba-rejected, severity: warning}
+            exp_annotations:
+              summary: A configuration change was rejected on n1 (demo)
+              description: The previous configuration is in use. Correct or revert the change; pgvigilctl list has the error.
+              runbook_url: docs/runbook.md#hba-rejected

@@ -1,5 +1,6 @@
-# Alerts of a pgvigil cluster. Every member, the witness too, serves GET /metrics on its REST port; give the
-# scrape job the label that your `up` series have. What to do: docs/operations.md, "Prometheus".
+# Alerts for a pgvigil cluster. Every member, including the witness, serves GET /metrics on its REST port.
+# The name of the scrape job must contain "pgvigil" or "patroni".
+# Each runbook_url is relative to the source tree; replace the part before the # with the URL of your copy.
 groups:
   - name: pgvigil
     rules:
@@ -9,48 +10,54 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Cluster {{ $labels.scope }} has no leader"
-          description: "No member is primary; /patroni of each data node says why it does not take over."
+          summary: "Cluster {{ $labels.scope }} has no primary"
+          description: "Writes fail. pgvigil.reason in GET /patroni of each data node shows why it does not take over."
+          runbook_url: "docs/runbook.md#pgvigilnoleader"
       - alert: PgvigilTwoLeaders
         expr: sum by (scope) (patroni_primary) > 1
         for: 30s
         labels:
           severity: critical
         annotations:
-          summary: "Cluster {{ $labels.scope }}: more than one member calls itself primary"
-          description: "Longer than a scrape can mix old and new answers: look at GET /cluster at once."
+          summary: "More than one member of cluster {{ $labels.scope }} reports being primary"
+          description: "Two clusters may share a scope, or the data may be diverging. Run pgvigilctl list immediately."
+          runbook_url: "docs/runbook.md#pgvigiltwoleaders"
       - alert: PgvigilOneCopy
         expr: max by (scope, name) (pgvigil_one_copy) == 1
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: "Cluster {{ $labels.scope }} acknowledges commits with one copy"
-          description: "No synchronous standby: losing {{ $labels.name }} now loses commits."
+          summary: "Cluster {{ $labels.scope }} has no synchronous standby"
+          description: "New commits are lost if {{ $labels.name }} is lost. Run pgvigilctl list and restore a standby."
+          runbook_url: "docs/runbook.md#pgvigilonecopy"
       - alert: PgvigilWritesWait
         expr: max by (scope, name) (pgvigil_sync_waiters) > 0 and on (scope) max by (scope) (pgvigil_one_copy) == 0
         for: 1m
         labels:
           severity: critical
         annotations:
-          summary: "Commits of cluster {{ $labels.scope }} wait for a synchronous standby"
-          description: "{{ $value }} backends wait on {{ $labels.name }}."
+          summary: "Commits in cluster {{ $labels.scope }} are waiting for a synchronous standby"
+          description: "{{ $value }} backends are waiting on {{ $labels.name }}. Run pgvigilctl list and check the standby."
+          runbook_url: "docs/runbook.md#pgvigilwriteswait"
       - alert: PgvigilMemberDown
         expr: up{job=~".*pgvigil.*|.*patroni.*"} == 0
         for: 30s
         labels:
           severity: warning
         annotations:
-          summary: "Member {{ $labels.instance }} does not answer"
-          description: "Its REST API cannot be reached: node, container or sidecar is gone."
+          summary: "Member {{ $labels.instance }} is unreachable"
+          description: "Prometheus cannot scrape its REST API. Check the node, the container and the sidecar."
+          runbook_url: "docs/runbook.md#pgvigilmemberdown"
       - alert: PgvigilPostgresDown
         expr: patroni_postgres_running == 0
         for: 2m
         labels:
           severity: warning
         annotations:
-          summary: "PostgreSQL of {{ $labels.name }} ({{ $labels.scope }}) does not run"
-          description: "pgvigil.reason and pgvigil.alarm in its GET /patroni say why."
+          summary: "PostgreSQL is not running on {{ $labels.name }} ({{ $labels.scope }})"
+          description: "pgvigil.reason and pgvigil.alarm in its GET /patroni show the cause."
+          runbook_url: "docs/runbook.md#pgvigilpostgresdown"
       - alert: PgvigilReplicationLag
         expr: >-
           (max by (scope) (patroni_xlog_location) - on (scope) group_right ()
@@ -60,47 +67,53 @@ groups:
           severity: warning
         annotations:
           summary: "Standby {{ $labels.name }} ({{ $labels.scope }}) lags by {{ $value | humanize1024 }}B"
-          description: "What it has replayed is over 64 MB behind the primary."
+          description: "Replay is more than 64 MB behind the primary, which delays a failover. Check its disk, network and long queries."
+          runbook_url: "docs/runbook.md#pgvigilreplicationlag"
       - alert: PgvigilNotStreaming
         expr: patroni_replica == 1 and on (scope, name) patroni_postgres_streaming == 0
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: "Standby {{ $labels.name }} ({{ $labels.scope }}) does not stream"
-          description: "Its Postgres' own log says why."
+          summary: "Standby {{ $labels.name }} ({{ $labels.scope }}) is not streaming"
+          description: "It is falling behind the primary. The standby's PostgreSQL log shows the cause."
+          runbook_url: "docs/runbook.md#pgvigilnotstreaming"
       - alert: PgvigilStoreUnreachable
         expr: pgvigil_store_reachable == 0
         for: 15s
         labels:
           severity: critical
         annotations:
-          summary: "etcd does not answer {{ $labels.name }} ({{ $labels.scope }})"
-          description: "Fewer than two of three etcd members answer it, or its network is cut."
+          summary: "{{ $labels.name }} ({{ $labels.scope }}) cannot reach etcd"
+          description: "etcd has no quorum, or this member is disconnected from it. Check the etcd members and the network."
+          runbook_url: "docs/runbook.md#pgvigilstoreunreachable"
       - alert: PgvigilStoreTrouble
         expr: pgvigil_etcd_trouble == 1
         for: 1m
         labels:
           severity: critical
         annotations:
-          summary: "etcd of {{ $labels.name }} ({{ $labels.scope }}) needs a person"
-          description: "NOSPACE (failover impossible), elections too often, or a lost quorum: see pgvigil.etcd in GET /patroni."
+          summary: "etcd on {{ $labels.name }} ({{ $labels.scope }}) requires manual intervention"
+          description: "Its space quota is exceeded, elections are too frequent, or the quorum is lost; failover may be impossible. See pgvigil.etcd in GET /patroni."
+          runbook_url: "docs/runbook.md#pgvigilstoretrouble"
       - alert: PgvigilEtcdVoterMissing
         expr: pgvigil_etcd_voter == 0
         for: 2m
         labels:
           severity: warning
         annotations:
-          summary: "The etcd member of {{ $labels.name }} ({{ $labels.scope }}) has no vote"
-          description: "Another loss would stop the cluster."
+          summary: "The etcd member on {{ $labels.name }} ({{ $labels.scope }}) is not voting"
+          description: "etcd may lose its quorum if another member fails. See pgvigil.etcd in GET /patroni."
+          runbook_url: "docs/runbook.md#pgvigiletcdvotermissing"
       - alert: PgvigilAlarm
         expr: pgvigil_alarm == 1
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.name }} ({{ $labels.scope }}) needs a person"
-          description: "pgvigil.alarm in its GET /patroni says why."
+          summary: "{{ $labels.name }} ({{ $labels.scope }}) requires manual intervention"
+          description: "pgvigil.alarm in its GET /patroni shows the cause."
+          runbook_url: "docs/runbook.md#pgvigilalarm"
       - alert: PgvigilStartFailed
         expr: pgvigil_alarm_active{code="start-failed"} == 1
         for: 1m
@@ -109,6 +122,7 @@ groups:
         annotations:
           summary: "PostgreSQL fails to start on {{ $labels.name }} ({{ $labels.scope }})"
           description: "The alarm in pgvigilctl list has the FATAL message."
+          runbook_url: "docs/runbook.md#start-failed"
       - alert: PgvigilConfigRejected
         expr: pgvigil_alarm_active{code=~"config-rejected|hba-rejected"} == 1
         for: 1m
@@ -117,6 +131,7 @@ groups:
         annotations:
           summary: "A configuration change was rejected on {{ $labels.name }} ({{ $labels.scope }})"
           description: "The previous configuration is in use. Correct or revert the change; pgvigilctl list has the error."
+          runbook_url: "docs/runbook.md#{{ $labels.code }}"
       - alert: PgvigilProbeFailing
         expr: pgvigil_alarm_active{code="probe-failing"} == 1
         for: 1m
@@ -125,6 +140,7 @@ groups:
         annotations:
           summary: "The sidecar cannot query PostgreSQL on {{ $labels.name }} ({{ $labels.scope }})"
           description: "The member may be unable to take over; pgvigilctl list has the error."
+          runbook_url: "docs/runbook.md#probe-failing"
       - alert: PgvigilBootstrapFailed
         expr: pgvigil_alarm_active{code="bootstrap-failed"} == 1
         for: 1m
@@ -133,6 +149,7 @@ groups:
         annotations:
           summary: "The bootstrap script fails on {{ $labels.name }} ({{ $labels.scope }})"
           description: "Standbys cannot join until post_bootstrap or postgresql.initSQL is corrected."
+          runbook_url: "docs/runbook.md#bootstrap-failed"
       - alert: PgvigilReinitRequired
         expr: pgvigil_alarm_active{code="reinit-required"} == 1
         for: 1m
@@ -141,6 +158,7 @@ groups:
         annotations:
           summary: "The data directory must be cloned again on {{ $labels.name }} ({{ $labels.scope }})"
           description: "The member cannot follow the primary. Run the command shown by pgvigilctl list."
+          runbook_url: "docs/runbook.md#reinit-required"
       - alert: PgvigilSyncStalled
         expr: pgvigil_alarm_active{code="sync-stalled"} == 1
         for: 1m
@@ -149,6 +167,7 @@ groups:
         annotations:
           summary: "Synchronous replication is stalled on {{ $labels.name }} ({{ $labels.scope }})"
           description: "Check the standby for paused replay, recovery conflicts and a full disk."
+          runbook_url: "docs/runbook.md#sync-stalled"
       - alert: PgvigilDiskLow
         expr: pgvigil_alarm_active{code="disk-low"} == 1
         for: 1m
@@ -157,6 +176,7 @@ groups:
         annotations:
           summary: "A volume is almost full on {{ $labels.name }} ({{ $labels.scope }})"
           description: "PostgreSQL stops when it cannot write WAL. Enlarge the volume, and check slots and archiving."
+          runbook_url: "docs/runbook.md#disk-low"
       - alert: PgvigilSlotRetention
         expr: pgvigil_alarm_active{code="slot-retention"} == 1
         for: 5m
@@ -165,6 +185,7 @@ groups:
         annotations:
           summary: "A replication slot retains too much WAL on {{ $labels.name }} ({{ $labels.scope }})"
           description: "Restart its consumer or drop it; pgvigil_slot_retained_bytes identifies the slot."
+          runbook_url: "docs/runbook.md#slot-retention"
       - alert: PgvigilArchiveFailing
         expr: pgvigil_alarm_active{code="archive-failing"} == 1
         for: 5m
@@ -173,6 +194,7 @@ groups:
         annotations:
           summary: "WAL archiving is failing or behind on {{ $labels.name }} ({{ $labels.scope }})"
           description: "WAL accumulates until archive_command succeeds; see the server log."
+          runbook_url: "docs/runbook.md#archive-failing"
       - alert: PgvigilArchiveGap
         expr: pgvigil_alarm_active{code="archive-gap"} == 1
         for: 1m
@@ -181,6 +203,7 @@ groups:
         annotations:
           summary: "WAL is missing from the archive on {{ $labels.name }} ({{ $labels.scope }})"
           description: "Point-in-time recovery cannot cross the gap. Take a new base backup."
+          runbook_url: "docs/runbook.md#archive-gap"
       - alert: PgvigilDataSetAside
         expr: pgvigil_old_data_directories > 0
         for: 5m
@@ -189,14 +212,16 @@ groups:
         annotations:
           summary: "An old data directory is using space on {{ $labels.name }} ({{ $labels.scope }})"
           description: "Delete <data_dir>.old-* once you no longer need it."
+          runbook_url: "docs/runbook.md#pgvigildatasetaside"
       - alert: PgvigilPendingRestart
         expr: patroni_pending_restart == 1
         for: 1h
         labels:
           severity: info
         annotations:
-          summary: "{{ $labels.name }} ({{ $labels.scope }}) waits for a restart"
-          description: "A changed parameter takes effect with pgvigilctl restart, standbys first."
+          summary: "{{ $labels.name }} ({{ $labels.scope }}) has a pending restart"
+          description: "A changed parameter is not in effect yet. Run pgvigilctl restart, standbys first."
+          runbook_url: "docs/runbook.md#pgvigilpendingrestart"
       - alert: PgvigilPaused
         expr: max by (scope) (patroni_is_paused) == 1
         for: 1h
@@ -204,4 +229,5 @@ groups:
           severity: info
         annotations:
           summary: "Cluster {{ $labels.scope }} is paused"
-          description: "Nobody is promoted until it is resumed."
+          description: "Automatic failover is disabled. Run pgvigilctl resume when the maintenance is finished."
+          runbook_url: "docs/runbook.md#pgvigilpaused"

@@ -47,7 +47,7 @@ pgvigil:
 set -eu
 user=$(cat /etc/pgvigil/app/user)
 case $user in postgres | replicator | rewinder)
-  echo "secret {{ .Release.Name }}-app: the user $user is the cluster's own; name another" >&2
+  echo "secret {{ .Release.Name }}-app: the user name $user is reserved; choose another" >&2
   exit 1 ;;
 esac
 psql -X -q -v ON_ERROR_STOP=1 "$1" <<'SQL'

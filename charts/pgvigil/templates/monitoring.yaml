@@ -54,7 +54,8 @@ kind: PrometheusRule
 metadata:
   name: {{ .Release.Name }}
   labels: {{ $labels | nindent 4 }}
-spec: {{ .Files.Get "files/pgvigil.rules.yml" | nindent 2 }}
+{{- $runbook := .Values.monitoring.runbookURL | default "docs/runbook.md" }}
+spec: {{ .Files.Get "files/pgvigil.rules.yml" | replace "docs/runbook.md#" (printf "%s#" $runbook) | nindent 2 }}
 {{- end }}
 {{- if .Values.monitoring.dashboard }}
 ---
