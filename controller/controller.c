@@ -49,9 +49,9 @@ static void note_primary(struct controller *controller, const struct cluster_vie
     if (!cluster->known || strcmp(controller->primary, name) == 0)
         return;
     if (primary != NULL)
-        log_info("primary: %s holds the leader key and is read-write -> clients lead there", name);
+        log_info("primary: %s holds the leader key and is read-write; routing clients to it", name);
     else
-        log_info("primary: %s is not primary any more -> clients lead nowhere",
+        log_info("primary: %s is no longer primary; no primary is available for client connections",
                  controller->primary);
     if (controller->had_primary)
         kube_lease_doubt_others(controller->lease); /* one may be lost with the former primary */
@@ -66,7 +66,7 @@ static void write_labels(struct controller *controller, const struct cluster_vie
     for (size_t i = 0; i < plan.n; i++) {
         const struct label_op *op = &plan.op[i];
         struct pod *pod = &pods->pod[op->pod];
-        log_debug("label: pod %s: %s -> %s", pod->name, op->reason,
+        log_debug("label: pod %s: %s (label: %s)", pod->name, op->reason,
                   op->value != NULL ? op->value : "none");
         labeller_send(controller->labeller, pod, op->value);
     }
@@ -153,7 +153,8 @@ static void read_certificates(struct controller *controller)
         return;
     controller->certificates_at = now;
     if (http_tls_reload(controller->etcd_tls, &err) != ERR_OK)
-        log_error("etcd: %s -> keeping the former certificates", err.text);
+        log_error("etcd: could not reload the certificates: %s; keeping the previous ones",
+                  err.text);
 }
 
 static void on_tick(void *arg)
@@ -170,7 +171,7 @@ static void say_pending(const struct controller *controller, const struct pod *p
 {
     const struct pod *known = pods_named(&controller->pods.pods, pod->name);
     if (pod->pending[0] != '\0' && (known == NULL || strcmp(known->pending, pod->pending) != 0))
-        log_warn("kubernetes: pod %s finds no node: %s", pod->name, pod->pending);
+        log_warn("kubernetes: pod %s cannot be scheduled: %s", pod->name, pod->pending);
 }
 
 static bool take_pod(struct controller *controller, enum kube_news news, const json_t *object)
@@ -179,7 +180,7 @@ static bool take_pod(struct controller *controller, enum kube_news news, const j
     struct err err;
     enum err_code code = pod_from_json(object, controller->options->labels.key, &pod, &err);
     if (code != ERR_OK) {
-        log_warn("kubernetes: a pod cannot be read: %s -> left out", err.text);
+        log_warn("kubernetes: ignoring a pod that cannot be parsed: %s", err.text);
         return false;
     }
     say_pending(controller, &pod);

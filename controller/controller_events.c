@@ -123,7 +123,8 @@ void controller_tell(struct controller *controller, const struct cluster_view *c
     *list = changes_look(&controller->changes, &view);
     for (size_t i = 0; writes && i < list->n; i++) {
         const struct change *change = &list->change[i];
-        log_info("event: %s: %s", change->reason, change->text);
+        log_with(LOG_LEVEL_INFO, (struct log_fields){ .event = change->reason }, "event: %s: %s",
+                 change->reason, change->text);
         const struct kube_event_text event = { .reason = change->reason,
                                                .message = change->text,
                                                .warning = change->warning,

@@ -30,10 +30,11 @@ static void write_metrics(const struct controller *controller, struct text *to)
     metric(to, "pgvigil_controller_pods_current", "gauge", "1 if the pods are listed and watched.",
            kube_watch_current(controller->pods_watch));
     metric(to, "pgvigil_controller_store_current", "gauge",
-           "1 if etcd has told of the cluster within a second.", controller->store_known);
-    metric(to, "pgvigil_controller_primaries", "gauge", "Pods with the label of the primary.",
+           "1 if the controller has heard from etcd within the last second.",
+           controller->store_known);
+    metric(to, "pgvigil_controller_primaries", "gauge", "Pods labelled as primary.",
            count_pods(controller, names->primary));
-    metric(to, "pgvigil_controller_replicas", "gauge", "Pods with the label of a replica.",
+    metric(to, "pgvigil_controller_replicas", "gauge", "Pods labelled as replica.",
            count_pods(controller, names->replica));
     metric(to, "pgvigil_controller_label_patches_total", "counter", "Label patches sent.",
            (int64_t)counts->sent);
@@ -42,7 +43,7 @@ static void write_metrics(const struct controller *controller, struct text *to)
     metric(to, "pgvigil_controller_label_last_milliseconds", "gauge",
            "Duration of the last label patch.", counts->last_ms);
     metric(to, "pgvigil_log_lines_dropped_total", "counter",
-           "Log lines dropped because nobody read them.", (int64_t)log_dropped());
+           "Log lines dropped because the log pipe was full.", (int64_t)log_dropped());
 }
 
 int controller_status(void *arg, const char *path, struct text *to)
@@ -54,7 +55,8 @@ int controller_status(void *arg, const char *path, struct text *to)
     }
     if (strcmp(path, "/readyz") == 0) {
         bool ready = kube_watch_current(controller->pods_watch);
-        text_addf(to, "%s, %s\n", ready ? "pods are watched" : "the Kubernetes API does not answer",
+        text_addf(to, "%s, %s\n",
+                  ready ? "pods are watched" : "the Kubernetes API is not responding",
                   kube_lease_held(controller->lease, clock_mono()) ? "active" : "standing by");
         return ready ? 200 : 503;
     }

@@ -23,14 +23,24 @@ enum {
 
 /* ---- doing one thing -------------------------------------------------------------------------- */
 
+/* Notes the action under way; returns the fields of the line that announces it. */
+static struct log_fields begin(struct fleet *fleet, const char *action)
+{
+    fleet->doing = action;
+    return (struct log_fields){ .action = action, .outcome = "started" };
+}
+
 static void on_done(struct fleet *fleet, enum err_code code, const struct err *err)
 {
     fleet->call = http_call_free(fleet->call);
     member_alarms_forget(fleet->alarms);
+    const struct log_fields fields = { .action = fleet->doing,
+                                       .outcome = code == ERR_OK ? "completed" : "failed" };
     if (code == ERR_OK)
-        log_info("fleet: %s -> done", fleet->doing);
+        log_with(LOG_LEVEL_INFO, fields, "fleet: %s completed", fleet->doing);
     else
-        log_warn("fleet: %s: %s -> again", fleet->doing, err->text);
+        log_with(LOG_LEVEL_WARN, fields, "fleet: %s failed: %s; will retry", fleet->doing,
+                 err->text);
     source_arm_in(fleet->pause, code == ERR_OK ? EFFECT_MS : FAILURE_MS);
 }
 
@@ -71,8 +81,8 @@ static void switch_over(struct fleet *fleet, const char *leader, const char *can
 {
     struct controller *controller = fleet->controller;
     auto_json json_t *body = json_pack("{s:s,s:s}", "leader", leader, "candidate", candidate);
-    log_info("fleet: %s -> switchover from %s to %s", why, leader, candidate);
-    fleet->doing = "switchover";
+    log_with(LOG_LEVEL_INFO, begin(fleet, "switchover"),
+             "fleet: %s; requesting a switchover from %s to %s", why, leader, candidate);
     const struct rest_order order = {
         .api_url = controller->leader_url, .method = "POST", .path = "/switchover", .body = body
     };
@@ -86,8 +96,8 @@ static void delete_pod(struct fleet *fleet, const struct pod *pod, const char *w
     text_addf(&path, "/api/v1/namespaces/%s/pods/%s", fleet->controller->ns, pod->name);
     auto_json json_t *body = json_pack("{s:s,s:s,s:{s:s}}", "apiVersion", "v1", "kind",
                                        "DeleteOptions", "preconditions", "uid", pod->uid);
-    log_info("fleet: pod %s: %s -> deleted, to be made anew", pod->name, why);
-    fleet->doing = "delete pod";
+    log_with(LOG_LEVEL_INFO, begin(fleet, "pod deletion"),
+             "fleet: deleting pod %s so that it is recreated: %s", pod->name, why);
     const struct kube_request request = {
         .method = "DELETE", .path = text_str(&path), .body = body, .timeout_ms = DELETE_MS
     };
@@ -99,9 +109,8 @@ static void restart(struct fleet *fleet, const struct cluster_view *cluster, con
 {
     const struct member *member = cluster_member(cluster, pod->name);
     auto_json json_t *body = json_pack("{s:b}", "restart_pending", 1);
-    log_info("fleet: member %s: a parameter of the values waits -> PostgreSQL is restarted",
-             pod->name);
-    fleet->doing = "restart";
+    log_with(LOG_LEVEL_INFO, begin(fleet, "restart"),
+             "fleet: restarting PostgreSQL on %s to apply changed parameters", pod->name);
     fleet->restarted_at = loop_now(fleet->controller->loop);
     (void)text_copy(fleet->restarted, sizeof(fleet->restarted), pod->name);
     const struct rest_order order = {
@@ -142,7 +151,7 @@ static void write_rollout(struct fleet *fleet, const struct roll_decision *decis
     const struct etcd_how how = { .timeout_ms = WRITE_MS, .endpoint = ETCD_ANY };
     fleet->write = etcd_put(fleet->controller->etcd, &put, how, on_written, fleet);
     if (decision->move == ROLL_WAIT)
-        log_info("fleet: the roll waits: %s", decision->reason);
+        log_info("fleet: rollout is waiting: %s", decision->reason);
 }
 
 /* ---- the roll --------------------------------------------------------------------------------- */
@@ -214,7 +223,7 @@ static bool begin_anew(struct fleet *fleet, const struct cluster_view *cluster)
 {
     struct roll_view view = roll_view(fleet, cluster);
     const struct pod *pod = roll_begin_anew(&view);
-    const char *why = "no data pod was ever ready, and it is of an old revision";
+    const char *why = "it is outdated and no data pod has ever been ready";
     if (pod == NULL) {
         pod = recovery_next_pod(&view);
         why = "it is outdated, and the cluster has no primary or has not completed its bootstrap";
@@ -273,8 +282,8 @@ static void remove_member(struct fleet *fleet, const char *member)
 {
     auto_text struct text path = text_new(LIMIT_PATH);
     text_addf(&path, "/pgvigil/members/%s", member);
-    log_info("fleet: member %s is scaled in -> removed from the cluster", member);
-    fleet->doing = "remove member";
+    log_with(LOG_LEVEL_INFO, begin(fleet, "member removal"),
+             "fleet: removing member %s from the cluster after scale-in", member);
     (void)text_copy(fleet->removed, sizeof(fleet->removed), member);
     const struct rest_order order = { .api_url = fleet->controller->leader_url,
                                       .method = "DELETE",

@@ -12,11 +12,8 @@
 
 static void print_help(void)
 {
-    puts("pgvigil-controller                label pods by role, from inside or outside Kubernetes\n"
-         "  --check-config                  check the environment, then end\n"
-         "  --version, --help\n"
-         "\n"
-         "Configured by its environment: docs/controller.md.");
+    puts(
+        "Usage: pgvigil-controller [OPTION]\nRoute clients to the primary and manage a pgvigil release on Kubernetes.\n\n  --check-config  Validate the environment variables and exit\n  --version       Show the version and exit\n  --help          Show this help and exit\n\nAll settings are environment variables; see docs/controller.md.");
 }
 
 static void on_stop(void *arg, int signum)
@@ -44,7 +41,7 @@ static int run(const struct options *options)
              options->release, options->scope);
     struct loop *loop = loop_new();
     if (controller_new(loop, options, &controller, &err) != ERR_OK) {
-        log_error("start: %s -> this process cannot run", err.text);
+        log_error("start: %s; exiting", err.text);
         loop_free(loop);
         return EXIT_FAILURE;
     }
@@ -55,7 +52,7 @@ static int run(const struct options *options)
     source_free(interrupt);
     controller_free(controller);
     loop_free(loop);
-    log_info("stop: ended");
+    log_info("stop: shutdown complete");
     return EXIT_SUCCESS;
 }
 
@@ -64,7 +61,7 @@ int main(int argc, char **argv)
     const char *argument = argc > 1 ? argv[1] : "";
     if (argc > 2 || (argc == 2 && strcmp(argument, "--check-config") != 0 &&
                      strcmp(argument, "--version") != 0 && strcmp(argument, "--help") != 0)) {
-        fprintf(stderr, "pgvigil-controller: takes no such argument, see --help\n");
+        fprintf(stderr, "pgvigil-controller: invalid arguments; see --help\n");
         return EXIT_FAILURE;
     }
     if (strcmp(argument, "--help") == 0) {

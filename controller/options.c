@@ -17,7 +17,7 @@ static enum err_code required(const char *name, char **ret_value, struct err *er
 {
     const char *value = variable(name, NULL);
     if (value == NULL)
-        return err_set(err, ERR_INVALID, "%s is not set (docs/controller.md)", name);
+        return err_set(err, ERR_INVALID, "%s is not set; see docs/controller.md", name);
     *ret_value = mem_strdup(value);
     return ERR_OK;
 }
@@ -28,7 +28,8 @@ static enum err_code read_bool(const char *name, bool *ret_value, struct err *er
     *ret_value = strcmp(value, "true") == 0;
     return *ret_value || strcmp(value, "false") == 0
                ? ERR_OK
-               : err_set(err, ERR_INVALID, "%s: true or false, not \"%.60s\"", name, value);
+               : err_set(err, ERR_INVALID, "%s: expected true or false, not \"%.60s\"", name,
+                         value);
 }
 
 static enum err_code read_port(const char *name, const char *text, int *ret_port, struct err *err)
@@ -54,7 +55,8 @@ static enum err_code read_word(const char *name, const char *fallback, const cha
         }
         text_addf(&all, "%s%s", i > 0 ? ", " : "", words[i]);
     }
-    return err_set(err, ERR_INVALID, "%s: one of %s, not \"%.60s\"", name, text_str(&all), value);
+    return err_set(err, ERR_INVALID, "%s: expected one of %s, not \"%.60s\"", name, text_str(&all),
+                   value);
 }
 
 /* ---- parts ------------------------------------------------------------------------------------ */
@@ -114,9 +116,9 @@ static enum err_code read_labels(struct options *options, struct err *err)
     const char *preset = variable("PGVIGIL_LABELS", "patroni");
     struct label_names *names = &options->labels;
     if (!label_preset(preset, names))
-        return err_set(err, ERR_INVALID,
-                       "PGVIGIL_LABELS: one of patroni, spilo, cloudnativepg, not \"%.60s\"",
-                       preset);
+        return err_set(
+            err, ERR_INVALID,
+            "PGVIGIL_LABELS: expected one of patroni, spilo, cloudnativepg, not \"%.60s\"", preset);
     enum err_code code = read_label("PGVIGIL_LABEL_KEY", names->key, sizeof(names->key), err);
     if (code == ERR_OK)
         code = read_label("PGVIGIL_LABEL_PRIMARY", names->primary, sizeof(names->primary), err);
@@ -124,7 +126,7 @@ static enum err_code read_labels(struct options *options, struct err *err)
         code = read_label("PGVIGIL_LABEL_REPLICA", names->replica, sizeof(names->replica), err);
     if (code == ERR_OK && strcmp(names->primary, names->replica) == 0)
         return err_set(err, ERR_INVALID,
-                       "PGVIGIL_LABEL_PRIMARY and PGVIGIL_LABEL_REPLICA are the same");
+                       "PGVIGIL_LABEL_PRIMARY and PGVIGIL_LABEL_REPLICA must differ");
     return code;
 }
 
@@ -148,14 +150,17 @@ static enum err_code read_etcd(struct options *options, struct err *err)
         if (host[0] == '\0')
             continue;
         if (n == LIMIT_ENDPOINTS)
-            return err_set(err, ERR_LIMIT, "PGVIGIL_ETCD3_HOSTS: more than %d", LIMIT_ENDPOINTS);
+            return err_set(err, ERR_LIMIT, "PGVIGIL_ETCD3_HOSTS: more than %d endpoints",
+                           LIMIT_ENDPOINTS);
         struct text url = text_new(LIMIT_URL);
         if (strstr(host, "://") == NULL)
             text_addf(&url, "%s://", protocol);
         text_add(&url, host);
         options->etcd_urls[n++] = text_take(&url);
     }
-    return n > 0 ? ERR_OK : err_set(err, ERR_INVALID, "PGVIGIL_ETCD3_HOSTS names nobody");
+    return n > 0 ? ERR_OK
+                 : err_set(err, ERR_INVALID,
+                           "PGVIGIL_ETCD3_HOSTS is empty; set it to a list of host:port");
 }
 
 static enum err_code read_listen(struct options *options, struct err *err)
@@ -163,8 +168,8 @@ static enum err_code read_listen(struct options *options, struct err *err)
     const char *listen = variable("PGVIGIL_RESTAPI_LISTEN", "*:8008");
     const char *colon = strrchr(listen, ':');
     if (colon == NULL)
-        return err_set(err, ERR_INVALID, "PGVIGIL_RESTAPI_LISTEN: host:port, not \"%.60s\"",
-                       listen);
+        return err_set(err, ERR_INVALID,
+                       "PGVIGIL_RESTAPI_LISTEN: expected host:port, not \"%.60s\"", listen);
     bool bracket = listen[0] == '[' && colon > listen + 1 && colon[-1] == ']';
     options->listen_host =
         mem_strndup(listen + bracket, (size_t)(colon - listen) - (bracket ? 2 : 0));
@@ -190,10 +195,10 @@ static enum err_code read_manage(struct options *options, struct err *err)
         while (at < sizeof(parts) / sizeof(parts[0]) && strcmp(parts[at].word, word) != 0)
             at++;
         if (word[0] != '\0' && at == sizeof(parts) / sizeof(parts[0]))
-            return err_set(err, ERR_INVALID,
-                           "PGVIGIL_MANAGE: secrets, settings, events, roll, scale or none, not "
-                           "\"%.60s\"",
-                           word);
+            return err_set(
+                err, ERR_INVALID,
+                "PGVIGIL_MANAGE: expected secrets, settings, events, roll, scale or none, not \"%.60s\"",
+                word);
         if (word[0] != '\0' && parts[at].on != NULL)
             *parts[at].on = true;
     }
@@ -223,7 +228,8 @@ static enum err_code read_modes(struct options *options, struct err *err)
     const char *level = variable("PGVIGIL_LOG_LEVEL", "info");
     if (code == ERR_OK && !log_level_from_name(level, &options->log_level))
         return err_set(err, ERR_INVALID,
-                       "PGVIGIL_LOG_LEVEL: debug, info, warn or error, not \"%.60s\"", level);
+                       "PGVIGIL_LOG_LEVEL: expected debug, info, warn or error, not \"%.60s\"",
+                       level);
     return code;
 }
 

@@ -157,7 +157,8 @@ static void say_ca(struct secrets *secrets, enum authority_move move, const char
     secrets->ca_said = move;
     auto_text struct text line = text_new(LIMIT_LOG_LINE);
     text_addf(&line, "%s-ca: %s", secrets->spec.options->release, text);
-    log_warn("secrets: %s", text_str(&line));
+    log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "CertificateAuthority" }, "secrets: %s",
+             text_str(&line));
     secrets->spec.say(secrets->spec.arg, "CertificateAuthority", move != AUTHORITY_PROMOTE,
                       text_str(&line));
 }
@@ -182,21 +183,21 @@ static json_t *renewed_ca(struct secrets *secrets, const json_t *data)
     case AUTHORITY_PREPARE:
         say_ca(
             secrets, move,
-            "a third of its life is left: the next CA is in ca.crt from now on, which clients that "
-            "check the server should fetch anew; it signs when a sixth is left");
+            "a third of the CA's lifetime is left. The next CA was added to ca.crt and starts signing when a sixth is left; update ca.crt on clients that verify the server");
         return make_ca(secrets, "next.crt", "next.key");
     case AUTHORITY_PROMOTE:
-        say_ca(secrets, move, "a sixth of its life is left: the next CA signs from now on");
+        say_ca(secrets, move,
+               "a sixth of the CA's lifetime is left; the next CA now signs certificates");
         return promoted(data);
     case AUTHORITY_WAIT:
         say_ca(
             secrets, move,
-            "a sixth of its life is left, and a pod is older than the next CA, which its etcd "
-            "does not trust yet: delete the pods that are, one after the other, the primary's last");
+            "a sixth of the CA's lifetime is left, but etcd in pods older than the next CA does not trust it yet. Delete those pods one at a time, the primary last");
         break;
     case AUTHORITY_ENDS:
-        say_ca(secrets, move,
-               "a sixth of its life is left, and it was not made by the controller: renew it");
+        say_ca(
+            secrets, move,
+            "a sixth of the CA's lifetime is left, and the controller did not create it; renew it before it expires");
         break;
     }
     return json_object();
@@ -308,8 +309,9 @@ static json_t *on_missing(void *arg, const json_t *data)
     }
     if (json_object_size(news) == 0)
         return NULL;
-    log_info("secrets: %s-%s %s -> written", secrets->spec.options->release,
-             kinds[secrets->kind].suffix, data == NULL ? "is absent" : "is incomplete or due");
+    log_info("secrets: writing %s-%s because it %s", secrets->spec.options->release,
+             kinds[secrets->kind].suffix,
+             data == NULL ? "does not exist" : "is incomplete or due for renewal");
     return json_incref(news);
 }
 
@@ -333,7 +335,7 @@ static void on_done(void *arg, const json_t *data, const struct err *err)
     secrets->current = kube_secret_free(secrets->current);
     if (err != NULL) {
         if (strcmp(secrets->complaint, err->text) != 0)
-            log_warn("secrets: %s-%s: %s -> again", secrets->spec.options->release,
+            log_warn("secrets: %s-%s: %s; will retry", secrets->spec.options->release,
                      kinds[kind].suffix, err->text);
         (void)text_copy(secrets->complaint, sizeof(secrets->complaint), err->text);
         secrets->missing = true;

@@ -139,8 +139,9 @@ static void take_map(struct values *values, const json_t *object)
     struct err err;
     if (yaml == NULL || yaml_parse(yaml, strlen(yaml), "config.yml", &tree, &err) != ERR_OK ||
         !json_is_object(tree)) {
-        log_warn("settings: the ConfigMap's config.yml cannot be read: %s -> left alone",
-                 yaml == NULL || tree != NULL ? "it is no mapping" : err.text);
+        log_warn(
+            "settings: could not parse config.yml in the ConfigMap: %s; keeping the current settings",
+            yaml == NULL || tree != NULL ? "expected a mapping" : err.text);
         json_decref(tree);
         return;
     }
@@ -205,7 +206,7 @@ static void on_timer(void *arg)
 static void tell_refused(const struct values *values, const char *why)
 {
     auto_text struct text text = text_new(LIMIT_LOG_LINE);
-    text_addf(&text, "the settings of %s-settings are not taken: %s",
+    text_addf(&text, "the settings in ConfigMap %s-settings were rejected: %s",
               values->controller->options->release, why);
     controller_say(values->controller, "SettingsRefused", true, text_str(&text));
 }
@@ -220,9 +221,11 @@ static void on_patched(void *arg, const struct http_result *result)
     if (result->status == 409)
         code = ERR_CONFLICT; /* a concurrent write, not a verdict on the settings */
     if (code == ERR_OK)
-        log_info("settings: the values' settings are new -> written into /config");
+        log_info("settings: applied the chart's settings to /config");
     else
-        log_warn("settings: %s -> again", err.text);
+        log_with(LOG_LEVEL_WARN,
+                 (struct log_fields){ .event = code == ERR_REFUSED ? "SettingsRefused" : NULL },
+                 "settings: could not apply the chart's settings: %s; will retry", err.text);
     if (code == ERR_REFUSED)
         tell_refused(values, err.text);
     /* Otherwise the store tells of it by then. */

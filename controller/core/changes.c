@@ -64,8 +64,8 @@ static void look_at_standby(struct watched_pod *pod, const struct cluster_view *
     bool leads = strcmp(cluster->leader, pod->name) == 0;
     if (leads || streams(cluster, pod->name)) {
         if (pod->lost_said)
-            say(add(list, "StandbyBack", false, pod->name), "%s %s again", pod->name,
-                leads ? "leads" : "streams");
+            say(add(list, "StandbyBack", false, pod->name), "%s is %s again", pod->name,
+                leads ? "the leader" : "streaming");
         pod->streamed = true;
         pod->silent = (struct mono){ 0 };
         pod->lost_said = false;
@@ -78,7 +78,7 @@ static void look_at_standby(struct watched_pod *pod, const struct cluster_view *
         return;
     pod->lost_said = true;
     say(add(list, "StandbyLost", true, pod->name),
-        "%s has not streamed for %d s: kubectl logs %s -c sidecar says why", pod->name,
+        "%s has not streamed for %d s; see kubectl logs %s -c sidecar", pod->name,
         (int)(cluster->ttl_ms / 1000), pod->name);
 }
 
@@ -98,20 +98,15 @@ static void look_at_node(struct watched_pod *watch, const struct pod *pod, struc
     if (said || !watch->node_said)
         return;
     struct change *change = add(list, "NodeLost", true, pod->name);
-    const char *what = pod->unheard ? "is not heard of" : "does not end";
+    const char *what = pod->unheard ? "is unreachable" : "is stuck terminating";
     if (pod->claims[0] == '\0') {
         say(change,
-            "pod %s %s on node %s, which seems lost; it has no volume, and another one is "
-            "made elsewhere. If the node is lost for good: kubectl delete node %s",
+            "pod %s %s on node %s, which may be lost. The pod has no volume and is recreated on another node. If the node is permanently lost, run: kubectl delete node %s",
             pod->name, what, pod->node, pod->node);
         return;
     }
     say(change,
-        "pod %s %s on node %s, which seems lost, with the claims %s. If it is lost for "
-        "good, and is known to be off: volumes that attach elsewhere (network storage): kubectl taint "
-        "nodes %s node.kubernetes.io/out-of-service=nodeshutdown:NoExecute. Volumes of that node "
-        "alone (local disks): kubectl cordon %s, then kubectl delete pvc %s --wait=false, then kubectl "
-        "delete pod %s --force --grace-period=0. Afterwards kubectl delete node %s",
+        "pod %s %s on node %s, which may be lost; its claims are %s. If the node is permanently lost, make sure it is powered off. With network storage, run: kubectl taint nodes %s node.kubernetes.io/out-of-service=nodeshutdown:NoExecute. With local disks, run: kubectl cordon %s, then kubectl delete pvc %s --wait=false, then kubectl delete pod %s --force --grace-period=0. Finally run: kubectl delete node %s",
         pod->name, what, pod->node, pod->claims, pod->node, pod->node, pod->claims, pod->name,
         pod->node);
 }
@@ -124,7 +119,7 @@ static void look_at_witness(struct changes *changes, const struct pod *pod,
     if (pod->deleting || !pod->ready || strcmp(changes->witness, pod->uid) == 0)
         return;
     if (changes->witness[0] != '\0')
-        say(add(list, "WitnessReplaced", false, pod->name), "%s is the witness now, on node %s",
+        say(add(list, "WitnessReplaced", false, pod->name), "the witness is now %s on node %s",
             pod->name, pod->node);
     (void)text_copy(changes->witness, sizeof(changes->witness), pod->uid);
 }

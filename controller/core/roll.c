@@ -172,7 +172,8 @@ static bool is_kept(const struct roll_view *view)
     return view->witness_exists && strcmp(view->stamp, view->witness_stamp) != 0;
 }
 
-static const char kept[] = "the witness stayed as it was while a data pod was away: upgrade again";
+static const char kept[] =
+    "the witness was not updated because a data pod was not ready; run helm upgrade again";
 
 bool roll_has_broken(const struct roll_view *view)
 {
@@ -210,7 +211,7 @@ static const char *obstacle(const struct roll_view *view)
     if (view->cluster->paused)
         return "the cluster is paused";
     if (!view->witness_known)
-        return "the witness's Deployment is not known yet";
+        return "the witness Deployment has not been read yet";
     if (is_kept(view) && !mono_is_so_for(view->broken_since, view->now, ROLL_HEALTHY_MS))
         return kept;
     if (view->witness_exists && !view->witness_complete)
@@ -222,7 +223,7 @@ static const char *obstacle(const struct roll_view *view)
     if (!roll_is_healthy(view))
         return "not every pod is ready";
     if (!mono_is_so_for(view->healthy_since, view->now, ROLL_HEALTHY_MS))
-        return "every pod is to be ready for 10 s";
+        return "waiting until all pods have been ready for 10 s";
     /* A broken standby takes no copy along. */
     return sync_is_full(view) || first_broken(view) != NULL ? NULL
                                                             : "too few standbys are synchronous";
@@ -265,31 +266,31 @@ static struct roll_decision decide_restart(const struct roll_view *view)
     if (pod == NULL)
         return (struct roll_decision){ .move = ROLL_DONE, .reason = "all pods are up to date" };
     if (view->cluster->paused)
-        return waits("a parameter waits for a restart, and the cluster is paused");
+        return waits("a restart is pending, but the cluster is paused");
     if (labels_primary(view->cluster, view->pods) == NULL)
         return waits("there is no primary");
     if (!all_stream(view) || !sync_is_full(view))
-        return waits("a parameter waits for a restart, and not every standby streams");
+        return waits("a restart is pending, but not every standby is streaming");
     if (strcmp(view->restarted, pod->name) == 0 &&
         mono_diff(view->now, view->restarted_at) < ROLL_RESTART_AGAIN_MS)
         return waits("a member is being restarted");
-    return (struct roll_decision){ .move = ROLL_RESTART,
-                                   .pod = pod,
-                                   .reason = "a parameter waits for a restart" };
+    return (
+        struct roll_decision){ .move = ROLL_RESTART, .pod = pod, .reason = "a restart is pending" };
 }
 
 struct roll_decision roll_decide(const struct roll_view *view)
 {
     if (!view->cluster->known || !view->set_known)
-        return waits("etcd or the StatefulSet is not known yet");
+        return waits("etcd or the StatefulSet has not been read yet");
     if (!any_outdated(view))
         return view->settings_current ? decide_restart(view)
-                                      : waits("the values' settings are not in force yet");
+                                      : waits("the chart's settings have not been applied yet");
     const struct pod *pod = first_voteless(view);
     if (pod != NULL && !view->cluster->paused)
         return (struct roll_decision){ .move = ROLL_DELETE,
                                        .pod = pod,
-                                       .reason = "it is of an old revision, and has no vote" };
+                                       .reason =
+                                           "it is outdated and its etcd member is not voting" };
     const char *why = obstacle(view);
     if (why != NULL)
         return waits(why);
@@ -297,13 +298,12 @@ struct roll_decision roll_decide(const struct roll_view *view)
     if (pod != NULL && pod->cordoned && !is_broken(view, pod))
         return waits("the next standby's node is cordoned");
     if (pod != NULL)
-        return (struct roll_decision){ .move = ROLL_DELETE,
-                                       .pod = pod,
-                                       .reason = "it is of an old revision" };
+        return (
+            struct roll_decision){ .move = ROLL_DELETE, .pod = pod, .reason = "it is outdated" };
     pod = roll_successor(view, false);
     if (pod == NULL)
         return waits("no standby can take over");
     return (struct roll_decision){ .move = ROLL_SWITCHOVER,
                                    .pod = pod,
-                                   .reason = "the primary is of an old revision" };
+                                   .reason = "the primary's pod is outdated" };
 }

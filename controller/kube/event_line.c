@@ -56,7 +56,7 @@ enum err_code kube_event_parse(const char *line, size_t len, struct kube_event *
     if (code != ERR_OK)
         return code;
     if (!kind_of(type, object, &event.kind))
-        return err_set(err, ERR_PROTOCOL, "event: type: %.40s: not known", type);
+        return err_set(err, ERR_PROTOCOL, "event: unknown type %.40s", type);
     if (event.kind != KUBE_EVENT_EXPIRED && event.kind != KUBE_EVENT_ERROR)
         code = kube_version_of(object, event.version, err);
     if (code != ERR_OK)

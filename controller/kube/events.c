@@ -50,7 +50,7 @@ static void on_sent(void *arg, const struct http_result *result)
         return;
     }
     if (++events->tries == TRIES || code == ERR_REFUSED) {
-        log_warn("events: %s -> one is dropped", err.text);
+        log_warn("events: could not create an Event: %s; dropping it", err.text);
         drop_first(events);
     }
     source_arm_in(events->timer, kube_retry_ms(result, RETRY_MS));

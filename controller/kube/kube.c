@@ -76,12 +76,13 @@ static void looked(void *arg)
     source_arm_in(kube->timer, LOOK_AGAIN_MS);
     if (work->found == NULL) {
         if (!kube->complained)
-            log_warn("kubernetes: %s -> the old credentials stay", work->err.text);
+            log_warn("kubernetes: could not reload the credentials: %s; keeping the previous ones",
+                     work->err.text);
         kube->complained = true;
     } else {
         kube->complained = false;
         if (!kube_place_equal(work->found, kube->place)) {
-            log_info("kubernetes: token or certificates are new -> taken");
+            log_info("kubernetes: loaded a new token or new certificates");
             take_place(kube, take(work->found));
         }
     }

@@ -89,7 +89,8 @@ static void fail(struct patch *patch, const struct http_result *result, const ch
     failures->pause_ms = pause_ms > PAUSE_MAX_MS ? PAUSE_MAX_MS : pause_ms;
     patch->labeller->counts.failed++;
     int64_t delay_ms = kube_retry_ms(result, failures->pause_ms);
-    log_warn("label: pod %s: %s -> again in %d ms", patch->name, why, (int)delay_ms);
+    log_warn("label: could not patch pod %s: %s; retrying in %d ms", patch->name, why,
+             (int)delay_ms);
     source_arm_in(patch->timer, delay_ms);
 }
 
@@ -97,7 +98,7 @@ static void fail(struct patch *patch, const struct http_result *result, const ch
 
 static void gone(struct patch *patch)
 {
-    log_info("label: pod %s: it is gone -> counts as off", patch->name);
+    log_info("label: pod %s no longer exists; treating it as unlabelled", patch->name);
     (void)pod_table_remove(patch->labeller->spec.table, patch->name, patch->uid);
     finish(patch);
 }
@@ -121,7 +122,7 @@ static void on_looked(void *arg, const struct http_result *result)
     if (code == ERR_NOT_FOUND || (code == ERR_OK && strcmp(pod.uid, patch->uid) != 0))
         gone(patch);
     else
-        fail(patch, result, code == ERR_OK ? "the patch met another one" : err.text);
+        fail(patch, result, code == ERR_OK ? "conflict with a concurrent update" : err.text);
 }
 
 static void pod_path(const struct patch *patch, struct text *to)
@@ -147,7 +148,7 @@ static void succeed(struct patch *patch, const struct pod *answer)
     struct pod *pod = pod_table_find(labeller->spec.table, patch->name, patch->uid);
     if (pod != NULL)
         pod->maybe_primary = false;
-    log_info("label: pod %s: %s=%s -> written in %d ms", patch->name, labeller->spec.key,
+    log_info("label: pod %s: %s=%s written in %d ms", patch->name, labeller->spec.key,
              answer->label, (int)took_ms);
     finish(patch);
 }

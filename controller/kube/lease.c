@@ -119,7 +119,7 @@ static void lose(struct kube_lease *lease, const char *why)
 {
     if (lease->held_until.ms == 0)
         return;
-    log_info("lease: %s -> this controller only watches", why);
+    log_info("lease: %s; this controller is now on standby", why);
     lease->held_until = (struct mono){ 0 };
     source_disarm(lease->end);
     source_trigger(lease->changed);
@@ -137,7 +137,7 @@ static void hold(struct kube_lease *lease)
     source_arm_at(lease->end, lease->held_until);
     if (!first)
         return;
-    log_info("lease: taken -> this controller writes");
+    log_info("lease: acquired; this controller is now active");
     source_trigger(lease->changed);
 }
 
@@ -205,7 +205,7 @@ static void on_read(void *arg, const struct http_result *result)
     }
     take_record(lease, record);
     if (strcmp(lease->holder, lease->self) != 0)
-        lose(lease, "another controller has it");
+        lose(lease, "held by another controller");
     act(lease);
 }
 
@@ -243,7 +243,7 @@ static void act(struct kube_lease *lease)
         write_record(lease, lease->self);
         break;
     case ELECTION_HAND_OVER:
-        lose(lease, "the primary runs on this node, handed over");
+        lose(lease, "released because the primary runs on this node");
         write_record(lease, lease->successor);
         break;
     }
@@ -299,7 +299,7 @@ struct kube_lease *kube_lease_free(struct kube_lease *lease)
 bool kube_lease_resign(struct kube_lease *lease)
 {
     bool held = lease->held_until.ms != 0;
-    lose(lease, "this process ends, handed back");
+    lose(lease, "released for shutdown");
     lease->resigned = true;
     if (!held || lease->record == NULL)
         return false;

@@ -69,9 +69,9 @@ static enum err_code find_account(struct kube_place *place, struct err *err)
     const char *host = getenv("KUBERNETES_SERVICE_HOST");
     const char *port = getenv("KUBERNETES_SERVICE_PORT");
     if (host == NULL || port == NULL)
-        return err_set(err, ERR_INVALID,
-                       "neither KUBECONFIG nor KUBERNETES_SERVICE_HOST is set: outside a cluster, "
-                       "name a kubeconfig in KUBECONFIG");
+        return err_set(
+            err, ERR_INVALID,
+            "neither KUBECONFIG nor KUBERNETES_SERVICE_HOST is set; outside a cluster, set KUBECONFIG to a kubeconfig file");
     struct text server = text_new(LIMIT_URL);
     bool bare_v6 = strchr(host, ':') != NULL && host[0] != '[';
     text_addf(&server, bare_v6 ? "https://[%s]:%s" : "https://%s:%s", host, port);
@@ -174,9 +174,10 @@ static enum err_code read_user(const struct kubeconfig *config, const char *name
     enum err_code code = find_entry(config, "users", "user", name, &user, err);
     if (code == ERR_OK &&
         (json_object_get(user.object, "exec") || json_object_get(user.object, "auth-provider")))
-        return err_set(err, ERR_INVALID,
-                       "%s: user \"%s\" logs in by a program: give a token or a client certificate",
-                       config->name, name);
+        return err_set(
+            err, ERR_INVALID,
+            "%s: user \"%s\" uses a credential plugin, which is not supported; use a token or a client certificate",
+            config->name, name);
     if (code == ERR_OK)
         code = json_opt_string(user, "token", NULL, &token, err);
     if (code == ERR_OK)

@@ -165,8 +165,8 @@ static bool add(struct pod_table *table, const struct pod *pod)
     size_t at = table->pods.n;
     if (at == LIMIT_PODS) {
         if (!table->full)
-            log_warn("pods: the release has more than %d -> %s and others are not seen", LIMIT_PODS,
-                     pod->name);
+            log_warn("pods: the release has more than %d pods; ignoring %s and any further ones",
+                     LIMIT_PODS, pod->name);
         table->full = true;
         return false;
     }

@@ -91,8 +91,8 @@ static void on_sent(void *arg, const struct http_result *result)
     enum err_code code = kube_outcome(slice->slices->spec.kube, result, &err);
     if (code == ERR_OK) {
         if (!slice->known || !same(&slice->confirmed, &slice->sent))
-            log_info("slice: %s of %s leads to %s -> written in %d ms", slice->type,
-                     slice->slices->spec.service, slice->sent.pod[0] ? slice->sent.pod : "nobody",
+            log_info("slice: %s endpoint of %s set to %s in %d ms", slice->type,
+                     slice->slices->spec.service, slice->sent.pod[0] ? slice->sent.pod : "none",
                      (int)mono_diff(clock_mono(), slice->begun));
         slice->confirmed = slice->sent;
         slice->known = true;
@@ -110,7 +110,8 @@ static void on_sent(void *arg, const struct http_result *result)
     bool appeared = code == ERR_CONFLICT && slice->make;
     slice->make = missing || (slice->make && !appeared);
     if (!missing && !appeared)
-        log_warn("slice: %s: %s -> again", slice->slices->spec.service, err.text);
+        log_warn("slice: could not write the EndpointSlice of %s: %s; will retry",
+                 slice->slices->spec.service, err.text);
     slice->not_before = mono_add(clock_mono(), kube_retry_ms(result, 0));
     source_arm_in(slice->timer, kube_retry_ms(result, missing || appeared ? 0 : RETRY_MS));
 }
@@ -221,11 +222,12 @@ static void on_removed(void *arg, const struct http_result *result)
     enum err_code code = kube_outcome(slice->slices->spec.kube, result, &err);
     slice->known = code == ERR_OK || code == ERR_NOT_FOUND;
     if (code == ERR_OK)
-        log_info("slice: %s of %s: the Service selects by label -> removed", slice->type,
-                 slice->slices->spec.service);
+        log_info("slice: removed the %s EndpointSlice of %s because the Service selects by label",
+                 slice->type, slice->slices->spec.service);
     if (slice->known)
         return;
-    log_warn("slice: %s: %s -> again", slice->slices->spec.service, err.text);
+    log_warn("slice: could not remove the EndpointSlice of %s: %s; will retry",
+             slice->slices->spec.service, err.text);
     source_arm_in(slice->timer, kube_retry_ms(result, code == ERR_REFUSED ? AGAIN_MS : RETRY_MS));
 }
 

@@ -65,8 +65,8 @@ static void again_later(struct kube_watch *watch, int64_t retry_after_ms)
 static void fail(struct kube_watch *watch, const char *why, int64_t retry_after_ms)
 {
     if (!watch->failing)
-        log_warn("kubernetes: %s: %s -> again soon, nothing changes meanwhile", watch->spec.what,
-                 why);
+        log_warn("kubernetes: %s: %s; retrying, and making no changes until the API responds",
+                 watch->spec.what, why);
     watch->failing = true;
     watch->open = watch->open && watch->version[0] != '\0';
     again_later(watch, retry_after_ms);
@@ -75,14 +75,14 @@ static void fail(struct kube_watch *watch, const char *why, int64_t retry_after_
 static void works(struct kube_watch *watch)
 {
     if (watch->failing)
-        log_info("kubernetes: %s: the API answers again", watch->spec.what);
+        log_info("kubernetes: %s: the API is responding again", watch->spec.what);
     watch->failing = false;
 }
 
 /* The version is too old: everything anew. */
 static void expire(struct kube_watch *watch)
 {
-    log_debug("kubernetes: %s: version %s is compacted -> list again", watch->spec.what,
+    log_debug("kubernetes: %s: resource version %s has expired; listing again", watch->spec.what,
               watch->version);
     watch->version[0] = '\0';
     free(take(watch->cursor));
@@ -252,7 +252,7 @@ static void on_timer(void *arg)
 {
     struct kube_watch *watch = arg;
     if (watch->call != NULL) {
-        log_debug("kubernetes: %s: the watch is silent -> list again", watch->spec.what);
+        log_debug("kubernetes: %s: the watch timed out; listing again", watch->spec.what);
         watch->version[0] = '\0'; /* one that etcd has yet to reach, if it was restored */
     }
     watch->call = http_call_free(watch->call);

@@ -68,7 +68,7 @@ static bool is_fresh(const struct store *store, struct mono now)
 static void complain(struct etcd_entry *entry, const struct err *err)
 {
     if (!entry->complained)
-        log_warn("store: key %s cannot be read: %s -> taken for absent", entry->name, err->text);
+        log_warn("etcd: could not parse key %s: %s; treating it as absent", entry->name, err->text);
     entry->complained = true;
 }
 

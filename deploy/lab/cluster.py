@@ -473,7 +473,7 @@ class Cluster:
     def pin_raft_leader(self, primary):
         """Raft leadership to the primary's member of a new cluster, to stay: its sidecar moves it away only once a minute."""
         self.move_raft_leader(primary, settle=False)
-        wait_for(f"{primary} has moved raft leadership away", lambda: "move raft leadership -> done" in primary.logs(), 20, 0.2)
+        wait_for(f"{primary} has moved raft leadership away", lambda: "transfer raft leadership: completed" in primary.logs(), 20, 0.2)
         self.move_raft_leader(primary, settle=False)
 
     def move_raft_leader(self, node, settle=True):

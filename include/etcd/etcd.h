@@ -23,16 +23,16 @@ struct etcd_call;
 /* What was wrong, finer than err_code. */
 #define ETCD_FAILURES(X)                                                                           \
     X(NONE, "none")                                                                                \
-    X(NO_ANSWER, "no answer")      /* nobody there, broken, or too late */                         \
+    X(NO_ANSWER, "no response")    /* nobody there, broken, or too late */                         \
     X(NO_LEADER, "no raft leader") /* the member sees no quorum */                                 \
     X(UNAVAILABLE, "unavailable")  /* leader changed, stopped, timed out: may have been */         \
-    X(LEARNER, "a learner")        /* the member cannot serve this */                              \
+    X(LEARNER, "not supported by a learner") /* the member cannot serve this */                    \
     X(LEASE_NOT_FOUND, "lease not found")                                                          \
     X(NO_SPACE, "database space exceeded") /* E5 */                                                \
     X(COMPACTED, "revision compacted")                                                             \
     X(FUTURE_REVISION, "revision is in the future")                                                \
-    X(LOGIN, "login refused")            /* user or password wrong, or user needed */              \
-    X(TOKEN, "token not valid any more") /* handled inside: a new login */                         \
+    X(LOGIN, "authentication failed")      /* user or password wrong, or user needed */            \
+    X(TOKEN, "auth token no longer valid") /* handled inside: a new login */                       \
     X(PERMISSION, "permission denied")                                                             \
     X(MEMBER_NOT_FOUND, "member not found")                                                        \
     X(MEMBER_EXISTS, "member exists")                                                              \
@@ -42,7 +42,7 @@ struct etcd_call;
     X(UNHEALTHY, "unhealthy cluster") /* too few members started or connected */                   \
     X(TOO_MANY_REQUESTS, "too many requests")                                                      \
     X(CORRUPT, "corrupt cluster")                                                                  \
-    X(PROTOCOL, "not an answer of etcd")                                                           \
+    X(PROTOCOL, "not an etcd response")                                                            \
     X(OTHER, "refused")
 
 #define ETCD_FAILURE_ENUM(name, text) ETCD_FAIL_##name,

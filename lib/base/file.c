@@ -17,7 +17,7 @@ static enum err_code read_all(int fd, const char *path, struct text *text, struc
         if (got < 0 && errno == EINTR)
             continue;
         if (got < 0)
-            return err_errno(err, errno, "cannot read %s", path);
+            return err_errno(err, errno, "could not read %s", path);
         text_add_bytes(text, chunk, (size_t)got);
         if (text->overflow)
             return err_set(err, ERR_LIMIT, "%s is longer than %zu bytes", path, text->max);
@@ -31,7 +31,7 @@ enum err_code file_read(const char *path, struct text *to, struct err *err)
     if (fd < 0 && errno == ENOENT)
         return err_set(err, ERR_NOT_FOUND, "%s does not exist", path);
     if (fd < 0)
-        return err_errno(err, errno, "cannot open %s", path);
+        return err_errno(err, errno, "could not open %s", path);
     auto_text struct text text = text_new(to->max);
     enum err_code code = read_all(fd, path, &text, err);
     if (code == ERR_OK)
@@ -50,6 +50,6 @@ static int remove_entry(const char *path, const struct stat *st, int type, struc
 enum err_code file_remove_tree(const char *path, struct err *err)
 {
     if (nftw(path, remove_entry, 32, FTW_DEPTH | FTW_PHYS | FTW_MOUNT) != 0)
-        return err_errno(err, errno, "cannot remove %s", path);
+        return err_errno(err, errno, "could not remove %s", path);
     return ERR_OK;
 }

@@ -217,7 +217,7 @@ static void on_done(void *arg, const struct http_result *result)
         err_set(&error, ERR_PROTOCOL, "HTTP status %d (the body may contain credentials)",
                 result->status);
     if (call->stream && outcome.code == ERR_OK) { /* a stream that ended without a line */
-        outcome.code = err_set(&error, ERR_TIMEOUT, "the stream ended without an answer");
+        outcome.code = err_set(&error, ERR_TIMEOUT, "the stream ended without a response");
         outcome.failure = ETCD_FAIL_NO_ANSWER;
     }
     call->http = http_call_free(call->http);
@@ -276,7 +276,7 @@ static void on_timer(void *arg)
     struct etcd_call *call = arg;
     switch (call->state) {
     case CALL_WAITS_LOGIN:
-        err_set(&call->error, ERR_UNREACHABLE, "no login in time");
+        err_set(&call->error, ERR_UNREACHABLE, "authentication timed out");
         call->failure = ETCD_FAIL_NO_ANSWER;
         finish_failed(call);
         break;

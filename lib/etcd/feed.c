@@ -81,7 +81,7 @@ static void next_endpoint(struct etcd_feed *feed)
 static void go_on_elsewhere(struct etcd_feed *feed, const char *why)
 {
     const char *url = etcd_endpoint_url(feed->spec.etcd, feed->state.endpoint);
-    log_debug("store: %s at %s -> read again on the next endpoint", why, url ? url : "?");
+    log_debug("etcd: %s at %s; reading again from the next endpoint", why, url ? url : "?");
     stop_listening(feed);
     next_endpoint(feed);
     source_arm_in(feed->timer, PAUSE_MS);
@@ -126,7 +126,7 @@ static void on_news(void *arg, const struct etcd_news *news)
         on_events(feed, news);
         break;
     case ETCD_NEWS_RESYNC:
-        log_debug("store: the watch's revision is compacted -> read again");
+        log_debug("etcd: the watch revision was compacted; reading again");
         stop_listening(feed);
         read_begin(feed);
         break;
@@ -196,7 +196,7 @@ static void on_check(void *arg, const struct etcd_range_result *result)
         return;
     }
     if (header->cluster_id != feed->state.id) {
-        go_on_elsewhere(feed, "another etcd cluster answers");
+        go_on_elsewhere(feed, "the response came from a different etcd cluster");
         return;
     }
     note_word(feed, header);
@@ -267,8 +267,9 @@ static void on_read(void *arg, const struct etcd_range_result *result)
     etcd_feed_heard(feed, feed->read_sent, header->revision, header->raft_term);
     if (etcd_table_full(&feed->state.table)) {
         /* Something may be missing: nothing may be decided on it. */
-        log_debug("store: more than %d keys under %s -> not taken for read", LIMIT_KEYS,
-                  feed->prefix);
+        log_debug(
+            "etcd: more than %d keys under %s; ignoring the result. Delete the keys that do not belong to this cluster",
+            LIMIT_KEYS, feed->prefix);
         feed->state.loaded = false;
         source_arm_in(feed->timer, FULL_PAUSE_MS);
         return;
@@ -318,7 +319,7 @@ static void on_timer(void *arg)
     if (feed->watch == NULL)
         read_begin(feed);
     else if (feed->state.behind)
-        go_on_elsewhere(feed, "the watch does not tell what a read shows");
+        go_on_elsewhere(feed, "the watch missed a change that a read returned");
     else
         look_at_watch(feed);
 }

@@ -44,7 +44,7 @@ static void finish_elsewhere(struct etcd_renewal *renewal, const struct etcd_out
     struct etcd_outcome broken = *outcome;
     broken.code = ERR_CONFLICT;
     broken.failure = ETCD_FAIL_OTHER;
-    broken.error = "the endpoint leads to different members";
+    broken.error = "the endpoint is served by more than one etcd member";
     finish(renewal, &broken);
 }
 

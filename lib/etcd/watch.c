@@ -201,7 +201,8 @@ static void on_timer(void *arg)
     bool possible = watch->cannot_start == NULL;
     watch->http = http_call_free(watch->http);
     watch->login = etcd_call_free(watch->login);
-    lose(watch, ETCD_FAIL_NO_ANSWER, possible ? "not created in time" : watch->cannot_start);
+    lose(watch, ETCD_FAIL_NO_ANSWER,
+         possible ? "timed out creating the watch" : watch->cannot_start);
 }
 
 /* --- life --- */

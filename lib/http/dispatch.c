@@ -25,7 +25,7 @@ static void transfer(struct http_call *call)
     curl_easy_setopt(call->easy, CURLOPT_CONNECTTIMEOUT_MS,
                      remaining_ms(call, call->connect_timeout_ms));
     if (curl_multi_add_handle(call->http->multi, call->easy) != CURLM_OK)
-        http_call_reject(call, ERR_INVALID, "this request cannot be made");
+        http_call_reject(call, ERR_INVALID, "could not set up the request");
 }
 
 /* The URL keeps its host name, so the certificate is verified against the name. */

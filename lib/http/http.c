@@ -215,7 +215,8 @@ static void note_finished(struct http_call *call, CURLcode code)
         fail_verification(call, failure);
         return;
     }
-    fail(call, failure, failure == ERR_LIMIT ? "the answer is too long" : curl_easy_strerror(code));
+    fail(call, failure,
+         failure == ERR_LIMIT ? "the response is too large" : curl_easy_strerror(code));
 }
 
 /* --- curl's callbacks --- */
@@ -485,7 +486,7 @@ struct http_call *http_start(struct http *http, const struct http_request *reque
     bool full = http->calls >= LIMIT_HTTP_CALLS;
     link_call(http, call);
     if (full) {
-        http_call_reject(call, ERR_LIMIT, "too many requests under way");
+        http_call_reject(call, ERR_LIMIT, "too many requests in progress");
         return call;
     }
     call->body_len = request->body == NULL ? 0 : request->body_len;
@@ -502,7 +503,7 @@ struct http_call *http_start(struct http *http, const struct http_request *reque
     if (curl_easy_setopt(call->easy, CURLOPT_URL, request->url) == CURLE_OK)
         http_dispatch(call, request);
     else
-        http_call_reject(call, ERR_INVALID, "this request cannot be made");
+        http_call_reject(call, ERR_INVALID, "could not set up the request");
     return call;
 }
 

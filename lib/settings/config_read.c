@@ -223,7 +223,7 @@ static enum err_code put(json_t *tree, const struct option *option, json_t *valu
         tree = config_section(tree, path, len);
         if (tree == NULL) {
             json_decref(value);
-            return err_set(err, ERR_INVALID, "%.*s: a section with keys is expected",
+            return err_set(err, ERR_INVALID, "%.*s: expected a section with keys",
                            (int)(path + len - option->path), option->path);
         }
         path += len + 1;

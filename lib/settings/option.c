@@ -75,8 +75,8 @@ static void check_key(const struct check *check, const char *path, const char *k
     else if (json_is_object(value))
         check_object(check, value, path);
     else if (!json_is_null(value))
-        text_addf(check->warnings, "%s: %s: ignored: a section with keys is expected\n",
-                  check->name, path);
+        text_addf(check->warnings, "%s: %s: ignored: expected a section with keys\n", check->name,
+                  path);
 }
 
 static void check_object(const struct check *check, const json_t *object, const char *above)

@@ -37,16 +37,16 @@ static void finish(struct membership *membership, const struct etcd_outcome *out
     struct mono now = loop_now(membership->spec.loop);
     forget_list(membership);
     if (outcome->code == ERR_OK) {
-        log_info("etcd-member: %s -> done", what);
+        log_with(LOG_LEVEL_INFO, (struct log_fields){ .action = what, .outcome = "completed" },
+                 "etcd-member: %s: completed", what);
         operation->failed = MEMBER_WAIT;
         membership->last_act[0] = '\0';
     } else {
         /* The same refusal again and again is no news. */
         bool news = operation->failed != operation->action;
-        if (news)
-            log_info("etcd-member: %s -> not yet: %s", what, outcome->error);
-        else
-            log_debug("etcd-member: %s -> not yet: %s", what, outcome->error);
+        log_with(news ? LOG_LEVEL_INFO : LOG_LEVEL_DEBUG,
+                 (struct log_fields){ .action = what, .outcome = "failed" },
+                 "etcd-member: could not %s: %s; will retry", what, outcome->error);
         operation->failed = operation->action;
         bool refused = outcome->code == ERR_REFUSED &&
                        outcome->failure != ETCD_FAIL_LEARNER_NOT_READY &&
@@ -122,7 +122,7 @@ static void on_heir(void *arg, const struct etcd_status_result *result)
          result->leader != us->outcome.header.member_id ||
          result->raft_applied + CAUGHT_UP < us->raft_applied)) {
         outcome.code = ERR_CONFLICT;
-        outcome.error = "the heir has not caught up";
+        outcome.error = "the new raft leader has not caught up";
     }
     if (outcome.code != ERR_OK) {
         finish(membership, &outcome);

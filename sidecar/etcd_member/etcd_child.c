@@ -129,9 +129,9 @@ static void spawn_done(void *arg)
     child->work = source_free(child->work);
     child->away_since = loop_now(child->spec.loop);
     if (job->spawned)
-        log_info("etcd-member: no guard at %s -> started one", job->socket);
+        log_info("etcd-member: no guard was listening at %s; started one", job->socket);
     if (job->failed) {
-        log_warn("etcd-member: %s -> no guard for etcd, trying again", job->err.text);
+        log_warn("etcd-member: could not start etcd's guard: %s; retrying", job->err.text);
         (void)text_copy(child->trouble, sizeof(child->trouble), job->err.text);
     }
     child->job = NULL;
@@ -152,7 +152,8 @@ static void spawn_start(struct etcd_child *child, bool if_missing)
     (void)snprintf(job->socket, sizeof(job->socket), "%.900s/etcd-guard.sock", config->state_dir);
     (void)snprintf(job->lock, sizeof(job->lock), "%.900s/etcd.lock", config->state_dir);
     if (!fits)
-        log_error("etcd-member: the path of the guard or of our state is too long");
+        log_error(
+            "etcd-member: the guard's path or pgvigil.state_dir is too long; use a shorter path");
     child->job = job;
     child->work = loop_work(child->spec.loop, spawn_work, spawn_done, free, job);
 }
@@ -218,8 +219,7 @@ static void probe_next_place(struct etcd_child *child)
     }
     child->place = 0;
     (void)snprintf(child->trouble, sizeof(child->trouble),
-                   "no program %s is where etcd's guard "
-                   "runs",
+                   "%s was not found by etcd's guard; install etcd or set pgvigil.etcd.bin",
                    child->spec.config->managed.bin);
     source_arm_in(child->probe_again, PROBE_AGAIN_MS);
 }
@@ -248,14 +248,14 @@ static void probe_done(void *arg, enum err_code code, int wait_status)
     if (code == ERR_SYSTEM || code == ERR_INVALID) {
         probe_next_place(child);
     } else if (code != ERR_OK || !WIFEXITED(wait_status) || WEXITSTATUS(wait_status) != 0) {
-        log_debug("etcd-member: asking etcd for its version: %s", err_code_name(code));
+        log_debug("etcd-member: checking the etcd version: %s", err_code_name(code));
         source_arm_in(child->probe_again, code == ERR_REFUSED ? PROBE_SOON_MS : PROBE_AGAIN_MS);
     } else {
         read_version(child);
         child->known = true;
         child->trouble[0] = '\0';
-        log_info("etcd-member: %s is of version %s, %d learners at a time",
-                 child->places[child->place], child->version, (int)etcd_child_max_learners(child));
+        log_info("etcd-member: %s is version %s; learner limit is %d", child->places[child->place],
+                 child->version, (int)etcd_child_max_learners(child));
     }
     tell(child);
 }
@@ -308,7 +308,7 @@ static void note_end(struct etcd_child *child, const struct guard_status *status
     child->answering_since = MONO_NEVER;
     if (child->ending || status->stop_requested) {
         child->ending = false;
-        log_info("etcd-member: etcd has ended as ordered");
+        log_info("etcd-member: etcd stopped as requested");
         return;
     }
     int64_t pause_ms = PAUSE_MS;
@@ -321,7 +321,7 @@ static void note_end(struct etcd_child *child, const struct guard_status *status
     bool told = status->guard_since.ms == child->guard_since.ms;
     bool exited = WIFEXITED(status->exit_status);
     child->retired = told && status->exit_status == 0 ? child->retired + 1 : 0;
-    log_warn("etcd-member: etcd ended by itself, %s %d -> starting it again in %d ms",
+    log_warn("etcd-member: etcd exited unexpectedly with %s %d; restarting it in %d ms",
              exited ? "exit status" : "signal",
              exited ? WEXITSTATUS(status->exit_status) : WTERMSIG(status->exit_status),
              (int)mono_diff(child->start_at, now));
@@ -396,7 +396,7 @@ static void start_done(void *arg, enum err_code code, const struct err *err)
     struct etcd_child *child = arg;
     child->starting = false;
     if (code != ERR_OK) {
-        log_warn("etcd-member: etcd was not started: %s", err->text);
+        log_warn("etcd-member: could not start etcd: %s", err->text);
         (void)text_copy(child->trouble, sizeof(child->trouble), err->text);
         child->failures++;
         child->start_at = mono_add(loop_now(child->spec.loop), PROBE_AGAIN_MS);

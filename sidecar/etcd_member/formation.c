@@ -138,7 +138,7 @@ enum err_code formation_parse(const char *body, size_t len, const char *name,
     struct json_reader reader = { json, name };
     code = json_get_string(reader, "name", &who, err);
     if (code == ERR_OK && strcmp(who, name) != 0)
-        code = err_set(err, ERR_PROTOCOL, "%s answers in place of %s", who, name);
+        code = err_set(err, ERR_PROTOCOL, "the response came from %s, expected %s", who, name);
     if (code == ERR_OK)
         code = parse_word(reader, &word, err);
     if (code == ERR_OK)

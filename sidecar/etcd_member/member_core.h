@@ -17,21 +17,21 @@ enum {
 
 #define MEMBER_ACTIONS(X)                                                                          \
     X(WAIT, "wait")                                                                                \
-    X(FOUND, "found a new cluster")                                                                \
+    X(FOUND, "bootstrap a new cluster")                                                            \
     X(JOIN, "start as a new learner")                                                              \
-    X(START, "start with its data")                                                                \
+    X(START, "start with existing data")                                                           \
     X(FORCE, "start as the only member")                                                           \
-    X(END, "end etcd")                                                                             \
-    X(SET_ASIDE, "set its data aside")                                                             \
-    X(REMEMBER, "write the mark")                                                                  \
-    X(ENTER, "write a mark without a member")                                                      \
-    X(NOTE, "write the order into the mark")                                                       \
-    X(FORGET, "remove the marks")                                                                  \
+    X(END, "stop etcd")                                                                            \
+    X(SET_ASIDE, "move the etcd data aside")                                                       \
+    X(REMEMBER, "write the marker file")                                                           \
+    X(ENTER, "write the marker file for joining")                                                  \
+    X(NOTE, "record the recovery request")                                                         \
+    X(FORGET, "remove the marker files")                                                           \
     X(ADD, "add a learner")                                                                        \
     X(REMOVE, "remove a member")                                                                   \
     X(PROMOTE, "promote a learner")                                                                \
-    X(UPDATE, "update our peer URL")                                                               \
-    X(MOVE, "move raft leadership")                                                                \
+    X(UPDATE, "update the peer URL")                                                               \
+    X(MOVE, "transfer raft leadership")                                                            \
     X(COMPACT, "compact")                                                                          \
     X(DEFRAG, "defragment")                                                                        \
     X(DISARM, "disarm the alarm")

@@ -82,10 +82,10 @@ static enum err_code read_mark(const char *dir, struct member_mark *ret_mark, st
     char content[MARK_BYTES];
     auto_close int fd = open(mark_path(path, dir, ""), O_RDONLY | O_CLOEXEC);
     if (fd < 0 && (errno == ENOENT || errno == ENOTDIR))
-        return err_set(err, ERR_NOT_FOUND, "no mark at %s", path);
+        return err_set(err, ERR_NOT_FOUND, "marker file %s does not exist", path);
     ssize_t len = fd < 0 ? -1 : read(fd, content, sizeof(content));
     if (len < 0)
-        return err_errno(err, errno, "read %s", path);
+        return err_errno(err, errno, "could not read %s", path);
     auto_json json_t *json = NULL;
     enum err_code code = json_parse(content, (size_t)len, path, &json, err);
     const char *cluster = NULL;
@@ -191,7 +191,7 @@ static enum err_code sync_dir(const char *dir, struct err *err)
 {
     auto_close int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0 || fsync(fd) != 0)
-        return err_errno(err, errno, "sync %s", dir);
+        return err_errno(err, errno, "could not fsync %s", dir);
     return ERR_OK;
 }
 
@@ -220,9 +220,9 @@ static enum err_code write_mark(const char *dir, const struct member_mark *mark,
     auto_close int fd =
         open(mark_path(fresh, dir, ".tmp"), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0 || write(fd, content, (size_t)len) != len || fsync(fd) != 0)
-        return err_errno(err, errno, "write %s", fresh);
+        return err_errno(err, errno, "could not write %s", fresh);
     if (rename(fresh, mark_path(path, dir, "")) != 0)
-        return err_errno(err, errno, "rename %s", fresh);
+        return err_errno(err, errno, "could not rename %s", fresh);
     return sync_dir(dir, err);
 }
 
@@ -242,7 +242,7 @@ static enum err_code forget_marks(const struct places *places, struct err *err)
     for (size_t at = 0; at < places->n; at++) {
         char path[LIMIT_PATH];
         if (unlink(mark_path(path, places->dir[at], "")) != 0 && errno != ENOENT)
-            return err_errno(err, errno, "remove %s", path);
+            return err_errno(err, errno, "could not remove %s", path);
     }
     return ERR_OK;
 }
@@ -262,7 +262,7 @@ static void remove_oldest(const char *dir)
         struct err err;
         (void)snprintf(path, sizeof(path), "%.*s/%.60s", PATH_ROOM, dir, entries[at]->d_name);
         if (at < n - KEPT_ASIDE && file_remove_tree(path, &err) != ERR_OK)
-            log_debug("etcd-member: %s, ignoring", err.text);
+            log_debug("etcd-member: %s; ignored", err.text);
         free(entries[at]);
     }
     free(entries);
@@ -277,8 +277,8 @@ static enum err_code set_aside(const struct places *places, struct err *err)
     (void)snprintf(to, sizeof(to), "%.*s/%s%lld", PATH_ROOM, places->etcd_data, aside,
                    (long long)(clock_wall().ms / 1000));
     if (rename(from, to) != 0)
-        return err_errno(err, errno, "rename %s", from);
-    log_debug("etcd-member: %s is now %s", from, to);
+        return err_errno(err, errno, "could not rename %s", from);
+    log_debug("etcd-member: renamed %s to %s", from, to);
     remove_oldest(places->etcd_data);
     return sync_dir(places->etcd_data, err);
 }

@@ -16,8 +16,8 @@ bool member_rule_outlived(const struct member_view *view, struct member_decision
     if ((view->me.answers && view->me.leader != 0) || newer == NULL || !newer->word.voter ||
         mono_diff(view->now, since) < MEMBER_LOST_MS)
         return false;
-    return member_say(decision, MEMBER_END, "a person made the quorum anew on %s without our data",
-                      newer->name);
+    return member_say(decision, MEMBER_END,
+                      "the quorum was rebuilt on %s without this member's data", newer->name);
 }
 
 bool member_rule_silent(const struct member_view *view, struct member_decision *decision)
@@ -27,10 +27,10 @@ bool member_rule_silent(const struct member_view *view, struct member_decision *
     int64_t for_ms = mono_diff(view->now, view->me.silent_since);
     if (for_ms < SILENT_MS)
         return member_say(decision, MEMBER_WAIT, "etcd is starting");
-    return member_warn(decision,
-                       "etcd runs but has not answered for %d s: no quorum, or its disk "
-                       "is stuck",
-                       (int)(for_ms / 1000));
+    return member_warn(
+        decision,
+        "etcd is running but has not responded for %d s; check that it has a quorum and that its disk responds",
+        (int)(for_ms / 1000));
 }
 
 /* E1: the mark lies on both volumes. It tells what a quorum has said: an etcd that never had a leader may
@@ -41,11 +41,10 @@ bool member_rule_remember(const struct member_view *view, struct member_decision
     if (view->me.cluster_id == 0)
         return false;
     if (us->cluster_id != 0 && us->cluster_id != view->me.cluster_id)
-        return member_warn(decision,
-                           "etcd's data are of cluster %llx, the mark beside them is of "
-                           "%llx: a person must look",
-                           (unsigned long long)view->me.cluster_id,
-                           (unsigned long long)us->cluster_id);
+        return member_warn(
+            decision,
+            "the etcd data belongs to cluster %llx but the marker file names cluster %llx; check that this node has the right volumes",
+            (unsigned long long)view->me.cluster_id, (unsigned long long)us->cluster_id);
     if (view->me.leader == 0 || !view->list.fresh)
         return false;
     if (view->marks_complete && us->cluster_id == view->me.cluster_id &&
@@ -71,7 +70,7 @@ static void missing_names(const struct member_view *view, char *to, size_t size)
         len += (size_t)more;
     }
     if (len == 0)
-        (void)snprintf(to, size, "the others");
+        (void)snprintf(to, size, "the other members");
 }
 
 /* E4: nothing is removed, nothing is guessed. */
@@ -80,19 +79,19 @@ bool member_rule_no_quorum(const struct member_view *view, struct member_decisio
     if (view->me.leader != 0)
         return false;
     if (mono_diff(view->now, view->me.leaderless_since) < MEMBER_LOST_MS)
-        return member_say(decision, MEMBER_WAIT, "no raft leader: an election is under way");
+        return member_say(decision, MEMBER_WAIT, "no raft leader; an election is in progress");
     char names[LIMIT_NAME];
     missing_names(view, names, sizeof(names));
-    return member_warn(decision,
-                       "no quorum: no word of %s. Start them; only if they are lost for good: "
-                       "pgvigilctl recover-quorum",
-                       names);
+    return member_warn(
+        decision,
+        "no quorum: no response from %s. Start the missing members; run \"pgvigilctl recover-quorum\" only if they are permanently lost",
+        names);
 }
 
 bool member_rule_learner(const struct member_view *view, struct member_decision *decision)
 {
     return view->me.learner &&
-           member_say(decision, MEMBER_WAIT, "a learner, waiting to be made a voter");
+           member_say(decision, MEMBER_WAIT, "learner, waiting for promotion to voter");
 }
 
 /* etcd itself refuses until it has caught up. */
@@ -108,7 +107,7 @@ bool member_rule_promote(const struct member_view *view, struct member_decision 
         if (peer == NULL || !peer->answered || !peer->word.running)
             continue;
         decision->target = listed->id;
-        return member_say(decision, MEMBER_PROMOTE, "%s runs as a learner", peer->name);
+        return member_say(decision, MEMBER_PROMOTE, "%s is running as a learner", peer->name);
     }
     return false;
 }
@@ -191,12 +190,13 @@ static const char *objection(const struct member_view *view, const struct member
         if (peer != NULL && asks(view, (size_t)(peer - view->peers)))
             continue; /* came back empty as well: it hears nobody, and would wait for this one */
         if (peer == NULL || !peer->answered || (!peer->word.voter && !listed->learner)) {
-            *ret_why = "is not there as a voter";
+            *ret_why = "is unreachable or not a voter";
             return listed->name;
         }
         int64_t ago_ms = heard_ago(&peer->word, old->id);
         if (ago_ms < MEMBER_UNHEARD_MS) {
-            *ret_why = ago_ms < 0 ? "has not said when it heard it" : "heard it within 10 s";
+            *ret_why = ago_ms < 0 ? "has not reported its last contact with it"
+                                  : "had contact with it in the last 10 s";
             return listed->name;
         }
     }
@@ -227,9 +227,10 @@ bool member_rule_replace(const struct member_view *view, struct member_decision 
     if (peer == NULL || old->id == view->me.id || objection(view, old, &why) != NULL)
         return false;
     decision->target = old->id;
-    return member_say(decision, MEMBER_REMOVE,
-                      "%s came back empty and nobody has heard its old member for 10 s",
-                      peer->name);
+    return member_say(
+        decision, MEMBER_REMOVE,
+        "%s restarted without etcd data and its old member has been unreachable for 10 s",
+        peer->name);
 }
 
 bool member_rule_replace_waits(const struct member_view *view, struct member_decision *decision)
@@ -240,9 +241,10 @@ bool member_rule_replace_waits(const struct member_view *view, struct member_dec
     if (peer == NULL || old->id == view->me.id)
         return false;
     const char *who = objection(view, old, &why);
-    return who != NULL && member_say(decision, MEMBER_WAIT,
-                                     "%s came back empty; its old member stays for now: %s %s",
-                                     peer->name, who, why);
+    return who != NULL &&
+           member_say(decision, MEMBER_WAIT,
+                      "%s restarted without etcd data; its old member is not removed yet: %s %s",
+                      peer->name, who, why);
 }
 
 /* Part 7: the configuration moved us to another address; etcd keeps the one that it was given. */
@@ -254,7 +256,8 @@ bool member_rule_url(const struct member_view *view, struct member_decision *dec
     if (entry == NULL || !member_started(entry) || entry->learner ||
         strcmp(entry->peer_url, member_us(view)->peer_url) == 0)
         return false;
-    return member_say(decision, MEMBER_UPDATE, "the others know us at %s", entry->peer_url);
+    return member_say(decision, MEMBER_UPDATE, "the member list has the outdated peer URL %s",
+                      entry->peer_url);
 }
 
 /* E4: nobody found out in time, as where the others were only cut off when a person gave them up. */
@@ -262,17 +265,17 @@ bool member_rule_beside(const struct member_view *view, struct member_decision *
 {
     const struct member_peer *beside = member_beside(view);
     return beside != NULL &&
-           member_warn(decision,
-                       "TWO etcd clusters: %s votes in another quorum than this node; pgvigilctl "
-                       "recover-quorum --member NAME gives up the one of that member",
-                       beside->name);
+           member_warn(
+               decision,
+               "two etcd clusters are running: %s votes in a different one than this node. Run \"pgvigilctl recover-quorum --member NAME\" for each member of the cluster to discard",
+               beside->name);
 }
 
 bool member_rule_calm(const struct member_view *view, struct member_decision *decision)
 {
     size_t voters = view->list.n - count_learners(view);
     if (!view->list.fresh)
-        return member_say(decision, MEMBER_WAIT, "waiting for a quorum's list of members");
-    return member_say(decision, MEMBER_WAIT, "a voter among %zu of %zu%s", voters, view->n,
+        return member_say(decision, MEMBER_WAIT, "waiting for the member list from a quorum");
+    return member_say(decision, MEMBER_WAIT, "voter; %zu of %zu members vote%s", voters, view->n,
                       member_leads(view) ? ", raft leader" : "");
 }

@@ -8,7 +8,7 @@ enum { GUARD_AWAY_MS = 3000, RETIRED = 2 };
 
 bool member_rule_stopping(const struct member_view *view, struct member_decision *decision)
 {
-    return view->stopping && member_say(decision, MEMBER_WAIT, "the node stops");
+    return view->stopping && member_say(decision, MEMBER_WAIT, "the node is shutting down");
 }
 
 bool member_rule_guard_away(const struct member_view *view, struct member_decision *decision)
@@ -17,15 +17,16 @@ bool member_rule_guard_away(const struct member_view *view, struct member_decisi
         return false;
     if (view->guard.away_ms < GUARD_AWAY_MS && view->guard.trouble[0] == '\0')
         return member_say(decision, MEMBER_WAIT, "connecting to etcd's guard");
-    return member_warn(decision, "etcd's guard does not answer%s%s",
+    return member_warn(decision, "etcd's guard is not responding%s%s",
                        view->guard.trouble[0] != '\0' ? ": " : "", view->guard.trouble);
 }
 
 bool member_rule_disk(const struct member_view *view, struct member_decision *decision)
 {
     if (view->disk_trouble[0] != '\0')
-        return member_warn(decision, "etcd's directory cannot be used: %s", view->disk_trouble);
-    return !view->disk_known && member_say(decision, MEMBER_WAIT, "looking at the disk");
+        return member_warn(decision, "cannot use the etcd data directory: %s", view->disk_trouble);
+    return !view->disk_known &&
+           member_say(decision, MEMBER_WAIT, "inspecting the etcd data directory");
 }
 
 /* From its first moment on the new quorum is there, whoever is killed then: what comes back with the old data
@@ -42,30 +43,30 @@ bool member_rule_recover(const struct member_view *view, struct member_decision 
 {
     const struct member_word *us = &member_us(view)->word;
     bool joins = view->order == MEMBER_ORDER_JOIN;
-    const char *what = joins ? "to join the others anew" : "a new quorum";
+    const char *what = joins ? "rejoin the other members" : "rebuild the quorum";
     if (view->order == MEMBER_ORDER_NONE)
         return false;
     if (!joins && (view->unasked || (view->young && view->n > 1)))
-        return member_say(decision, MEMBER_WAIT, "a person ordered %s: asking the others first",
+        return member_say(decision, MEMBER_WAIT, "request to %s: polling the other members first",
                           what);
     if (view->guard.alive && view->guard.running)
-        return member_say(decision, MEMBER_END, "a person ordered %s", what);
+        return member_say(decision, MEMBER_END, "request to %s", what);
     if (view->guard.alive)
-        return member_say(decision, MEMBER_WAIT, "a person ordered %s; etcd is ending", what);
+        return member_say(decision, MEMBER_WAIT, "request to %s: etcd is stopping", what);
     if (!joins && !is_noted(view))
-        return member_say(decision, MEMBER_NOTE, "a person ordered %s", what);
+        return member_say(decision, MEMBER_NOTE, "request to %s", what);
     if (us->data)
         return member_say(decision, joins ? MEMBER_SET_ASIDE : MEMBER_FORCE,
-                          "a person ordered %s: there are data", what);
+                          "request to %s: etcd data exists", what);
     if (joins && us->mark)
-        return member_say(decision, MEMBER_FORGET, "a person ordered %s: there is a mark", what);
-    return !joins && member_say(decision, MEMBER_FOUND, "a person ordered %s without data", what);
+        return member_say(decision, MEMBER_FORGET, "request to %s: a marker file exists", what);
+    return !joins && member_say(decision, MEMBER_FOUND, "request to %s: no etcd data exists", what);
 }
 
 bool member_rule_ending(const struct member_view *view, struct member_decision *decision)
 {
     return view->guard.alive && !view->guard.running &&
-           member_say(decision, MEMBER_WAIT, "etcd is ending");
+           member_say(decision, MEMBER_WAIT, "etcd is stopping");
 }
 
 bool member_rule_program(const struct member_view *view, struct member_decision *decision)
@@ -73,8 +74,8 @@ bool member_rule_program(const struct member_view *view, struct member_decision 
     if (view->guard.program_known)
         return false;
     if (view->guard.trouble[0] != '\0')
-        return member_warn(decision, "etcd cannot be started: %s", view->guard.trouble);
-    return member_say(decision, MEMBER_WAIT, "asking etcd for its version");
+        return member_warn(decision, "cannot start etcd: %s", view->guard.trouble);
+    return member_say(decision, MEMBER_WAIT, "checking the etcd version");
 }
 
 /* E4: the quorum was made anew without us; what we have is of before. So is the mark of a cluster that a
@@ -88,10 +89,10 @@ bool member_rule_superseded(const struct member_view *view, struct member_decisi
         return false;
     if (!newer->word.voter)
         return member_warn(decision,
-                           "the quorum was made anew on %s, which does not lead yet: waiting",
+                           "the quorum was rebuilt on %s; waiting for it to become a voter",
                            newer->name);
     return member_say(decision, us->data ? MEMBER_SET_ASIDE : MEMBER_FORGET,
-                      "a person made the quorum anew on %s without our %s", newer->name,
+                      "the quorum was rebuilt on %s without this member's %s", newer->name,
                       us->data ? "data" : "cluster");
 }
 
@@ -105,16 +106,17 @@ bool member_rule_disputed(const struct member_view *view, struct member_decision
     if (!us->data || (beside == NULL && us->ordered == 0))
         return false;
     if (beside == NULL)
-        return member_warn(decision,
-                           "a person made the quorum anew here, and the others have not joined it: "
-                           "pgvigilctl recover-quorum --member %s does it again",
-                           member_us(view)->name);
+        return member_warn(
+            decision,
+            "the quorum was rebuilt on this node but no other member has joined it, so etcd stays stopped. Run \"pgvigilctl recover-quorum --member %s\" to repeat the recovery",
+            member_us(view)->name);
     if (us->ordered == 0 || us->generation != beside->word.generation)
-        return member_say(decision, MEMBER_NOTE, "%s votes in the quorum of before", beside->name);
-    return member_warn(decision,
-                       "a person made the quorum anew here, and %s votes in the one of before: "
-                       "pgvigilctl recover-quorum --member %s gives up ours",
-                       beside->name, member_us(view)->name);
+        return member_say(decision, MEMBER_NOTE, "%s still votes in the previous quorum",
+                          beside->name);
+    return member_warn(
+        decision,
+        "the quorum was rebuilt on this node but %s still votes in the previous one. Run \"pgvigilctl recover-quorum --member %s\" to discard this node's etcd data and rejoin",
+        beside->name, member_us(view)->name);
 }
 
 /* E3: who was removed never comes back under its old id; a quorum has said so. Where the mark does not
@@ -126,7 +128,7 @@ bool member_rule_removed(const struct member_view *view, struct member_decision 
         return false;
     if (view->guard.retired >= RETIRED)
         return member_say(decision, MEMBER_SET_ASIDE,
-                          "etcd ends at once: its data are of a member that was removed");
+                          "etcd exits at startup because its data belongs to a removed member");
     if (us->member_id == 0 || member_listed_id(view, us->member_id) != NULL)
         return false;
     return member_say(decision, MEMBER_SET_ASIDE, "member %llx was removed from the cluster",
@@ -146,7 +148,7 @@ bool member_rule_spoilt(const struct member_view *view, struct member_decision *
             return false;
     }
     return member_say(decision, MEMBER_SET_ASIDE,
-                      "etcd has ended %d times with these data, and the others are well",
+                      "etcd has exited %d times with this data and all other members are healthy",
                       view->guard.data_failures);
 }
 
@@ -155,10 +157,10 @@ bool member_rule_pause(const struct member_view *view, struct member_decision *d
     if (!mono_before(view->now, view->guard.start_at))
         return false;
     if (view->guard.failures < 3)
-        return member_say(decision, MEMBER_WAIT, "etcd ended by itself: starting it again soon");
-    return member_warn(decision, "etcd has ended %d times by itself%s%s; see its lines in the log",
-                       view->guard.failures, view->guard.trouble[0] != '\0' ? ": " : "",
-                       view->guard.trouble);
+        return member_say(decision, MEMBER_WAIT, "etcd exited unexpectedly; waiting to restart it");
+    return member_warn(
+        decision, "etcd has exited unexpectedly %d times%s%s; see its output in the log",
+        view->guard.failures, view->guard.trouble[0] != '\0' ? ": " : "", view->guard.trouble);
 }
 
 struct survey {
@@ -210,8 +212,9 @@ bool member_rule_half_founded(const struct member_view *view, struct member_deci
         return false;
     if (!found.all_answered)
         return wait_for_missing(&found, decision);
-    return member_say(decision, MEMBER_SET_ASIDE,
-                      "founding was cut short: there is no mark, and nobody has anything else");
+    return member_say(
+        decision, MEMBER_SET_ASIDE,
+        "bootstrap was interrupted: there is no marker file and no other member has data");
 }
 
 /* Data of a quorum that was made anew: where nobody is heard at first, it may be our network that is late. */
@@ -231,8 +234,9 @@ bool member_rule_restart(const struct member_view *view, struct member_decision 
     if (!member_us(view)->word.data)
         return false;
     if (view->unasked || may_be_early(view))
-        return member_say(decision, MEMBER_WAIT, "its data are here: asking the others first");
-    return member_say(decision, MEMBER_START, "its data are here");
+        return member_say(decision, MEMBER_WAIT,
+                          "etcd data exists; polling the other members first");
+    return member_say(decision, MEMBER_START, "etcd data exists");
 }
 
 /* Our volumes remember another cluster than the one that is there: a person must say which counts. */
@@ -241,11 +245,11 @@ bool member_rule_other_cluster(const struct member_view *view, struct member_dec
     const struct member_word *us = &member_us(view)->word;
     if (us->cluster_id == 0 || !view->list.fresh || us->cluster_id == view->list.cluster_id)
         return false;
-    return member_warn(decision,
-                       "this node belongs to etcd cluster %llx, the others are %llx: pgvigilctl "
-                       "recover-quorum --member %s joins it to them",
-                       (unsigned long long)us->cluster_id,
-                       (unsigned long long)view->list.cluster_id, member_us(view)->name);
+    return member_warn(
+        decision,
+        "this node belongs to etcd cluster %llx but the other members to %llx. Run \"pgvigilctl recover-quorum --member %s\" to join them",
+        (unsigned long long)us->cluster_id, (unsigned long long)view->list.cluster_id,
+        member_us(view)->name);
 }
 
 /* The mark must not name whom we were when new data appear: they would be taken for a removed member's.
@@ -267,8 +271,7 @@ bool member_rule_join(const struct member_view *view, struct member_decision *de
         return false;
     if (entry->id == view->tried_id && member_us(view)->word.tries >= MEMBER_TRIES)
         return member_say(decision, MEMBER_WAIT,
-                          "joining failed %lld times: asking to be added "
-                          "anew",
+                          "joining failed %lld times; asking to be added again",
                           (long long)member_us(view)->word.tries);
     if (must_enter(view))
         return member_say(decision, MEMBER_ENTER, "added as member %llx",
@@ -283,7 +286,7 @@ bool member_rule_found(const struct member_view *view, struct member_decision *d
     if (view->self != 0 || view->list.fresh || !found.all_answered || found.with_data != NULL ||
         found.with_traces != NULL)
         return false;
-    return member_say(decision, MEMBER_FOUND, "nobody has etcd data, PGDATA or a mark");
+    return member_say(decision, MEMBER_FOUND, "no member has etcd data, PGDATA or a marker file");
 }
 
 /* First formation waits for all, and says so; so does who cannot know whether there is a cluster. */
@@ -302,20 +305,19 @@ bool member_rule_nothing_left(const struct member_view *view, struct member_deci
     if (!found.all_answered || found.with_data != NULL || found.with_traces == NULL ||
         view->list.fresh)
         return false;
-    return member_warn(decision,
-                       "%s has %s, but nobody has etcd data: nothing is guessed; pgvigilctl "
-                       "recover-quorum makes a new quorum",
-                       found.with_traces->name,
-                       found.with_traces->word.pgdata ? "PGDATA" : "the mark of a cluster");
+    return member_warn(
+        decision,
+        "%s has %s but no member has etcd data, so no cluster is bootstrapped. Run \"pgvigilctl recover-quorum\" to rebuild the quorum",
+        found.with_traces->name, found.with_traces->word.pgdata ? "PGDATA" : "a marker file");
 }
 
 bool member_rule_ask(const struct member_view *view, struct member_decision *decision)
 {
     struct survey found = survey(view);
     if (!view->list.fresh && found.with_data == NULL)
-        return member_say(decision, MEMBER_WAIT, "waiting for %s to found the cluster",
+        return member_say(decision, MEMBER_WAIT, "waiting for %s to bootstrap the etcd cluster",
                           view->peers[0].name);
     if (!view->list.fresh)
-        return member_warn(decision, "asks to join, but the others have no quorum");
-    return member_say(decision, MEMBER_WAIT, "asks to join: waiting for the raft leader's sidecar");
+        return member_warn(decision, "cannot join because the other members have no quorum");
+    return member_say(decision, MEMBER_WAIT, "waiting to be added by the raft leader's sidecar");
 }

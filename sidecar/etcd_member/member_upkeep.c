@@ -65,8 +65,8 @@ bool member_rule_move(const struct member_view *view, struct member_decision *de
     if (to == NULL)
         return false;
     decision->target = to->id;
-    return member_say(decision, MEMBER_MOVE, "the primary's node hosts the raft leader; to %s",
-                      to->name);
+    return member_say(decision, MEMBER_MOVE,
+                      "the raft leader is on the primary's node; moving it to %s", to->name);
 }
 
 /* All configured are listed, voters, and answered at their own endpoint. */
@@ -113,8 +113,8 @@ static bool defrag(const struct member_view *view, struct member_decision *decis
     if (us == NULL || to == NULL || !is_bloated(view, us) || !view->may_move)
         return false;
     decision->target = to->id;
-    return member_say(decision, MEMBER_MOVE, "the raft leader itself needs defragmentation; to %s",
-                      to->name);
+    return member_say(decision, MEMBER_MOVE,
+                      "the raft leader needs defragmentation; moving leadership to %s", to->name);
 }
 
 bool member_rule_defrag(const struct member_view *view, struct member_decision *decision)
@@ -142,14 +142,14 @@ bool member_rule_disarm(const struct member_view *view, struct member_decision *
         if (view->list.members[at].db_bytes > view->quota_bytes / 10 * 8)
             return false;
     }
-    return member_say(decision, MEMBER_DISARM, "every member has space again");
+    return member_say(decision, MEMBER_DISARM, "all members are below the space quota");
 }
 
 bool member_rule_no_space(const struct member_view *view, struct member_decision *decision)
 {
     return view->me.no_space &&
-           member_warn(decision,
-                       "failover impossible: etcd's database space is exceeded (quota "
-                       "%lld MB): the leader key cannot be written",
-                       (long long)(view->quota_bytes >> 20));
+           member_warn(
+               decision,
+               "failover impossible: etcd's database space is exceeded (quota %lld MB), so the leader key cannot be written. Compaction is automatic; if this persists, delete unneeded keys",
+               (long long)(view->quota_bytes >> 20));
 }

@@ -66,7 +66,8 @@ static void show(struct membership *membership)
     bool voter = view->peers[view->self].word.voter;
     const char *trouble = decision->trouble ? decision->reason : "";
     if (voter != shown->voter)
-        log_info("etcd-member: this member %s", voter ? "is a voter" : "votes in no quorum now");
+        log_info("etcd-member: this member %s",
+                 voter ? "is a voter" : "is no longer a voter in a quorum");
     if (!decision->trouble && voter && decision->action == MEMBER_WAIT && !act_busy(membership))
         membership->last_trouble[0] = '\0'; /* when it comes back it is news again */
     bool news = voter != shown->voter || decision->trouble != (shown->trouble != NULL) ||
@@ -113,14 +114,16 @@ static void note_decision(struct membership *membership)
     membership->was_trouble = decision->trouble;
     if (acts || !same_rule)
         membership->hurry_until = mono_add(membership->view.now, HURRY_MS);
+    const struct log_fields fields = { .rule = decision->rule,
+                                       .action = member_action_name(decision->action) };
     if (acts && is_news(membership->last_act, decision->reason))
-        log_info("etcd-member: %s: %s -> %s", decision->rule, decision->reason,
-                 member_action_name(decision->action));
+        log_with(LOG_LEVEL_INFO, fields, "etcd-member: %s: %s (action: %s)", fields.rule,
+                 decision->reason, fields.action);
     if (!decision->trouble)
         return;
     /* A number in the words that counts on is no news. */
     if (is_news(membership->last_trouble, decision->reason) && !goes_on)
-        log_warn("etcd-member: %s: %s", decision->rule, decision->reason);
+        log_with(LOG_LEVEL_WARN, fields, "etcd-member: %s: %s", fields.rule, decision->reason);
 }
 
 /* Not yet what it shall be, or somebody else is not. */
@@ -200,9 +203,9 @@ static bool stays(struct membership *membership, struct mono now)
     if (vote == MEMBER_VOTE_NEEDED) {
         membership->needed_at = now;
         if (!membership->stop_said)
-            log_warn("etcd-member: asked to stop, but the quorum would end without this vote -> "
-                     "staying until another member votes, %d s at most",
-                     (int)(patience_ms / 1000));
+            log_warn(
+                "etcd-member: delaying shutdown because etcd would lose its quorum; waiting for another voter for up to %d s",
+                (int)(patience_ms / 1000));
         membership->stop_said = true;
     }
     return vote != MEMBER_VOTE_SPARE && mono_diff(now, membership->needed_at) < MEMBER_UNHEARD_MS;

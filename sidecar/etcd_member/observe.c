@@ -86,7 +86,7 @@ static void note_silence(struct membership *membership, const char *why)
     if (membership->status.answered.ms == INT64_MAX)
         return;
     if (membership->status.failing_since.ms == INT64_MAX) {
-        log_debug("etcd-member: no status: %s", why);
+        log_debug("etcd-member: could not read the status: %s", why);
         membership->status.failing_since = membership->status.asked;
     }
     if (is_due(membership->status.failing_since, now_of(membership), FAILING_MS))
@@ -154,7 +154,7 @@ static void on_list(void *arg, const struct etcd_members_result *result)
     } else {
         membership->list.is_quorum = false;
         membership->list.chances -= membership->list.chances > 0;
-        log_debug("etcd-member: no list of members: %s", result->outcome.error);
+        log_debug("etcd-member: could not read the member list: %s", result->outcome.error);
     }
     membership->list.call = etcd_call_free(membership->list.call);
     membership_soon(membership);

@@ -45,24 +45,24 @@ static void refuse(const struct member_view *view, const struct membership_recov
     bool joins = view->list.fresh && !us->data &&
                  (us->cluster_id == 0 || us->cluster_id == view->list.cluster_id);
     if (ours)
-        text_add(why, "there is a quorum with this member in it: nothing is to be recovered");
+        text_add(why, "this member is part of a quorum; there is nothing to recover");
     else if (joins)
-        text_add(why, "there is a quorum, and this member joins it by itself");
+        text_add(why, "a quorum exists and this member will join it automatically");
     else if (!view->guard.connected || !view->disk_known)
-        text_add(why, "this node does not know its own state yet: try again");
+        text_add(why, "this node has not determined its own state yet; try again");
     else if (order->join && !quorum)
-        text_add(why, "nobody who answers this node votes in a quorum that it could join");
+        text_add(why, "no reachable member votes in a quorum that this node could join");
     else if (!order->join && quorum)
-        text_add(why, "the others have a quorum: a new one beside it would be a second cluster; "
-                      "this member can only join them");
+        text_add(
+            why,
+            "the other members have a quorum, and rebuilding would create a second cluster; this member can only join them");
     else if (!order->join && founder != NULL)
-        text_addf(why, "%s was ordered to make a new quorum a moment ago: see what comes of it",
-                  founder->name);
+        text_addf(why, "%s is already rebuilding the quorum; wait for the result", founder->name);
     else if (!order->join && !order->force && rival(view) != NULL)
-        text_addf(why,
-                  "%s answers and has data of etcd: with it there may be a quorum again; stop its "
-                  "node first, or say force",
-                  rival(view)->name);
+        text_addf(
+            why,
+            "%s is reachable and has etcd data, so the quorum may return; stop its node first, or use --force",
+            rival(view)->name);
 }
 
 static void add_member(struct text *to, const struct member_view *view, size_t at)
@@ -118,7 +118,8 @@ int membership_recover(struct membership *membership, struct membership_recover 
     const struct member_view *view = &membership->view;
     auto_text struct text why = text_new(LIMIT_LOG_LINE);
     if (order.member != NULL && strcmp(order.member, view->peers[view->self].name) != 0) {
-        text_addf(ret_body, "this is %s, not %s", view->peers[view->self].name, order.member);
+        text_addf(ret_body, "this member is %s, not %s", view->peers[view->self].name,
+                  order.member);
         return 400;
     }
     refuse(view, &order, &why);
@@ -130,9 +131,12 @@ int membership_recover(struct membership *membership, struct membership_recover 
         text_add(ret_body, text_str(&why));
         return 409;
     }
-    text_add(ret_body, order.join ? "what it had is set aside, it joins the others as a learner"
-                                  : "etcd starts again as the only member");
-    log_warn("etcd-member: a person ordered recovery -> %s", text_str(ret_body));
+    text_add(
+        ret_body,
+        order.join
+            ? "its etcd data will be moved aside and it will join the other members as a learner"
+            : "etcd will restart as the only member");
+    log_warn("etcd-member: quorum recovery requested: %s", text_str(ret_body));
     membership->recovery.order = order.join ? MEMBER_ORDER_JOIN : MEMBER_ORDER_FOUND;
     membership->recovery.generation = order.join ? 0 : next_generation(view);
     membership->recovery.founding_since = order.join ? MONO_NEVER : loop_now(membership->spec.loop);
@@ -156,8 +160,8 @@ void membership_agree(struct membership *membership)
     membership->recovery.agreed = true;
     if (!quorum && founder == NULL)
         return;
-    log_warn("etcd-member: %s comes first -> the new quorum that was ordered here is not made",
-             quorum ? "the quorum of the others" : founder->name);
+    log_warn("etcd-member: request to rebuild the quorum cancelled: %s takes precedence",
+             quorum ? "the existing quorum" : founder->name);
     membership->recovery.order = view->order = MEMBER_ORDER_NONE;
     membership->recovery.founding_since = MONO_NEVER;
 }

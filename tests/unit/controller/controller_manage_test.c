@@ -135,7 +135,7 @@ START_TEST(the_roll_and_what_is_scaled_in)
     (void)world_begin(&world, 0, "c-0");
     ck_assert(until(world.loop, is_gone, (void *)(uintptr_t)"/pgvigil/members/db-2", 10000));
     kube_api_delete(world.api, WORLD_PODS "db-3");
-    world_expect_key(&world, "pgvigil/rollout", "every pod is to be ready for 10 s");
+    world_expect_key(&world, "pgvigil/rollout", "waiting until all pods have been ready for 10 s");
     ck_assert_ptr_nonnull(kube_api_get(world.api, WORLD_PODS "db-1"));
     ck_assert(until(world.loop, is_gone, (void *)(uintptr_t)WORLD_PODS "db-1", 20000));
     ck_assert_ptr_nonnull(kube_api_get(world.api, WORLD_PODS "db-0"));
@@ -202,7 +202,7 @@ START_TEST(parameters_that_wait_for_a_restart)
     label_revision("db-1", "hash");
     pending("db-1", "wal_buffers");
     (void)world_begin(&world, 0, "c-0");
-    world_expect_key(&world, "pgvigil/rollout", "the values' settings are not in force yet");
+    world_expect_key(&world, "pgvigil/rollout", "the chart's settings have not been applied yet");
     world_expect_key(&world, "pgvigil/values", "max_connections");
     world_expect_key(&world, "pgvigil/rollout", "\"done\":true");
     ck_assert(!was_restarted(NULL));

@@ -98,7 +98,7 @@ START_TEST(witness_and_node)
     pods.pod[2].deleting = true;
     pods.pod[2].overstayed_ms = 10000;
     ck_assert_str_eq(look_after(1000), "NodeLost:db-witness-b");
-    ck_assert_ptr_nonnull(strstr(last_text, "it has no volume"));
+    ck_assert_ptr_nonnull(strstr(last_text, "has no volume"));
 }
 END_TEST
 
@@ -109,7 +109,7 @@ START_TEST(node_that_is_not_heard_of)
     ck_assert_str_eq(look_after(1000), "");
     ck_assert_str_eq(look_after(9999), "");
     ck_assert_str_eq(look_after(1), "NodeLost:db-1");
-    ck_assert_ptr_nonnull(strstr(last_text, "db-1 is not heard of on node n"));
+    ck_assert_ptr_nonnull(strstr(last_text, "db-1 is unreachable on node n"));
     pods.pod[1].deleting = true;
     pods.pod[1].overstayed_ms = 10000;
     ck_assert_str_eq(look_after(1000), ""); /* once */

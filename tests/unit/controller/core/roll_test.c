@@ -132,18 +132,16 @@ START_TEST(what_holds_a_restart_up)
     all_new();
     names_add(&view.due, "db-0");
     view.settings_current = false;
-    ck_assert_str_eq(decided(), "wait the values' settings are not in force yet");
+    ck_assert_str_eq(decided(), "wait the chart's settings have not been applied yet");
     view.settings_current = true;
     cluster.members[1].streaming = false;
-    ck_assert_str_eq(decided(),
-                     "wait a parameter waits for a restart, and not every standby streams");
+    ck_assert_str_eq(decided(), "wait a restart is pending, but not every standby is streaming");
     cluster.members[1].streaming = true;
     names_remove(&cluster.sync.standbys, "db-1");
-    ck_assert_str_eq(decided(),
-                     "wait a parameter waits for a restart, and not every standby streams");
+    ck_assert_str_eq(decided(), "wait a restart is pending, but not every standby is streaming");
     names_add(&cluster.sync.standbys, "db-1");
     cluster.paused = true;
-    ck_assert_str_eq(decided(), "wait a parameter waits for a restart, and the cluster is paused");
+    ck_assert_str_eq(decided(), "wait a restart is pending, but the cluster is paused");
     cluster.paused = false;
     cluster.members[0].role = MEMBER_ROLE_REPLICA;
     ck_assert_str_eq(decided(), "wait there is no primary");
@@ -179,12 +177,14 @@ START_TEST(what_holds_it_up)
     ck_assert_str_eq(decided(), "wait the witness is still being rolled out");
     setup();
     (void)text_copy(view.witness_stamp, LIMIT_LABEL, "1");
-    ck_assert_str_eq(decided(),
-                     "wait the witness stayed as it was while a data pod was away: upgrade again");
+    ck_assert_str_eq(
+        decided(),
+        "wait the witness was not updated because a data pod was not ready; run helm upgrade again");
     pods.pod[1].ready = false; /* what the upgrade may mend, if it does not come back by itself */
     view.broken_since = mono_add(view.now, 1 - ROLL_HEALTHY_MS);
-    ck_assert_str_eq(decided(),
-                     "wait the witness stayed as it was while a data pod was away: upgrade again");
+    ck_assert_str_eq(
+        decided(),
+        "wait the witness was not updated because a data pod was not ready; run helm upgrade again");
     view.broken_since = mono_add(view.now, -ROLL_HEALTHY_MS);
     ck_assert_str_eq(decided(), "delete db-1");
     for (size_t i = 0; i < 2; i++) {
@@ -192,16 +192,17 @@ START_TEST(what_holds_it_up)
         pods.pod[i].ready = true;
     }
     view.settings_current = true;
-    ck_assert_str_eq(decided(),
-                     "wait the witness stayed as it was while a data pod was away: upgrade again");
+    ck_assert_str_eq(
+        decided(),
+        "wait the witness was not updated because a data pod was not ready; run helm upgrade again");
     setup();
     view.witness_known = false;
-    ck_assert_str_eq(decided(), "wait the witness's Deployment is not known yet");
+    ck_assert_str_eq(decided(), "wait the witness Deployment has not been read yet");
     setup();
     view.healthy_since = (struct mono){ 90001 };
-    ck_assert_str_eq(decided(), "wait every pod is to be ready for 10 s");
+    ck_assert_str_eq(decided(), "wait waiting until all pods have been ready for 10 s");
     view.healthy_since = (struct mono){ 0 };
-    ck_assert_str_eq(decided(), "wait every pod is to be ready for 10 s");
+    ck_assert_str_eq(decided(), "wait waiting until all pods have been ready for 10 s");
     setup();
     pods.pod[2].ready = false;
     ck_assert_str_eq(decided(), "wait not every pod is ready");
@@ -224,7 +225,7 @@ START_TEST(what_holds_it_up)
     ck_assert_str_eq(decided(), "wait there is no primary");
     setup();
     cluster.known = false;
-    ck_assert_str_eq(decided(), "wait etcd or the StatefulSet is not known yet");
+    ck_assert_str_eq(decided(), "wait etcd or the StatefulSet has not been read yet");
     setup();
     pods.pod[1].deleting = true; /* the one that is on its way */
     ck_assert_str_eq(decided(), "wait not every pod is ready");

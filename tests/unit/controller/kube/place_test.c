@@ -86,7 +86,7 @@ START_TEST(refusals_name_what_is_wrong)
         const char *from, *to, *says;
     } rows[] = {
         { "current-context: here", "current-context: gone", "contexts has no entry \"gone\"" },
-        { "user: me", "user: program", "logs in by a program" },
+        { "user: me", "user: program", "credential plugin" },
         { "cluster: local", "cluster: nowhere", "clusters has no entry \"nowhere\"" },
         { "Q0VSVA==", "'*x'", "not base64" },
         { "certificate-authority-data: Q0EK", "certificate-authority: ca.pem", "/nowhere/ca.pem" },

@@ -194,7 +194,7 @@ START_TEST(renewal_of_another_member)
         renew((struct etcd_renewal_spec){ .lease = id, .known_member_id = 4711, .known_term = 1 });
     ck_assert(!renewed.result.complete);
     ck_assert_int_eq(renewed.result.outcome.code, ERR_CONFLICT);
-    ck_assert_str_eq(renewed.error, "the endpoint leads to different members");
+    ck_assert_str_eq(renewed.error, "the endpoint is served by more than one etcd member");
 }
 END_TEST
 

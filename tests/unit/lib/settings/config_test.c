@@ -401,7 +401,8 @@ static const struct {
     { minimal, "tags: [a]\n", "tags: expected a mapping" },
     { minimal, "tags: {nofailover: maybe}\n", "tags.nofailover: \"maybe\" is not true or false" },
     { minimal, "tags: {failover_priority: abc}\n", "tags.failover_priority: \"abc\" is not" },
-    { minimal, "tags: {sync_priority: -1}\n", "tags.sync_priority: -1 is not a non-negative integer" },
+    { minimal, "tags: {sync_priority: -1}\n",
+      "tags.sync_priority: -1 is not a non-negative integer" },
     { minimal, "bootstrap: {pg_hba: [[1]]}\n", "bootstrap.pg_hba: expected a string as list item" },
     { minimal, "pgvigil: {state_dir: here}\n",
       "pgvigil.state_dir: here: must be an absolute path" },
@@ -476,7 +477,7 @@ START_TEST(unreadable_files)
     setenv("PGVIGIL_RESTAPI_LISTEN", "a:1", 1);
     write_file("env.yml", "restapi: 5\n");
     ck_assert_int_eq(load("env.yml", false, &config, &warnings), ERR_INVALID);
-    ck_assert_ptr_nonnull(strstr(err.text, "restapi: a section with keys is expected"));
+    ck_assert_ptr_nonnull(strstr(err.text, "restapi: expected a section with keys"));
     text_done(&warnings);
 }
 END_TEST

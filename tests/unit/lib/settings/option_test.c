@@ -307,7 +307,7 @@ START_TEST(names_unknown_keys)
                      "f.yml: ttl: ignored here: set it in the dynamic settings (pgvigilctl "
                      "edit-config)\n"
                      "f.yml: restapi.lsten: unknown, ignored\n"
-                     "f.yml: etcd3: ignored: a section with keys is expected\n"
+                     "f.yml: etcd3: ignored: expected a section with keys\n"
                      "f.yml: watchdog: ignored: pgvigil-guard fences the primary instead\n"
                      "f.yml: restapi.listen: unknown, ignored\n");
     text_clear(&warnings);

@@ -352,7 +352,8 @@ END_TEST
 
 static bool first_is_troubled(void)
 {
-    return status(0)->trouble != NULL && strstr(status(0)->trouble, "cannot be used") != NULL;
+    return status(0)->trouble != NULL &&
+           strstr(status(0)->trouble, "cannot use the etcd data") != NULL;
 }
 
 static bool first_is_marked(void)
@@ -445,7 +446,8 @@ static bool others_know_themselves(void)
 
 static bool first_stays_down(void)
 {
-    return status(0)->trouble != NULL && strstr(status(0)->trouble, "the one of before") != NULL;
+    return status(0)->trouble != NULL &&
+           strstr(status(0)->trouble, "votes in the previous one") != NULL;
 }
 
 static void order(size_t at, bool join, int wanted)

@@ -62,13 +62,13 @@ END_TEST
 START_TEST(without_a_quorum)
 {
     expect(false, false, "");
-    expect(true, true, "nobody who answers");
+    expect(true, true, "no reachable member");
     membership.view.peers[OTHER].answered = true;
     membership.view.peers[OTHER].word = (struct member_word){ .data = true, .running = true };
-    expect(false, false, "n2 answers and has data");
+    expect(false, false, "n2 is reachable and has etcd data");
     expect(false, true, "");
     membership.view.peers[OTHER].word.founds = true; /* two orders at once */
-    expect(false, true, "n2 was ordered");
+    expect(false, true, "n2 is already rebuilding");
 }
 END_TEST
 
@@ -76,19 +76,19 @@ END_TEST
 START_TEST(not_needed)
 {
     membership.view.me.leader = 2;
-    expect(false, true, "with this member in it");
-    expect(true, true, "with this member in it");
+    expect(false, true, "nothing to recover");
+    expect(true, true, "nothing to recover");
     membership.view.peers[OTHER].answered = true; /* … but there are two */
     membership.view.peers[OTHER].word =
         (struct member_word){ .voter = true, .leader = 3, .generation = 1 };
-    expect(false, true, "with this member in it");
+    expect(false, true, "nothing to recover");
     expect(true, false, "");
     membership.view.peers[OTHER].answered = false;
     membership.view.me = (struct member_self){ .answers = false };
     membership.view.list.fresh = true;
     membership.view.list.cluster_id = 0xc1;
     membership.view.peers[SELF].word.data = false;
-    expect(true, true, "joins it by itself");
+    expect(true, true, "join it automatically");
     membership.view.list.cluster_id = 0xc2; /* not with the mark of another cluster */
     expect(true, false, "");
 }
