@@ -1,8 +1,8 @@
 #pragma once
 /* What the files of lib/etcd share; nobody else includes it.
  *
- * client.c: endpoints, the public face. call.c: the life of a request. login.c: the token. The other
- * files each encode a body, and decode the reply in a reply_fn that calls the owner's `done`. */
+ * client.c: the client's life. endpoints.c: where to send. call.c: the life of a request, with its
+ * login. The other files each encode a body, and decode the reply in a reply_fn that calls the owner's `done`. */
 #include "base/text.h"
 #include "etcd/codec.h"
 #include "etcd/kv.h"
@@ -95,22 +95,15 @@ struct call_spec {
 
 /* The caller sets done and arg before it returns to the loop. */
 struct etcd_call *call_start(struct etcd *etcd, const struct call_spec *spec, struct etcd_how how);
-/* Sends, or goes on waiting for the token. */
-void call_go_on(struct etcd_call *call);
-/* Tells the owner from the loop. */
-void call_fail(struct etcd_call *call, enum etcd_failure failure, enum err_code code,
-               const char *error);
+bool login_needed(const struct etcd *etcd);
+void login_forget(struct etcd *etcd);
+
+/* --- endpoints.c --- */
+
 /* An endpoint did not serve: the next ETCD_ANY goes elsewhere. */
 void endpoint_failed(struct etcd *etcd, int endpoint);
 /* An answer's raft term: a higher one is a sign. */
 void term_seen(struct etcd *etcd, uint64_t term);
-
-/* --- login.c --- */
-
-bool login_needed(const struct etcd *etcd);
-/* Makes the call wait; starts a login unless one is under way. */
-void login_wait(struct etcd_call *call);
-void login_forget(struct etcd *etcd);
 
 /* --- reply.c: from HTTP to an outcome --- */
 

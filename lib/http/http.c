@@ -157,12 +157,6 @@ static void deliver(struct http *http)
 
 /* --- the end of a transfer --- */
 
-static void fail(struct http_call *call, enum err_code code, const char *text)
-{
-    call->failed = true;
-    err_set(&call->failure, code, "%s", text);
-}
-
 /* Did any byte of the request leave? Until then it certainly did not happen. */
 static bool was_sent(CURL *easy)
 {
@@ -215,8 +209,8 @@ static void note_finished(struct http_call *call, CURLcode code)
         fail_verification(call, failure);
         return;
     }
-    fail(call, failure,
-         failure == ERR_LIMIT ? "the response is too large" : curl_easy_strerror(code));
+    http_call_fail(call, failure,
+                   failure == ERR_LIMIT ? "the response is too large" : curl_easy_strerror(code));
 }
 
 /* --- curl's callbacks --- */
@@ -464,13 +458,6 @@ static void set_connection(CURL *easy, struct http_call *call, const struct http
         curl_easy_setopt(easy, CURLOPT_PASSWORD,
                          request->password == NULL ? "" : request->password);
     }
-}
-
-void http_call_reject(struct http_call *call, enum err_code code, const char *text)
-{
-    fail(call, code, text);
-    call->finished = true;
-    source_trigger(call->http->defer);
 }
 
 struct http_call *http_start(struct http *http, const struct http_request *request,

@@ -54,6 +54,7 @@ struct http_call {
     int status;
 };
 
+void http_call_fail(struct http_call *call, enum err_code code, const char *text);
 /* Fails a call that was not sent; its owner is notified from the loop. */
 void http_call_reject(struct http_call *call, enum err_code code, const char *text);
 

@@ -11,7 +11,3 @@ enum err_code config_complete(struct config *config, bool witness, struct text *
                               struct err *err);
 /* Only what pgvigilctl needs: how to reach the store and the members. */
 enum err_code config_complete_ctl(struct config *config, struct err *err);
-/* One line for what Patroni's commands of these sections would do elsewhere, or not at all. */
-void config_warn_methods(const struct config *config, struct text *warnings);
-/* The members of managed etcd, and how to reach etcd whoever runs it. */
-enum err_code config_complete_etcd(struct config *config, struct text *warnings, struct err *err);

@@ -3,7 +3,7 @@
 
 #include "base/clean.h"
 #include "base/mem.h"
-#include "config_complete.h"
+#include "config_etcd.h"
 
 /* ---- managed members ---------------------------------------------------------------- */
 

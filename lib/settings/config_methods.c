@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "base/clean.h"
-#include "config_complete.h"
+#include "config_methods.h"
 
 /* Keys of Patroni's that nothing comes of. */
 static void warn_ignored(const char *path, const json_t *method, struct text *warnings)

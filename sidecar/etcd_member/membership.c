@@ -17,12 +17,6 @@ enum {
     RESIGN_MS = 1000,  /* at most so long a stop waits for raft leadership to move */
 };
 
-void membership_soon(void *arg)
-{
-    struct membership *membership = arg;
-    source_trigger(membership->soon);
-}
-
 /* --- show --- */
 
 static void show_formation(struct membership *membership)

@@ -129,7 +129,11 @@ struct membership {
 };
 
 /* The cycle in the next turn of the loop. */
-void membership_soon(void *arg);
+static inline void membership_soon(void *arg)
+{
+    struct membership *membership = arg;
+    source_trigger(membership->soon);
+}
 
 /* observe.c */
 /* What etcd_on_sign calls. */

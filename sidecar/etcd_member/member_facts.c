@@ -1,0 +1,190 @@
+/* What the rules share: filling in a decision, and facts derived from the view. */
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "sidecar/etcd_member/member_rules.h"
+
+/* --- what rules say --- */
+
+__attribute__((format(printf, 2, 0))) static void say_words(struct member_decision *decision,
+                                                            const char *format, va_list args)
+{
+    (void)vsnprintf(decision->reason, sizeof(decision->reason), format, args);
+}
+
+bool member_say(struct member_decision *decision, enum member_action action, const char *format,
+                ...)
+{
+    va_list args;
+    va_start(args, format);
+    say_words(decision, format, args);
+    va_end(args);
+    decision->action = action;
+    return true;
+}
+
+bool member_warn(struct member_decision *decision, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    say_words(decision, format, args);
+    va_end(args);
+    decision->action = MEMBER_WAIT;
+    decision->trouble = true;
+    return true;
+}
+
+/* --- facts --- */
+
+const struct member_peer *member_us(const struct member_view *view)
+{
+    return &view->peers[view->self];
+}
+
+const struct member_listed *member_listed_id(const struct member_view *view, uint64_t id)
+{
+    for (size_t at = 0; at < view->list.n; at++) {
+        if (view->list.members[at].id == id)
+            return &view->list.members[at];
+    }
+    return NULL;
+}
+
+const struct member_listed *member_listed_peer(const struct member_view *view,
+                                               const struct member_peer *peer)
+{
+    const struct member_list *list = &view->list;
+    for (size_t at = 0; at < list->n; at++) {
+        if (strcmp(list->members[at].peer_url, peer->peer_url) == 0)
+            return &list->members[at];
+    }
+    for (size_t at = 0; at < list->n; at++) {
+        if (strcmp(list->members[at].name, peer->name) == 0)
+            return &list->members[at];
+    }
+    return NULL;
+}
+
+const struct member_peer *member_peer_listed(const struct member_view *view,
+                                             const struct member_listed *listed)
+{
+    for (size_t at = 0; at < view->n; at++) {
+        if (member_listed_peer(view, &view->peers[at]) == listed)
+            return &view->peers[at];
+    }
+    return NULL;
+}
+
+bool member_started(const struct member_listed *listed)
+{
+    return listed->name[0] != '\0';
+}
+
+bool member_leads(const struct member_view *view)
+{
+    return view->me.answers && view->me.id != 0 && view->me.leader == view->me.id &&
+           view->list.fresh;
+}
+
+/* Our data may be of the quorum that was ordered. */
+static int64_t our_generation(const struct member_view *view)
+{
+    const struct member_word *us = &member_us(view)->word;
+    return us->ordered > us->generation ? us->ordered : us->generation;
+}
+
+const struct member_peer *member_newer(const struct member_view *view)
+{
+    const struct member_peer *newer = NULL;
+    for (size_t at = 0; at < view->n; at++) {
+        const struct member_peer *peer = &view->peers[at];
+        if (at == view->self || !peer->answered || peer->word.generation <= our_generation(view) ||
+            (!peer->word.data && !peer->word.running)) /* its mark alone never leads */
+            continue;
+        if (peer->word.voter)
+            return peer;
+        if (newer == NULL)
+            newer = peer;
+    }
+    return newer;
+}
+
+/* Members of one quorum have one generation soon after they have one leader. */
+const struct member_peer *member_beside(const struct member_view *view)
+{
+    for (size_t at = 0; at < view->n; at++) {
+        const struct member_peer *peer = &view->peers[at];
+        if (at != view->self && peer->answered && peer->word.voter &&
+            peer->word.leader != view->me.leader && peer->word.generation != our_generation(view))
+            return peer;
+    }
+    return NULL;
+}
+
+bool member_others_vote(const struct member_view *view)
+{
+    bool vote = view->list.fresh;
+    for (size_t at = 0; at < view->n; at++) {
+        const struct member_peer *peer = &view->peers[at];
+        vote = vote || (at != view->self && peer->answered && peer->word.voter);
+    }
+    return vote;
+}
+
+int64_t member_generation(const struct member_view *view)
+{
+    const struct member_word *us = &member_us(view)->word;
+    int64_t most = us->generation;
+    if (member_leads(view) && view->list.n == 1)
+        most = our_generation(view); /* nothing came of the order where others are members, too */
+    else if (!us->data || (view->me.leader != 0 && us->member_id != view->me.id))
+        most = 0; /* the mark is of before we were let in, perhaps by another quorum */
+    for (size_t at = 0; at < view->n; at++) {
+        const struct member_peer *peer = &view->peers[at];
+        /* One beside ours, or beside the one that lets us in, may have the same cluster's id. */
+        bool ours = view->me.leader != 0 ? peer->word.leader == view->me.leader
+                                         : member_listed_id(view, peer->word.leader) != NULL;
+        if (at != view->self && peer->answered && peer->word.voter && ours &&
+            peer->word.generation > most)
+            most = peer->word.generation;
+    }
+    return most;
+}
+
+struct member_mark member_mark(const struct member_view *view, enum member_action action)
+{
+    const struct member_word *us = &member_us(view)->word;
+    const struct member_peer *beside = member_beside(view);
+    if (action == MEMBER_REMEMBER)
+        return (struct member_mark){ view->me.cluster_id, view->me.id, member_generation(view), 0 };
+    if (action == MEMBER_ENTER)
+        return (struct member_mark){ view->list.cluster_id, 0, member_generation(view), 0 };
+    return (struct member_mark){
+        .cluster_id = us->data ? us->cluster_id : 0,
+        .member_id = us->data ? us->member_id : 0,
+        .generation = beside != NULL ? beside->word.generation : us->generation,
+        .ordered = view->order == MEMBER_ORDER_FOUND ? view->founding : our_generation(view),
+    };
+}
+
+/* Is there, or was there, a cluster that we lost or never joined? */
+static bool cluster_exists(const struct member_view *view)
+{
+    if (view->list.fresh || member_us(view)->word.mark)
+        return true;
+    for (size_t at = 0; at < view->n; at++) {
+        const struct member_peer *peer = &view->peers[at];
+        if (at != view->self && peer->answered &&
+            (peer->word.data || peer->word.mark || peer->word.running))
+            return true;
+    }
+    return false;
+}
+
+bool member_wants(const struct member_view *view)
+{
+    if (!view->disk_known || member_us(view)->word.data || view->guard.alive || view->stopping)
+        return false;
+    return view->self != 0 || cluster_exists(view);
+}
