@@ -8,10 +8,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/failover.h"
+#include "cluster/keys.h"
 #include "controller/controller_internal.h"
 #include "etcd/table.h"
-
-#define FOLDER "pgvigil/events/"
 
 enum { FRESH_MS = 600000 }; /* older ones were copied by somebody, or Kubernetes has dropped them */
 
@@ -81,7 +80,7 @@ static void copy_ring(struct controller *controller)
 {
     int64_t highest = controller->copied_revision;
     const struct etcd_entry *entry = NULL;
-    while ((entry = store_next(controller->store, FOLDER, entry ? entry->name : "")) != NULL) {
+    while ((entry = store_next(controller->store, KEY_EVENTS, entry ? entry->name : "")) != NULL) {
         if (entry->mod_revision > controller->copied_revision)
             copy_one(controller, entry);
         if (entry->mod_revision > highest)

@@ -6,6 +6,8 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "cluster/keys.h"
+#include "cluster/rest.h"
 #include "controller/core/recovery.h"
 #include "controller/fleet_internal.h"
 #include "controller/rest.h"
@@ -84,7 +86,7 @@ static void switch_over(struct fleet *fleet, const char *leader, const char *can
     log_with(LOG_LEVEL_INFO, begin(fleet, "switchover"),
              "fleet: %s; requesting a switchover from %s to %s", why, leader, candidate);
     const struct rest_order order = {
-        .api_url = controller->leader_url, .method = "POST", .path = "/switchover", .body = body
+        .api_url = controller->leader_url, .method = "POST", .path = REST_SWITCHOVER, .body = body
     };
     fleet->call = rest_send(controller, &order, on_rest, fleet);
 }
@@ -114,7 +116,7 @@ static void restart(struct fleet *fleet, const struct cluster_view *cluster, con
     fleet->restarted_at = loop_now(fleet->controller->loop);
     (void)text_copy(fleet->restarted, sizeof(fleet->restarted), pod->name);
     const struct rest_order order = {
-        .api_url = member->api_url, .method = "POST", .path = "/restart", .body = body
+        .api_url = member->api_url, .method = "POST", .path = REST_RESTART, .body = body
     };
     fleet->call = rest_send(fleet->controller, &order, on_rest, fleet);
 }
@@ -140,7 +142,7 @@ static void write_rollout(struct fleet *fleet, const struct roll_decision *decis
     memcpy(fleet->said, said, sizeof(said));
     auto_text struct text key = text_new(LIMIT_PATH);
     auto_text struct text value = text_new(LIMIT_FILE);
-    text_addf(&key, "%spgvigil/rollout", fleet->controller->options->prefix);
+    text_addf(&key, "%s" KEY_ROLLOUT, fleet->controller->options->prefix);
     auto_json json_t *json =
         json_pack("{s:s,s:s,s:b,s:s}", "revision", fleet->stamp, "pods", fleet->revision, "done",
                   decision->move == ROLL_DONE, "text", decision->reason);
@@ -272,7 +274,7 @@ static bool is_scaled_in(const struct fleet *fleet, const struct cluster_view *c
         strcmp(member, cluster->leader) == 0 || strlen(member) >= LIMIT_NAME)
         return false;
     auto_text struct text key = text_new(LIMIT_PATH);
-    text_addf(&key, "members/%s", member);
+    text_addf(&key, KEY_MEMBERS "%s", member);
     const struct etcd_entry *entry = store_get(controller->store, text_str(&key));
     return entry == NULL || entry->lease == 0;
 }
@@ -281,7 +283,7 @@ static bool is_scaled_in(const struct fleet *fleet, const struct cluster_view *c
 static void remove_member(struct fleet *fleet, const char *member)
 {
     auto_text struct text path = text_new(LIMIT_PATH);
-    text_addf(&path, "/pgvigil/members/%s", member);
+    text_addf(&path, REST_MEMBERS "%s", member);
     log_with(LOG_LEVEL_INFO, begin(fleet, "member removal"),
              "fleet: removing member %s from the cluster after scale-in", member);
     (void)text_copy(fleet->removed, sizeof(fleet->removed), member);
@@ -313,9 +315,9 @@ static void note_leaving(struct fleet *fleet)
  * the claims of its predecessor has none: its pod was seen. */
 static const char *next_scaled_in(const struct fleet *fleet, const struct cluster_view *cluster)
 {
-    const char *member = scaled_in_of(fleet, cluster, "members/");
+    const char *member = scaled_in_of(fleet, cluster, KEY_MEMBERS);
     if (member == NULL)
-        member = scaled_in_of(fleet, cluster, "pgvigil/data/");
+        member = scaled_in_of(fleet, cluster, KEY_DATA);
     for (size_t i = 0; i < fleet->leaving.n && member == NULL; i++)
         if (is_scaled_in(fleet, cluster, fleet->leaving.name[i]))
             member = fleet->leaving.name[i];

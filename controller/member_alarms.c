@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/alarm.h"
+#include "cluster/rest.h"
 #include "controller/controller_internal.h"
 #include "controller/rest.h"
 
@@ -71,9 +72,10 @@ void member_alarms_poll(struct member_alarms *alarms, const struct cluster_view 
             reset(reading, member->name);
         if (reading->call != NULL || mono_diff(now, reading->sent) < POLL_MS)
             continue;
-        const struct rest_order order = {
-            .api_url = member->api_url, .method = "GET", .path = "/patroni", .timeout_ms = ANSWER_MS
-        };
+        const struct rest_order order = { .api_url = member->api_url,
+                                          .method = "GET",
+                                          .path = REST_PATRONI,
+                                          .timeout_ms = ANSWER_MS };
         reading->sent = now;
         reading->call = rest_send(alarms->controller, &order, on_status, reading);
     }

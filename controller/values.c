@@ -8,6 +8,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/failover.h"
+#include "cluster/keys.h"
+#include "cluster/rest.h"
 #include "controller/controller_internal.h"
 #include "controller/core/recovery.h"
 #include "controller/rest.h"
@@ -15,8 +17,6 @@
 #include "etcd/table.h"
 #include "settings/settings.h"
 #include "settings/yaml.h"
-
-#define KEY_VALUES "pgvigil/values"
 
 enum {
     RETRY_MS = 3000,
@@ -281,7 +281,7 @@ void values_step(struct values *values, const struct cluster_view *cluster)
     if (values->now == NULL || values->call != NULL || values->write != NULL ||
         source_armed(values->timer) || target == NULL)
         return;
-    auto_json json_t *config = read_key(controller, "config");
+    auto_json json_t *config = read_key(controller, KEY_CONFIG);
     auto_json json_t *stored = read_key(controller, KEY_VALUES);
     /* A rollback may arrive before the upgrade was recorded, and must still remove what that added. */
     auto_json json_t *before = combined(stored, values->sent);
@@ -292,7 +292,7 @@ void values_step(struct values *values, const struct cluster_view *cluster)
     auto_json json_t *result = settings_patch(config, patch, &changed);
     const struct rest_order order = { .api_url = target->api_url,
                                       .method = "PATCH",
-                                      .path = "/config",
+                                      .path = REST_CONFIG,
                                       .body = patch,
                                       .timeout_ms = PATCH_MS };
     auto_json json_t *noted = values_note(before, values->now, config);
@@ -332,7 +332,7 @@ void values_due(const struct values *values, const struct cluster_view *cluster,
         if (!member->pending_restart)
             continue;
         auto_text struct text key = text_new(LIMIT_PATH);
-        text_addf(&key, "members/%s", member->name);
+        text_addf(&key, KEY_MEMBERS "%s", member->name);
         auto_json json_t *told = read_key(controller, text_str(&key));
         if (values_asked_for(noted, json_object_get(told, "pending_restart_reason")))
             names_add(ret_names, member->name);

@@ -7,14 +7,13 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cluster/keys.h"
 #include "cluster/member_json.h"
 #include "cluster/status.h"
 #include "cluster/sync_state_json.h"
 #include "etcd/feed.h"
 #include "settings/option.h"
 #include "json/json.h"
-
-#define KEY_MEMBERS "members/"
 
 enum {
     FEEDS = 2,
@@ -105,12 +104,12 @@ static void read_config(struct etcd_table *table, struct cluster_view *view)
     view->ttl_ms = TTL_DEFAULT_S * 1000;
     view->sync_count = 1;
     view->maximum_lag = LAG_DEFAULT;
-    struct etcd_entry *entry = etcd_table_find(table, "config");
+    struct etcd_entry *entry = etcd_table_find(table, KEY_CONFIG);
     view->configured = entry != NULL;
     auto_json json_t *config = NULL;
-    if (entry == NULL || json_parse(entry->value, entry->len, "config", &config, NULL) != ERR_OK)
+    if (entry == NULL || json_parse(entry->value, entry->len, KEY_CONFIG, &config, NULL) != ERR_OK)
         return;
-    struct json_reader reader = { .object = config, .name = "config" };
+    struct json_reader reader = { .object = config, .name = KEY_CONFIG };
     int64_t ttl_s = setting(config, "ttl", "s", TTL_DEFAULT_S);
     view->maximum_lag = setting(config, "maximum_lag_on_failover", "B", LAG_DEFAULT);
     (void)json_opt_int(reader, "synchronous_node_count", 1, &view->sync_count, NULL);
@@ -122,7 +121,7 @@ static void read_config(struct etcd_table *table, struct cluster_view *view)
 
 static void read_sync(struct etcd_table *table, struct cluster_view *view)
 {
-    struct etcd_entry *entry = etcd_table_find(table, "sync");
+    struct etcd_entry *entry = etcd_table_find(table, KEY_SYNC);
     struct err err;
     if (entry != NULL && sync_state_from_json(entry->value, entry->len, entry->mod_revision,
                                               &view->sync, &err) != ERR_OK)
@@ -131,7 +130,7 @@ static void read_sync(struct etcd_table *table, struct cluster_view *view)
 
 static void note_optime(struct store *store, struct etcd_table *table)
 {
-    struct etcd_entry *entry = etcd_table_find(table, "status");
+    struct etcd_entry *entry = etcd_table_find(table, KEY_STATUS);
     struct status *status = mem_struct(struct status);
     if (entry != NULL && status_from_json(entry->value, entry->len, status, NULL) == ERR_OK) {
         size_t last = (store->next_optime + OPTIMES - 1) % OPTIMES;
@@ -152,7 +151,7 @@ static void on_change(void *arg)
         return;
     struct etcd_table *table = etcd_feed_table(feed);
     struct cluster_view view = { 0 };
-    const struct etcd_entry *leader = etcd_table_find(table, "leader");
+    const struct etcd_entry *leader = etcd_table_find(table, KEY_LEADER);
     if (leader != NULL)
         (void)text_copy(view.leader, sizeof(view.leader), leader->value);
     read_members(table, &view);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "cluster/keys.h"
 #include "json_kind.h"
 #include "json/json.h"
 
@@ -62,7 +63,7 @@ static enum err_code read_timeline(struct json_reader reader, struct timeline *t
 enum err_code confirmed_from_json(const char *bytes, size_t len, struct timeline *ret_timeline,
                                   lsn_t *ret_lsn, struct err *err)
 {
-    static const char name[] = "pgvigil/confirmed";
+    static const char name[] = KEY_CONFIRMED;
     struct timeline timeline = { .n = 0 };
     auto_json json_t *object = NULL;
     int64_t lsn;
@@ -101,7 +102,7 @@ void confirmed_write(struct text *to, const struct timeline *timeline, lsn_t lsn
 enum err_code lease_holder_from_json(const char *bytes, size_t len, int64_t mod_revision,
                                      struct lease_holder *ret_holder, struct err *err)
 {
-    static const char name[] = "pgvigil/release";
+    static const char name[] = KEY_RELEASE;
     struct lease_holder holder = { .exists = true, .mod_revision = mod_revision };
     const char *holder_name = "";
     auto_json json_t *object = NULL;

@@ -3,6 +3,7 @@
 #include "base/clean.h"
 #include "base/mem.h"
 #include "cluster/failover.h"
+#include "cluster/keys.h"
 #include "json/json.h"
 
 static enum err_code read_name(const char *what, const char *name, char ret_name[LIMIT_NAME],
@@ -28,7 +29,7 @@ static enum err_code read_schedule(struct failover *failover, const char *text, 
 
 static enum err_code read_object(const json_t *object, struct failover *failover, struct err *err)
 {
-    struct json_reader reader = { .object = object, .name = "failover" };
+    struct json_reader reader = { .object = object, .name = KEY_FAILOVER };
     const char *leader, *member, *scheduled;
     enum err_code code = json_opt_string(reader, "leader", "", &leader, err);
     if (code == ERR_OK)
@@ -66,7 +67,7 @@ enum err_code failover_from_json(const char *bytes, size_t len, int64_t mod_revi
     const char *start = text + strspn(text, " \t\r\n");
 
     if (*start == '{') {
-        code = json_parse(bytes, len, "failover", &object, err);
+        code = json_parse(bytes, len, KEY_FAILOVER, &object, err);
         if (code == ERR_OK)
             code = read_object(object, &failover, err);
     } else {

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/history.h"
+#include "cluster/keys.h"
 #include "cluster/timeline.h"
 #include "json_kind.h"
 #include "json/json.h"
@@ -124,7 +125,7 @@ enum err_code history_from_json(const char *bytes, size_t len, struct history *r
 {
     auto_json json_t *rows = NULL;
     auto_free struct history *history = mem_struct(struct history);
-    enum err_code code = json_parse(bytes, len, "history", &rows, err);
+    enum err_code code = json_parse(bytes, len, KEY_HISTORY, &rows, err);
     if (code == ERR_OK && !is_kind(rows, JSON_ARRAY))
         code = err_set(err, ERR_PROTOCOL, "history: not an array");
     if (code != ERR_OK)

@@ -4,6 +4,7 @@
 
 #include "base/clean.h"
 #include "base/mem.h"
+#include "cluster/keys.h"
 #include "cluster/tags_json.h"
 #include "json/json.h"
 
@@ -131,7 +132,7 @@ enum err_code member_from_json(const char *name, const char *bytes, size_t len,
     auto_text struct text path = text_new(LIMIT_PATH);
     enum err_code code;
 
-    text_addf(&path, "members/%s", name);
+    text_addf(&path, KEY_MEMBERS "%s", name);
     if (name[0] == '\0' || !text_copy(member.name, sizeof(member.name), name))
         return err_set(err, ERR_LIMIT, "member %.80s: the name is empty or longer than %d bytes",
                        name, LIMIT_NAME - 1);

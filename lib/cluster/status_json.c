@@ -1,5 +1,6 @@
 #include <string.h>
 
+#include "cluster/keys.h"
 #include "cluster/status.h"
 #include "json_kind.h"
 #include "json/json.h"
@@ -31,7 +32,7 @@ static void read_retain(const json_t *retain, struct status *status)
 
 static enum err_code read_object(const json_t *object, struct status *status, struct err *err)
 {
-    struct json_reader reader = { .object = object, .name = "status" };
+    struct json_reader reader = { .object = object, .name = KEY_STATUS };
     const json_t *slots, *retain;
     int64_t optime;
     enum err_code code = json_opt_int(reader, "optime", 0, &optime, err);
@@ -54,7 +55,7 @@ enum err_code status_from_json(const char *bytes, size_t len, struct status *ret
 {
     auto_json json_t *json = NULL;
     struct status status = { .optime = LSN_NONE };
-    enum err_code code = json_parse(bytes, len, "status", &json, err);
+    enum err_code code = json_parse(bytes, len, KEY_STATUS, &json, err);
     if (code != ERR_OK)
         return code;
     if (is_count(json))

@@ -3,6 +3,7 @@
 #include <limits.h>
 #include <string.h>
 
+#include "cluster/keys.h"
 #include "json/json.h"
 
 /* A name that does not fit is an error and not a name left out (S1). */
@@ -62,9 +63,9 @@ enum err_code sync_state_from_json(const char *bytes, size_t len, int64_t mod_re
 {
     struct sync_state sync = { .exists = true, .mod_revision = mod_revision };
     auto_json json_t *object = NULL;
-    enum err_code code = json_parse(bytes, len, "sync", &object, err);
+    enum err_code code = json_parse(bytes, len, KEY_SYNC, &object, err);
     if (code == ERR_OK)
-        code = read_object((struct json_reader){ object, "sync" }, &sync, err);
+        code = read_object((struct json_reader){ object, KEY_SYNC }, &sync, err);
     if (code == ERR_OK)
         *ret_sync = sync;
     return code;

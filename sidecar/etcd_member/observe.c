@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "cluster/rest.h"
 #include "sidecar/etcd_member/membership_internal.h"
 
 enum {
@@ -539,7 +540,7 @@ static void init_peer(struct membership *membership, size_t at)
                                   .status_at = MONO_NEVER,
                                   .shrunk_at = MONO_NEVER };
     watch->endpoint = etcd_endpoint_find(membership->spec.etcd, member->client_url);
-    (void)snprintf(watch->url, sizeof(watch->url), "%s/pgvigil/etcd", member->api_url);
+    (void)snprintf(watch->url, sizeof(watch->url), "%s" REST_ETCD, member->api_url);
     (void)text_copy(peer->name, sizeof(peer->name), member->name);
     (void)text_copy(peer->peer_url, sizeof(peer->peer_url), member->peer_url);
     (void)text_copy(peer->api_url, sizeof(peer->api_url), member->api_url);
