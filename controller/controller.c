@@ -20,7 +20,8 @@ enum {
     STOP_MS = 1000,
 };
 
-void controller_wake(void *arg)
+/* Something is new: reconcile in this turn of the loop. */
+static void controller_wake(void *arg)
 {
     struct controller *controller = arg;
     source_trigger(controller->cycle);
@@ -72,14 +73,6 @@ static void write_labels(struct controller *controller, const struct cluster_vie
     }
 }
 
-static void note_leader(struct controller *controller, const struct cluster_view *cluster)
-{
-    const struct member *leader = cluster_member(cluster, cluster->leader);
-    bool told = cluster->known && leader != NULL;
-    (void)text_copy(controller->leader_url, sizeof(controller->leader_url),
-                    told ? leader->api_url : "");
-}
-
 static void manage(struct controller *controller, const struct cluster_view *cluster)
 {
     if (controller->values != NULL && cluster->known)
@@ -122,7 +115,6 @@ static void on_cycle(void *arg)
     controller->store_known = cluster->known;
     const struct pod *primary = labels_primary(cluster, &controller->pods.pods);
     note_primary(controller, cluster, primary);
-    note_leader(controller, cluster);
     kube_lease_set_ttl(controller->lease, cluster->ttl_ms);
     place_lease(controller, primary);
     bool writes = kube_lease_held(controller->lease, now);
@@ -131,6 +123,8 @@ static void on_cycle(void *arg)
     controller->writes = writes;
     secrets_set_oldest_pod(controller->secrets, oldest_pod(controller));
     secrets_set_active(controller->secrets, writes);
+    if (controller->fleet != NULL)
+        fleet_set_active(controller->fleet, writes);
     if (writes && kube_watch_current(controller->pods_watch)) {
         if (!controller->options->slice)
             slices_remove(controller->slices);
@@ -225,12 +219,19 @@ static enum err_code build_kube(struct controller *controller, struct err *err)
     return ERR_OK;
 }
 
+static void lend_store(struct controller *controller, const struct store *store)
+{
+    if (controller->values != NULL)
+        values_set_store(controller->values, store);
+    if (controller->fleet != NULL)
+        fleet_set_store(controller->fleet, store);
+}
+
 /* Takes `tls`. Also when the client certificate is another one. */
 static void build_store(struct controller *controller, struct http_tls *tls)
 {
     const struct options *options = controller->options;
-    values_drop(controller->values);
-    fleet_drop(controller->fleet);
+    lend_store(controller, NULL);
     store_free(controller->store);
     etcd_free(controller->etcd);
     http_tls_free(controller->etcd_tls);
@@ -248,6 +249,7 @@ static void build_store(struct controller *controller, struct http_tls *tls)
                                       .changed = controller_wake,
                                       .arg = controller };
     controller->store = store_new(&store);
+    lend_store(controller, controller->store);
 }
 
 static const char *member_address(void *arg, const char *host)
@@ -270,6 +272,7 @@ static enum err_code build_etcd(struct controller *controller, struct err *err)
                                           .cert = options->etcd_cert,
                                           .key = options->etcd_key };
     controller->etcd_http = http_new(controller->loop, ETCD_DEAD_PEER_MS);
+    controller->rest = rest_new(controller->etcd_http, options->rest_user);
     text_addf(&controller->domain, ".%s.%s.svc.%s", options->release, controller->ns,
               options->cluster_domain);
     http_set_hosts(controller->etcd_http, member_address, controller);
@@ -285,13 +288,11 @@ static enum err_code build_etcd(struct controller *controller, struct err *err)
 static void on_own_secrets(void *arg, const struct secrets_own *own)
 {
     struct controller *controller = arg;
-    free(controller->rest_password);
-    controller->rest_password = mem_strdup(own->rest_password);
+    rest_set_password(controller->rest, own->rest_password);
     if (own->cert == NULL)
         return;
     const struct http_tls_pem pem = { .ca = own->ca, .cert = own->cert, .key = own->key };
-    http_tls_free(controller->rest_tls);
-    controller->rest_tls = http_tls_new(&pem);
+    rest_set_tls(controller->rest, http_tls_new(&pem));
     if (controller->options->etcd_ca == NULL)
         build_store(controller, http_tls_new(&pem));
 }
@@ -362,6 +363,34 @@ static void build_routing(struct controller *controller)
     controller->slices = slices_new(&slices);
 }
 
+static void build_values(struct controller *controller)
+{
+    const struct values_spec spec = { .loop = controller->loop,
+                                      .kube = controller->kube,
+                                      .ns = controller->ns,
+                                      .release = controller->options->release,
+                                      .rest = controller->rest,
+                                      .events = controller->events,
+                                      .changed = controller_wake,
+                                      .arg = controller };
+    controller->values = values_new(&spec);
+}
+
+static void build_fleet(struct controller *controller)
+{
+    const struct fleet_spec spec = { .loop = controller->loop,
+                                     .kube = controller->kube,
+                                     .ns = controller->ns,
+                                     .options = controller->options,
+                                     .pods = &controller->pods.pods,
+                                     .values = controller->values,
+                                     .rest = controller->rest,
+                                     .events = controller->events,
+                                     .changed = controller_wake,
+                                     .arg = controller };
+    controller->fleet = fleet_new(&spec);
+}
+
 static void build_management(struct controller *controller)
 {
     const struct options *options = controller->options;
@@ -373,9 +402,10 @@ static void build_management(struct controller *controller)
     if (options->manages_events)
         controller->events = kube_events_new(&events);
     if (options->manages_settings)
-        controller->values = values_new(controller);
+        build_values(controller);
     if (options->manages_roll || options->manages_scale || options->watch_nodes)
-        controller->fleet = fleet_new(controller);
+        build_fleet(controller);
+    lend_store(controller, controller->store);
 }
 
 static enum err_code build_status(struct controller *controller, struct err *err)
@@ -453,8 +483,7 @@ struct controller *controller_free(struct controller *controller)
     http_free(controller->etcd_http);
     http_free(controller->kube_http);
     http_tls_free(controller->etcd_tls);
-    http_tls_free(controller->rest_tls);
-    free(controller->rest_password);
+    rest_free(controller->rest);
     source_free(controller->cycle);
     source_free(controller->tick);
     source_free(controller->end);

@@ -8,6 +8,7 @@
 #include "controller/kube/lease.h"
 #include "controller/kube/slice.h"
 #include "controller/kube/watch.h"
+#include "controller/rest.h"
 #include "controller/secrets.h"
 #include "controller/status/status.h"
 #include "controller/store/store.h"
@@ -26,8 +27,7 @@ struct controller {
     struct kube *kube;
     struct secrets *secrets;
     struct http_tls *etcd_tls;
-    struct http_tls *rest_tls; /* towards the members; NULL: plain */
-    char *rest_password;       /* NULL: not known */
+    struct rest *rest;
     struct etcd *etcd;
     struct store *store; /* NULL until there is a certificate, where one is needed */
     struct kube_watch *pods_watch;
@@ -46,7 +46,6 @@ struct controller {
     struct source *end;
     struct values *values; /* NULL: not managed, like the next one */
     struct fleet *fleet;
-    char leader_url[LIMIT_URL]; /* REST of the leader; "": none */
     bool stopping;
     bool store_known;              /* as of the last cycle */
     bool writes;                   /* the Lease was ours in the last cycle */
@@ -54,9 +53,6 @@ struct controller {
     bool had_primary;              /* so that another one, or none, is a change */
     struct mono certificates_at;   /* those of an external etcd were read again */
 };
-
-/* Something is new: reconcile in this turn of the loop. */
-void controller_wake(void *arg);
 
 /* controller_status.c: a status_fn. */
 int controller_status(void *arg, const char *path, struct text *to);

@@ -10,16 +10,12 @@
 #include "cluster/rest.h"
 #include "controller/core/recovery.h"
 #include "controller/fleet_internal.h"
-#include "controller/rest.h"
-#include "controller/values.h"
-#include "etcd/kv.h"
 #include "etcd/table.h"
 
 enum {
     EFFECT_MS = 2000, /* until what was done can be seen */
     FAILURE_MS = 5000,
     DELETE_MS = 5000,
-    WRITE_MS = 5000,
     CORDON_MS = 60000, /* between two switchovers away from a node */
 };
 
@@ -72,30 +68,37 @@ static void on_kube(void *arg, const struct http_result *result)
 {
     struct fleet *fleet = arg;
     struct err err;
-    enum err_code code = kube_outcome(fleet->controller->kube, result, &err);
+    enum err_code code = kube_outcome(fleet->spec.kube, result, &err);
     on_done(fleet, code == ERR_NOT_FOUND ? ERR_OK : code, &err);
     if (code == ERR_UNREACHABLE)
         source_arm_in(fleet->pause, kube_retry_ms(result, FAILURE_MS));
 }
 
-static void switch_over(struct fleet *fleet, const char *leader, const char *candidate,
-                        const char *why)
+/* "" while there is no leader, or its member key is missing. */
+static const char *leader_url(const struct cluster_view *cluster)
 {
-    struct controller *controller = fleet->controller;
+    const struct member *leader = cluster_member(cluster, cluster->leader);
+    return cluster->known && leader != NULL ? leader->api_url : "";
+}
+
+static void switch_over(struct fleet *fleet, const struct cluster_view *cluster,
+                        const char *candidate, const char *why)
+{
+    const char *leader = cluster->leader;
     auto_json json_t *body = json_pack("{s:s,s:s}", "leader", leader, "candidate", candidate);
     log_with(LOG_LEVEL_INFO, begin(fleet, "switchover"),
              "fleet: %s; requesting a switchover from %s to %s", why, leader, candidate);
     const struct rest_order order = {
-        .api_url = controller->leader_url, .method = "POST", .path = REST_SWITCHOVER, .body = body
+        .api_url = leader_url(cluster), .method = "POST", .path = REST_SWITCHOVER, .body = body
     };
-    fleet->call = rest_send(controller, &order, on_rest, fleet);
+    fleet->call = rest_send(fleet->spec.rest, &order, on_rest, fleet);
 }
 
 /* Only this very pod: its successor of the same name stays. */
 static void delete_pod(struct fleet *fleet, const struct pod *pod, const char *why)
 {
     auto_text struct text path = text_new(LIMIT_PATH);
-    text_addf(&path, "/api/v1/namespaces/%s/pods/%s", fleet->controller->ns, pod->name);
+    text_addf(&path, "/api/v1/namespaces/%s/pods/%s", fleet->spec.ns, pod->name);
     auto_json json_t *body = json_pack("{s:s,s:s,s:{s:s}}", "apiVersion", "v1", "kind",
                                        "DeleteOptions", "preconditions", "uid", pod->uid);
     log_with(LOG_LEVEL_INFO, begin(fleet, "pod deletion"),
@@ -103,7 +106,7 @@ static void delete_pod(struct fleet *fleet, const struct pod *pod, const char *w
     const struct kube_request request = {
         .method = "DELETE", .path = text_str(&path), .body = body, .timeout_ms = DELETE_MS
     };
-    fleet->call = kube_send(fleet->controller->kube, &request, on_kube, fleet);
+    fleet->call = kube_send(fleet->spec.kube, &request, on_kube, fleet);
 }
 
 /* The member looks once more itself whether anything waits. */
@@ -113,12 +116,12 @@ static void restart(struct fleet *fleet, const struct cluster_view *cluster, con
     auto_json json_t *body = json_pack("{s:b}", "restart_pending", 1);
     log_with(LOG_LEVEL_INFO, begin(fleet, "restart"),
              "fleet: restarting PostgreSQL on %s to apply changed parameters", pod->name);
-    fleet->restarted_at = loop_now(fleet->controller->loop);
+    fleet->restarted_at = loop_now(fleet->spec.loop);
     (void)text_copy(fleet->restarted, sizeof(fleet->restarted), pod->name);
     const struct rest_order order = {
         .api_url = member->api_url, .method = "POST", .path = REST_RESTART, .body = body
     };
-    fleet->call = rest_send(fleet->controller, &order, on_rest, fleet);
+    fleet->call = rest_send(fleet->spec.rest, &order, on_rest, fleet);
 }
 
 /* ---- what pgvigilctl rollout reads ------------------------------------------------------------ */
@@ -140,18 +143,10 @@ static void write_rollout(struct fleet *fleet, const struct roll_decision *decis
     if (fleet->write != NULL || !fleet->set_known || strcmp(said, fleet->said) == 0)
         return;
     memcpy(fleet->said, said, sizeof(said));
-    auto_text struct text key = text_new(LIMIT_PATH);
-    auto_text struct text value = text_new(LIMIT_FILE);
-    text_addf(&key, "%s" KEY_ROLLOUT, fleet->controller->options->prefix);
     auto_json json_t *json =
         json_pack("{s:s,s:s,s:b,s:s}", "revision", fleet->stamp, "pods", fleet->revision, "done",
                   decision->move == ROLL_DONE, "text", decision->reason);
-    json_write(&value, json);
-    const struct etcd_put put = { .key = text_str(&key),
-                                  .value = text_str(&value),
-                                  .value_len = value.len };
-    const struct etcd_how how = { .timeout_ms = WRITE_MS, .endpoint = ETCD_ANY };
-    fleet->write = etcd_put(fleet->controller->etcd, &put, how, on_written, fleet);
+    fleet->write = store_put(fleet->store, KEY_ROLLOUT, json, on_written, fleet);
     if (decision->move == ROLL_WAIT)
         log_info("fleet: rollout is waiting: %s", decision->reason);
 }
@@ -161,17 +156,17 @@ static void write_rollout(struct fleet *fleet, const struct roll_decision *decis
 static struct roll_view roll_view(struct fleet *fleet, const struct cluster_view *cluster)
 {
     struct roll_view view = {
-        .now = loop_now(fleet->controller->loop),
+        .now = loop_now(fleet->spec.loop),
         .cluster = cluster,
-        .pods = &fleet->controller->pods.pods,
-        .set = fleet->controller->options->release,
+        .pods = fleet->spec.pods,
+        .set = fleet->spec.options->release,
         .set_known = fleet->set_known,
         .replicas = fleet->replicas,
         .witness_known = fleet->witness_known,
         .witness_exists = fleet->witness_exists,
         .witness_complete = fleet->witness_complete,
     };
-    const struct values *values = fleet->controller->values;
+    const struct values *values = fleet->spec.values;
     view.settings_current =
         cluster->known && (values == NULL || values_current(values, fleet->stamp, view.now));
     if (values != NULL && view.settings_current)
@@ -211,7 +206,7 @@ static bool roll(struct fleet *fleet, const struct cluster_view *cluster)
         delete_pod(fleet, decision.pod, decision.reason);
         return true;
     case ROLL_SWITCHOVER:
-        switch_over(fleet, cluster->leader, decision.pod->name, decision.reason);
+        switch_over(fleet, cluster, decision.pod->name, decision.reason);
         return true;
     case ROLL_RESTART:
         restart(fleet, cluster, decision.pod);
@@ -242,8 +237,8 @@ static bool begin_anew(struct fleet *fleet, const struct cluster_view *cluster)
 
 static bool leave_cordoned_node(struct fleet *fleet, const struct cluster_view *cluster)
 {
-    const struct pod *primary = labels_primary(cluster, &fleet->controller->pods.pods);
-    struct mono now = loop_now(fleet->controller->loop);
+    const struct pod *primary = labels_primary(cluster, fleet->spec.pods);
+    struct mono now = loop_now(fleet->spec.loop);
     /* In the middle of a look one node's cordon may be known, and the other's not yet. */
     if (fleet->look != NULL || fleet->throttled || primary == NULL || !primary->cordoned ||
         cluster->paused || (fleet->moved_at.ms != 0 && mono_diff(now, fleet->moved_at) < CORDON_MS))
@@ -253,7 +248,7 @@ static bool leave_cordoned_node(struct fleet *fleet, const struct cluster_view *
     if (pod == NULL)
         return false;
     fleet->moved_at = now;
-    switch_over(fleet, cluster->leader, pod->name, "the primary's node is cordoned");
+    switch_over(fleet, cluster, pod->name, "the primary's node is cordoned");
     return true;
 }
 
@@ -261,43 +256,43 @@ static bool leave_cordoned_node(struct fleet *fleet, const struct cluster_view *
 
 static bool has_pod(const struct fleet *fleet, const char *name)
 {
-    return pods_named(&fleet->controller->pods.pods, name) != NULL;
+    return pods_named(fleet->spec.pods, name) != NULL;
 }
 
 /* Its own key lasts until its lease ends; until then, and while it leads, the leader would refuse. */
 static bool is_scaled_in(const struct fleet *fleet, const struct cluster_view *cluster,
                          const char *member)
 {
-    const struct controller *controller = fleet->controller;
-    if (roll_ordinal(controller->options->release, member) < fleet->replicas ||
+    if (roll_ordinal(fleet->spec.options->release, member) < fleet->replicas ||
         has_pod(fleet, member) || strcmp(member, fleet->removed) == 0 ||
         strcmp(member, cluster->leader) == 0 || strlen(member) >= LIMIT_NAME)
         return false;
     auto_text struct text key = text_new(LIMIT_PATH);
     text_addf(&key, KEY_MEMBERS "%s", member);
-    const struct etcd_entry *entry = store_get(controller->store, text_str(&key));
+    const struct etcd_entry *entry = store_get(fleet->store, text_str(&key));
     return entry == NULL || entry->lease == 0;
 }
 
 /* Its keys and its slot go; its PVC is a person's. */
-static void remove_member(struct fleet *fleet, const char *member)
+static void remove_member(struct fleet *fleet, const struct cluster_view *cluster,
+                          const char *member)
 {
     auto_text struct text path = text_new(LIMIT_PATH);
     text_addf(&path, REST_MEMBERS "%s", member);
     log_with(LOG_LEVEL_INFO, begin(fleet, "member removal"),
              "fleet: removing member %s from the cluster after scale-in", member);
     (void)text_copy(fleet->removed, sizeof(fleet->removed), member);
-    const struct rest_order order = { .api_url = fleet->controller->leader_url,
+    const struct rest_order order = { .api_url = leader_url(cluster),
                                       .method = "DELETE",
                                       .path = text_str(&path) };
-    fleet->call = rest_send(fleet->controller, &order, on_removed, fleet);
+    fleet->call = rest_send(fleet->spec.rest, &order, on_removed, fleet);
 }
 
 static const char *scaled_in_of(const struct fleet *fleet, const struct cluster_view *cluster,
                                 const char *folder)
 {
     const struct etcd_entry *entry = NULL;
-    while ((entry = store_next(fleet->controller->store, folder, entry ? entry->name : "")) != NULL)
+    while ((entry = store_next(fleet->store, folder, entry ? entry->name : "")) != NULL)
         if (is_scaled_in(fleet, cluster, entry->name + strlen(folder)))
             return entry->name + strlen(folder);
     return NULL;
@@ -305,9 +300,9 @@ static const char *scaled_in_of(const struct fleet *fleet, const struct cluster_
 
 static void note_leaving(struct fleet *fleet)
 {
-    const struct pods *pods = &fleet->controller->pods.pods;
+    const struct pods *pods = fleet->spec.pods;
     for (size_t i = 0; i < pods->n; i++)
-        if (roll_ordinal(fleet->controller->options->release, pods->pod[i].name) >= fleet->replicas)
+        if (roll_ordinal(fleet->spec.options->release, pods->pod[i].name) >= fleet->replicas)
             names_add(&fleet->leaving, pods->pod[i].name);
 }
 
@@ -333,7 +328,7 @@ static bool remove_scaled_in(struct fleet *fleet, const struct cluster_view *clu
     note_leaving(fleet);
     const char *member = next_scaled_in(fleet, cluster);
     if (member != NULL)
-        remove_member(fleet, member);
+        remove_member(fleet, cluster, member);
     return member != NULL;
 }
 
@@ -341,15 +336,15 @@ static bool remove_scaled_in(struct fleet *fleet, const struct cluster_view *clu
 
 void fleet_step(struct fleet *fleet, const struct cluster_view *cluster)
 {
-    const struct options *options = fleet->controller->options;
+    const struct options *options = fleet->spec.options;
     if (fleet->call != NULL || source_armed(fleet->pause) ||
         (options->manages_roll && begin_anew(fleet, cluster)))
         return;
     if (!cluster->known)
         return;
     if (options->manages_roll)
-        member_alarms_poll(fleet->alarms, cluster);
-    bool has_leader = fleet->controller->leader_url[0] != '\0';
+        member_alarms_poll(fleet->alarms, cluster, loop_now(fleet->spec.loop));
+    bool has_leader = leader_url(cluster)[0] != '\0';
     if (leave_cordoned_node(fleet, cluster))
         return;
     if (has_leader && options->manages_scale && remove_scaled_in(fleet, cluster))
@@ -363,27 +358,26 @@ static void on_look(void *arg)
     fleet_look_begin(arg);
 }
 
-static void on_pause(void *arg)
-{
-    struct fleet *fleet = arg;
-    controller_wake(fleet->controller);
-}
-
-struct fleet *fleet_new(struct controller *controller)
+struct fleet *fleet_new(const struct fleet_spec *spec)
 {
     struct fleet *fleet = mem_struct(struct fleet);
-    fleet->controller = controller;
-    fleet->alarms = member_alarms_new(controller);
-    fleet->timer = loop_timer(controller->loop, on_look, fleet);
-    fleet->pause = loop_timer(controller->loop, on_pause, fleet);
+    fleet->spec = *spec;
+    fleet->alarms = member_alarms_new(spec->rest);
+    fleet->timer = loop_timer(spec->loop, on_look, fleet);
+    fleet->pause = loop_timer(spec->loop, spec->changed, spec->arg);
     source_arm_in(fleet->timer, 0);
     return fleet;
 }
 
-void fleet_drop(struct fleet *fleet)
+void fleet_set_store(struct fleet *fleet, const struct store *store)
 {
-    if (fleet != NULL)
-        fleet->write = etcd_call_free(fleet->write);
+    fleet->write = etcd_call_free(fleet->write);
+    fleet->store = store;
+}
+
+void fleet_set_active(struct fleet *fleet, bool active)
+{
+    fleet->active = active;
 }
 
 struct fleet *fleet_free(struct fleet *fleet)

@@ -1,6 +1,5 @@
 #pragma once
 /* What fleet.c (what is done) and fleet_look.c (what is read) share. */
-#include "controller/controller_internal.h"
 #include "controller/core/roll.h"
 #include "controller/fleet.h"
 #include "controller/member_alarms.h"
@@ -8,7 +7,9 @@
 enum fleet_object { FLEET_SET, FLEET_WITNESS, FLEET_NODES, FLEET_OBJECTS };
 
 struct fleet {
-    struct controller *controller;
+    struct fleet_spec spec;
+    const struct store *store;
+    bool active;
 
     /* As last read. */
     struct source *timer;

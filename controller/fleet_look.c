@@ -34,8 +34,8 @@ static const char *stamp_of(const json_t *object)
 
 static void take_set(struct fleet *fleet, const json_t *object)
 {
-    if (object != NULL && fleet->controller->events != NULL)
-        kube_events_set_uid(fleet->controller->events,
+    if (object != NULL && fleet->spec.events != NULL)
+        kube_events_set_uid(fleet->spec.events,
                             text_at(json_object_get(object, "metadata"), "uid"));
     fleet->set_known = object != NULL && is_observed(object);
     if (!fleet->set_known)
@@ -65,7 +65,7 @@ static void take_witness(struct fleet *fleet, const json_t *object)
 
 static void take_node(struct fleet *fleet, const json_t *object)
 {
-    struct pods *pods = &fleet->controller->pods.pods;
+    struct pods *pods = fleet->spec.pods;
     const char *name = text_at(json_object_get(object, "metadata"), "name");
     for (size_t i = 0; i < pods->n; i++)
         if (strcmp(pods->pod[i].node, name) == 0)
@@ -98,7 +98,7 @@ static void on_object(void *arg, const struct http_result *result)
     struct err err;
     auto_json json_t *object = NULL;
     fleet->look = http_call_free(fleet->look);
-    enum err_code code = kube_answer(fleet->controller->kube, result, "object", &object, &err);
+    enum err_code code = kube_answer(fleet->spec.kube, result, "object", &object, &err);
     if (code == ERR_OK || code == ERR_NOT_FOUND)
         take_object(fleet, object);
     else
@@ -119,8 +119,8 @@ static void on_object(void *arg, const struct http_result *result)
 /* The data pods' nodes, one after the other. NULL: that was the last one. */
 static const char *next_node(struct fleet *fleet)
 {
-    const struct pods *pods = &fleet->controller->pods.pods;
-    for (; fleet->controller->options->watch_nodes && fleet->pod < pods->n; fleet->pod++)
+    const struct pods *pods = fleet->spec.pods;
+    for (; fleet->spec.options->watch_nodes && fleet->pod < pods->n; fleet->pod++)
         if (pods->pod[fleet->pod].component == COMPONENT_DATA &&
             pods->pod[fleet->pod].node[0] != '\0')
             return pods->pod[fleet->pod].node;
@@ -130,15 +130,14 @@ static const char *next_node(struct fleet *fleet)
 /* False: there is nothing more to read. */
 static bool path_of(struct fleet *fleet, struct text *path)
 {
-    const struct controller *controller = fleet->controller;
-    const char *release = controller->options->release;
+    const char *release = fleet->spec.options->release;
     const char *node;
     switch (fleet->object) {
     case FLEET_SET:
-        text_addf(path, "/apis/apps/v1/namespaces/%s/statefulsets/%s", controller->ns, release);
+        text_addf(path, "/apis/apps/v1/namespaces/%s/statefulsets/%s", fleet->spec.ns, release);
         return true;
     case FLEET_WITNESS:
-        text_addf(path, "/apis/apps/v1/namespaces/%s/deployments/%s-witness", controller->ns,
+        text_addf(path, "/apis/apps/v1/namespaces/%s/deployments/%s-witness", fleet->spec.ns,
                   release);
         return true;
     case FLEET_NODES:
@@ -157,18 +156,18 @@ static void look_next(struct fleet *fleet)
     auto_text struct text path = text_new(LIMIT_PATH);
     if (fleet->object == FLEET_OBJECTS || !path_of(fleet, &path)) {
         source_arm_in(fleet->timer, LOOK_MS);
-        controller_wake(fleet->controller);
+        fleet->spec.changed(fleet->spec.arg);
         return;
     }
     const struct kube_request request = { .path = text_str(&path), .timeout_ms = ANSWER_MS };
-    fleet->look = kube_send(fleet->controller->kube, &request, on_object, fleet);
+    fleet->look = kube_send(fleet->spec.kube, &request, on_object, fleet);
 }
 
 void fleet_look_begin(struct fleet *fleet)
 {
     if (fleet->look != NULL)
         return;
-    if (!fleet->controller->writes) { /* what is known grows old */
+    if (!fleet->active) { /* what is known grows old */
         fleet->set_known = false;
         fleet->witness_known = false;
         fleet->stuck_since = (struct mono){ 0 };

@@ -8,7 +8,6 @@
 #include "base/mem.h"
 #include "cluster/alarm.h"
 #include "cluster/rest.h"
-#include "controller/controller_internal.h"
 #include "controller/rest.h"
 
 enum { POLL_MS = 3000, ANSWER_MS = 3000, VALID_MS = 9000 /* less than ROLL_HEALTHY_MS */ };
@@ -22,7 +21,7 @@ struct reading {
 };
 
 struct member_alarms {
-    struct controller *controller;
+    const struct rest *rest;
     struct reading readings[LIMIT_MEMBERS]; /* in the order of the cluster's members */
 };
 
@@ -62,9 +61,9 @@ static void reset(struct reading *reading, const char *member)
     (void)text_copy(reading->member, sizeof(reading->member), member);
 }
 
-void member_alarms_poll(struct member_alarms *alarms, const struct cluster_view *cluster)
+void member_alarms_poll(struct member_alarms *alarms, const struct cluster_view *cluster,
+                        struct mono now)
 {
-    struct mono now = loop_now(alarms->controller->loop);
     for (size_t i = 0; i < cluster->n_members; i++) {
         const struct member *member = &cluster->members[i];
         struct reading *reading = &alarms->readings[i];
@@ -77,7 +76,7 @@ void member_alarms_poll(struct member_alarms *alarms, const struct cluster_view 
                                           .path = REST_PATRONI,
                                           .timeout_ms = ANSWER_MS };
         reading->sent = now;
-        reading->call = rest_send(alarms->controller, &order, on_status, reading);
+        reading->call = rest_send(alarms->rest, &order, on_status, reading);
     }
 }
 
@@ -99,10 +98,10 @@ void member_alarms_fill(const struct member_alarms *alarms, struct roll_view *vi
     }
 }
 
-struct member_alarms *member_alarms_new(struct controller *controller)
+struct member_alarms *member_alarms_new(const struct rest *rest)
 {
     struct member_alarms *alarms = mem_struct(struct member_alarms);
-    alarms->controller = controller;
+    alarms->rest = rest;
     return alarms;
 }
 

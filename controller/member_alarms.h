@@ -3,14 +3,15 @@
  * to its previous configuration is ready and streams, so neither its pod nor its key shows that. */
 #include "controller/core/roll.h"
 
-struct controller;
 struct member_alarms;
+struct rest;
 
-struct member_alarms *member_alarms_new(struct controller *controller);
+struct member_alarms *member_alarms_new(const struct rest *rest);
 struct member_alarms *member_alarms_free(struct member_alarms *alarms);
 
 /* Sends the requests that are due. */
-void member_alarms_poll(struct member_alarms *alarms, const struct cluster_view *cluster);
+void member_alarms_poll(struct member_alarms *alarms, const struct cluster_view *cluster,
+                        struct mono now);
 /* Discards what was read, after an action that may have changed it. */
 void member_alarms_forget(struct member_alarms *alarms);
 /* Sets view->failed and view->unchecked. */

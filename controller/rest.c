@@ -1,14 +1,52 @@
 #include "controller/rest.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/clean.h"
 #include "base/limits.h"
-#include "controller/controller_internal.h"
+#include "base/mem.h"
 
 enum { REST_MS = 30000, CONNECT_MS = 3000 }; /* a switchover is answered when it is done */
 
-struct http_call *rest_send(struct controller *controller, const struct rest_order *order,
+struct rest {
+    struct http *http;
+    const char *user;
+    char *password;       /* NULL: not known */
+    struct http_tls *tls; /* NULL: plain */
+};
+
+struct rest *rest_new(struct http *http, const char *user)
+{
+    struct rest *rest = mem_struct(struct rest);
+    rest->http = http;
+    rest->user = user;
+    return rest;
+}
+
+struct rest *rest_free(struct rest *rest)
+{
+    if (rest == NULL)
+        return NULL;
+    http_tls_free(rest->tls);
+    free(rest->password);
+    free(rest);
+    return NULL;
+}
+
+void rest_set_password(struct rest *rest, const char *password)
+{
+    free(rest->password);
+    rest->password = mem_strdup(password);
+}
+
+void rest_set_tls(struct rest *rest, struct http_tls *tls)
+{
+    http_tls_free(rest->tls);
+    rest->tls = tls;
+}
+
+struct http_call *rest_send(const struct rest *rest, const struct rest_order *order,
                             http_done_fn *done, void *arg)
 {
     auto_text struct text url = text_new(LIMIT_PATH);
@@ -28,11 +66,11 @@ struct http_call *rest_send(struct controller *controller, const struct rest_ord
         .body_len = text.len,
         .timeout_ms = order->timeout_ms > 0 ? order->timeout_ms : REST_MS,
         .connect_timeout_ms = CONNECT_MS,
-        .tls = controller->rest_tls,
-        .user = controller->rest_password != NULL ? controller->options->rest_user : NULL,
-        .password = controller->rest_password,
+        .tls = rest->tls,
+        .user = rest->password != NULL ? rest->user : NULL,
+        .password = rest->password,
     };
-    return http_start(controller->etcd_http, &request, done, arg);
+    return http_start(rest->http, &request, done, arg);
 }
 
 enum err_code rest_outcome(const struct http_result *result, struct err *err)

@@ -10,10 +10,8 @@
 #include "cluster/failover.h"
 #include "cluster/keys.h"
 #include "cluster/rest.h"
-#include "controller/controller_internal.h"
 #include "controller/core/recovery.h"
-#include "controller/rest.h"
-#include "etcd/kv.h"
+#include "controller/kube/watch.h"
 #include "etcd/table.h"
 #include "settings/settings.h"
 #include "settings/yaml.h"
@@ -21,13 +19,13 @@
 enum {
     RETRY_MS = 3000,
     REFUSED_MS = 60000, /* settings that a member refuses; new ones are tried at once */
-    WRITE_MS = 5000,
     PATCH_MS = 10000,
     SETTLED_MS = 5000, /* until members have read new settings and asked their servers */
 };
 
 struct values {
-    struct controller *controller;
+    struct values_spec spec;
+    const struct store *store;
     struct kube_watch *watch;
     json_t *sent; /* all values patched since pgvigil/values was last current; NULL: none */
     json_t *now;  /* of the ConfigMap; NULL: there is none, or it cannot be read */
@@ -153,7 +151,7 @@ static void take_map(struct values *values, const json_t *object)
     values->modified = modification_time(object);
     json_decref(values->now);
     values->now = tree;
-    controller_wake(values->controller);
+    values->spec.changed(values->spec.arg);
 }
 
 static void on_map(void *arg, enum kube_news news, const json_t *object)
@@ -180,13 +178,12 @@ static void on_map(void *arg, enum kube_news news, const json_t *object)
 
 static void watch_map(struct values *values)
 {
-    const struct controller *controller = values->controller;
     auto_text struct text path = text_new(LIMIT_PATH);
     auto_text struct text query = text_new(LIMIT_PATH);
-    text_addf(&path, "/api/v1/namespaces/%s/configmaps", controller->ns);
-    text_addf(&query, "fieldSelector=metadata.name%%3D%s-settings", controller->options->release);
-    const struct kube_watch_spec spec = { .loop = controller->loop,
-                                          .kube = controller->kube,
+    text_addf(&path, "/api/v1/namespaces/%s/configmaps", values->spec.ns);
+    text_addf(&query, "fieldSelector=metadata.name%%3D%s-settings", values->spec.release);
+    const struct kube_watch_spec spec = { .loop = values->spec.loop,
+                                          .kube = values->spec.kube,
                                           .what = "settings",
                                           .path = text_str(&path),
                                           .query = text_str(&query),
@@ -200,15 +197,19 @@ static void watch_map(struct values *values)
 static void on_timer(void *arg)
 {
     struct values *values = arg;
-    controller_wake(values->controller);
+    values->spec.changed(values->spec.arg);
 }
 
 static void tell_refused(const struct values *values, const char *why)
 {
     auto_text struct text text = text_new(LIMIT_LOG_LINE);
     text_addf(&text, "the settings in ConfigMap %s-settings were rejected: %s",
-              values->controller->options->release, why);
-    controller_say(values->controller, "SettingsRefused", true, text_str(&text));
+              values->spec.release, why);
+    const struct kube_event_text event = { .reason = "SettingsRefused",
+                                           .message = text_str(&text),
+                                           .warning = true };
+    if (values->spec.events != NULL)
+        kube_events_add(values->spec.events, &event);
 }
 
 static void on_patched(void *arg, const struct http_result *result)
@@ -241,24 +242,10 @@ static void on_noted(void *arg, const struct etcd_write_result *result)
     source_arm_in(values->timer, RETRY_MS);
 }
 
-static void note_applied(struct values *values, const json_t *noted)
-{
-    const struct controller *controller = values->controller;
-    auto_text struct text key = text_new(LIMIT_PATH);
-    auto_text struct text text = text_new(LIMIT_API_BODY);
-    text_addf(&key, "%s%s", controller->options->prefix, KEY_VALUES);
-    json_write(&text, noted);
-    const struct etcd_put put = { .key = text_str(&key),
-                                  .value = text_str(&text),
-                                  .value_len = text.len };
-    const struct etcd_how how = { .timeout_ms = WRITE_MS, .endpoint = ETCD_ANY };
-    values->write = etcd_put(controller->etcd, &put, how, on_noted, values);
-}
-
 /* The value of a key as JSON; NULL: absent or unreadable. New reference. */
-static json_t *read_key(const struct controller *controller, const char *name)
+static json_t *read_key(const struct store *store, const char *name)
 {
-    const struct etcd_entry *entry = store_get(controller->store, name);
+    const struct etcd_entry *entry = store_get(store, name);
     json_t *json = NULL;
     if (entry != NULL)
         (void)json_parse(entry->value, entry->len, name, &json, NULL);
@@ -276,13 +263,12 @@ static json_t *combined(const json_t *first, const json_t *second)
 
 void values_step(struct values *values, const struct cluster_view *cluster)
 {
-    struct controller *controller = values->controller;
     const struct member *target = recovery_settings_target(cluster, values->failures);
     if (values->now == NULL || values->call != NULL || values->write != NULL ||
         source_armed(values->timer) || target == NULL)
         return;
-    auto_json json_t *config = read_key(controller, KEY_CONFIG);
-    auto_json json_t *stored = read_key(controller, KEY_VALUES);
+    auto_json json_t *config = read_key(values->store, KEY_CONFIG);
+    auto_json json_t *stored = read_key(values->store, KEY_VALUES);
     /* A rollback may arrive before the upgrade was recorded, and must still remove what that added. */
     auto_json json_t *before = combined(stored, values->sent);
     if (config == NULL)
@@ -300,15 +286,15 @@ void values_step(struct values *values, const struct cluster_view *cluster)
         values->since = (struct mono){ 0 };
         json_decref(values->sent);
         values->sent = combined(before, values->now);
-        values->call = rest_send(controller, &order, on_patched, values);
+        values->call = rest_send(values->spec.rest, &order, on_patched, values);
         return;
     }
     if (values->since.ms == 0)
-        values->since = loop_now(controller->loop);
+        values->since = loop_now(values->spec.loop);
     if (json_equal(stored, noted))
         json_decref(take(values->sent));
     else
-        note_applied(values, noted);
+        values->write = store_put(values->store, KEY_VALUES, noted, on_noted, values);
 }
 
 /* ---- restarts --------------------------------------------------------------------------------- */
@@ -324,8 +310,7 @@ bool values_current(const struct values *values, const char *revision, struct mo
 void values_due(const struct values *values, const struct cluster_view *cluster,
                 struct names *ret_names)
 {
-    const struct controller *controller = values->controller;
-    auto_json json_t *noted = read_key(controller, KEY_VALUES);
+    auto_json json_t *noted = read_key(values->store, KEY_VALUES);
     *ret_names = (struct names){ 0 };
     for (size_t i = 0; i < cluster->n_members; i++) {
         const struct member *member = &cluster->members[i];
@@ -333,25 +318,25 @@ void values_due(const struct values *values, const struct cluster_view *cluster,
             continue;
         auto_text struct text key = text_new(LIMIT_PATH);
         text_addf(&key, KEY_MEMBERS "%s", member->name);
-        auto_json json_t *told = read_key(controller, text_str(&key));
+        auto_json json_t *told = read_key(values->store, text_str(&key));
         if (values_asked_for(noted, json_object_get(told, "pending_restart_reason")))
             names_add(ret_names, member->name);
     }
 }
 
-struct values *values_new(struct controller *controller)
+struct values *values_new(const struct values_spec *spec)
 {
     struct values *values = mem_struct(struct values);
-    values->controller = controller;
-    values->timer = loop_timer(controller->loop, on_timer, values);
+    values->spec = *spec;
+    values->timer = loop_timer(values->spec.loop, on_timer, values);
     watch_map(values);
     return values;
 }
 
-void values_drop(struct values *values)
+void values_set_store(struct values *values, const struct store *store)
 {
-    if (values != NULL)
-        values->write = etcd_call_free(values->write);
+    values->write = etcd_call_free(values->write);
+    values->store = store;
 }
 
 struct values *values_free(struct values *values)

@@ -6,14 +6,28 @@
 
 #include "base/instant.h"
 #include "controller/core/view.h"
+#include "controller/kube/events.h"
+#include "controller/rest.h"
+#include "controller/store/store.h"
 
-struct controller;
 struct values;
 
-struct values *values_new(struct controller *controller);
+/* Everything is borrowed. */
+struct values_spec {
+    struct loop *loop;
+    struct kube *kube;
+    const char *ns;
+    const char *release;
+    const struct rest *rest;
+    struct kube_events *events; /* NULL: none are written */
+    loop_fn *changed;           /* a step may be due */
+    void *arg;
+};
+
+struct values *values_new(const struct values_spec *spec);
 struct values *values_free(struct values *values);
-/* The client of etcd goes: what is under way there is given up. NULL is fine. */
-void values_drop(struct values *values);
+/* Borrowed until the next call; NULL: there is none. Abandons a write to the previous one. */
+void values_set_store(struct values *values, const struct store *store);
 /* One step of the way, if one is due; called by the active controller in each cycle. */
 void values_step(struct values *values, const struct cluster_view *cluster);
 /* When the ConfigMap was last modified, by the API server's clock; 0: unknown. */

@@ -20,6 +20,7 @@ enum {
     CHECK_MS = 400, /* with ANSWER_MS: a lost watch is seen within a second */
     ANSWER_MS = 500,
     FRESH_MS = 1000,
+    WRITE_MS = 5000,
     OPTIMES = 16, /* /status is written at most once a second */
     TTL_DEFAULT_S = 30,
     LAG_DEFAULT = 1 << 20,
@@ -195,6 +196,20 @@ const struct etcd_entry *store_next(const struct store *store, const char *prefi
 {
     struct etcd_feed *feed = newest(store);
     return feed != NULL ? etcd_table_next(etcd_feed_table(feed), prefix, after) : NULL;
+}
+
+struct etcd_call *store_put(const struct store *store, const char *name, const json_t *value,
+                            etcd_write_fn *done, void *arg)
+{
+    auto_text struct text key = text_new(LIMIT_PATH);
+    auto_text struct text text = text_new(LIMIT_API_BODY);
+    text_addf(&key, "%s%s", store->spec.prefix, name);
+    json_write(&text, value);
+    const struct etcd_put put = { .key = text_str(&key),
+                                  .value = text_str(&text),
+                                  .value_len = text.len };
+    const struct etcd_how how = { .timeout_ms = WRITE_MS, .endpoint = ETCD_ANY };
+    return etcd_put(store->spec.etcd, &put, how, done, arg);
 }
 
 /* ---- life ------------------------------------------------------------------------------------- */

@@ -2,16 +2,18 @@
 /* The cluster as etcd tells it, through two of its members at once, so that the loss of the primary's
  * node, which has one, does not hold up what the other one tells. Two feeds, two tables; the one that
  * was told more is shown. */
+#include <jansson.h>
+
 #include "base/instant.h"
 #include "controller/core/view.h"
-#include "etcd/etcd.h"
+#include "etcd/kv.h"
 
 struct store;
 
 struct store_spec {
     struct loop *loop;
     struct etcd *etcd;
-    const char *prefix; /* "/service/db/"; copied */
+    const char *prefix; /* "/service/db/"; borrowed */
     loop_fn *changed;   /* from the loop */
     void *arg;
 };
@@ -29,3 +31,7 @@ struct etcd_entry;
 const struct etcd_entry *store_get(const struct store *store, const char *name);
 const struct etcd_entry *store_next(const struct store *store, const char *prefix,
                                     const char *after);
+
+/* Writes a key unconditionally. The caller frees the call, and does so before the etcd client goes. */
+struct etcd_call *store_put(const struct store *store, const char *name, const json_t *value,
+                            etcd_write_fn *done, void *arg);
