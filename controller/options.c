@@ -6,6 +6,7 @@
 
 #include "base/clean.h"
 #include "base/mem.h"
+#include "base/url.h"
 
 static const char *variable(const char *name, const char *fallback)
 {
@@ -153,7 +154,7 @@ static enum err_code read_etcd(struct options *options, struct err *err)
             return err_set(err, ERR_LIMIT, "PGVIGIL_ETCD3_HOSTS: more than %d endpoints",
                            LIMIT_ENDPOINTS);
         struct text url = text_new(LIMIT_URL);
-        if (strstr(host, "://") == NULL)
+        if (!url_has_scheme(host))
             text_addf(&url, "%s://", protocol);
         text_add(&url, host);
         options->etcd_urls[n++] = text_take(&url);

@@ -1,11 +1,11 @@
 #include "controller/rest.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/clean.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/url.h"
 
 enum { REST_MS = 30000, CONNECT_MS = 3000 }; /* a switchover is answered when it is done */
 
@@ -51,10 +51,7 @@ struct http_call *rest_send(const struct rest *rest, const struct rest_order *or
 {
     auto_text struct text url = text_new(LIMIT_PATH);
     auto_text struct text text = text_new(LIMIT_API_BODY);
-    const char *host = strstr(order->api_url, "://");
-    host = host != NULL ? host + 3 : order->api_url;
-    text_add_bytes(&url, order->api_url, (size_t)(host - order->api_url) + strcspn(host, "/"));
-    text_add(&url, order->path);
+    (void)url_with_path(&url, order->api_url, order->path);
     if (order->body != NULL)
         json_write(&text, order->body);
     static const char *const headers[] = { "Content-Type: application/json", NULL };

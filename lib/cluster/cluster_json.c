@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/url.h"
 
 static const char *text_of(const json_t *object, const char *key)
 {
@@ -14,17 +15,12 @@ static const char *text_of(const json_t *object, const char *key)
 /* "postgres://host:port/db", "postgres://[::1]:port/db" */
 static void add_address(json_t *entry, const char *conn_url)
 {
-    const char *host = strstr(conn_url, "://");
-    if (host == NULL)
+    struct url url;
+    if (!url_parse(conn_url, &url))
         return;
-    host += 3;
-    bool bracket = *host == '[';
-    host += bracket ? 1 : 0;
-    size_t len = strcspn(host, bracket ? "]" : ":/");
-    json_object_set_new(entry, "host", json_stringn(host, len));
-    const char *colon = host + len + (bracket && host[len] == ']' ? 1 : 0);
-    if (*colon == ':')
-        json_object_set_new(entry, "port", json_integer(strtol(colon + 1, NULL, 10)));
+    json_object_set_new(entry, "host", json_string(url.host));
+    if (url.port != 0)
+        json_object_set_new(entry, "port", json_integer(url.port));
 }
 
 static const char *role_of(const struct cluster_facts *facts, const char *name)

@@ -3,6 +3,7 @@
 
 #include "base/clean.h"
 #include "base/mem.h"
+#include "base/url.h"
 #include "config_etcd.h"
 
 /* ---- managed members ---------------------------------------------------------------- */
@@ -110,7 +111,7 @@ static enum err_code add_host(struct config_etcd *etcd, const char *host, struct
     struct text endpoint = text_new(LIMIT_URL - 1);
     char name[LIMIT_URL];
     int port;
-    if (strstr(host, "://") != NULL) {
+    if (url_has_scheme(host)) {
         text_add(&endpoint, host);
     } else if (!config_split_address(host, 2379, name, &port)) {
         return err_set(err, ERR_INVALID, "etcd3: expected host:port, not %s", host);

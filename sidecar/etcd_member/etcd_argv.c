@@ -1,6 +1,5 @@
 #include "sidecar/etcd_member/etcd_argv.h"
 
-#include <arpa/inet.h>
 #include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -9,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/url.h"
 
 enum {
     QUICK_TTL_MS = 6000, /* part 3: below it, elections must be quicker too */
@@ -24,44 +24,17 @@ const struct config_member *etcd_argv_self(const struct config_managed_etcd *man
     return NULL;
 }
 
-/* "scheme://host:port" and more; false when it is not that. */
-static bool split_url(const char *url, size_t *ret_host, size_t *ret_host_len)
-{
-    const char *host = strstr(url, "://");
-    if (host == NULL)
-        return false;
-    host += strlen("://");
-    const char *end = host[0] == '[' ? strchr(host, ']') : NULL;
-    end = end != NULL ? end + 1 : host + strcspn(host, ":/");
-    *ret_host = (size_t)(host - url);
-    *ret_host_len = (size_t)(end - host);
-    return true;
-}
-
-static bool is_address(const char *host, size_t len)
-{
-    char name[LIMIT_URL];
-    struct in_addr v4;
-    bool v6 = len > 2 && host[0] == '[';
-    if (v6 || len == 0 || len >= sizeof(name))
-        return v6;
-    memcpy(name, host, len);
-    name[len] = '\0';
-    return inet_pton(AF_INET, name, &v4) == 1;
-}
-
 /* Go takes an unspecified address, of whichever family, for both of them, and for the one that there is
  * where the kernel has only one: on nodes without IPv6 this listens, and [::] would not. */
 void etcd_listen_url(const char *url, char ret_listen[LIMIT_URL])
 {
-    size_t host = 0;
-    size_t len = 0;
-    if (!split_url(url, &host, &len) || is_address(url + host, len)) {
+    struct url parts;
+    if (!url_parse(url, &parts) || strchr(parts.host, ':') != NULL || text_is_address(parts.host))
         (void)text_copy(ret_listen, LIMIT_URL, url);
-        return;
-    }
-    const char *rest = url + host + len;
-    (void)snprintf(ret_listen, LIMIT_URL, "%.*s0.0.0.0%s", (int)host, url, rest);
+    else if (parts.port != 0)
+        (void)snprintf(ret_listen, LIMIT_URL, "%s://0.0.0.0:%d", parts.scheme, parts.port);
+    else
+        (void)snprintf(ret_listen, LIMIT_URL, "%s://0.0.0.0", parts.scheme);
 }
 
 __attribute__((format(printf, 2, 3))) static void add(struct etcd_argv *argv, const char *format,

@@ -15,7 +15,7 @@ static void check_entry(const struct sync_state *sync, const char *member, const
     auto_json json_t *value = json_loads(member, 0, NULL);
     ck_assert_ptr_nonnull(value);
     auto_json json_t *entry = cluster_member_json(&facts, "b", value);
-    ck_assert_str_eq(json_string_value(json_object_get(entry, key)), expected);
+    ck_assert_pstr_eq(json_string_value(json_object_get(entry, key)), expected);
 }
 
 static void check_written(const json_t *json, const char *expected)
@@ -25,12 +25,12 @@ static void check_written(const json_t *json, const char *expected)
     ck_assert_str_eq(text_str(&text), expected);
 }
 
-/* Clients connect to this host: it is found without a port behind it, and in a URL that was cut. */
+/* Clients connect to this host: it is found without a port behind it. A URL that was cut has none. */
 START_TEST(host_without_port)
 {
     check_entry(NULL, "{\"conn_url\":\"postgres://10.0.0.2/postgres\"}", "host", "10.0.0.2");
     check_entry(NULL, "{\"conn_url\":\"postgres://[fd00::3]/postgres\"}", "host", "fd00::3");
-    check_entry(NULL, "{\"conn_url\":\"postgres://[fd00::3\"}", "host", "fd00::3");
+    check_entry(NULL, "{\"conn_url\":\"postgres://[fd00::3\"}", "host", NULL);
 }
 END_TEST
 

@@ -1,0 +1,24 @@
+#pragma once
+/* URLs of members and etcd endpoints, parsed by libcurl. Any scheme is accepted. These functions
+ * allocate, so core/ and the guard cannot call them. */
+#include <stdbool.h>
+
+#include "base/limits.h"
+#include "base/text.h"
+
+struct url {
+    char scheme[LIMIT_NAME];
+    char host[LIMIT_URL]; /* an IPv6 address has no brackets and keeps its zone: "fe80::1%eth0" */
+    int port;             /* 0: the URL has none */
+};
+
+/* Tells "http://h:2379" from "h:2379". The URL may still be malformed. */
+bool url_has_scheme(const char *text);
+
+/* False unless `text` is a well-formed URL with a scheme, a host and, if any, a port above 0. */
+bool url_parse(const char *text, struct url *ret_url);
+
+/* Appends `base` with `path` in place of its path, query and fragment; a base without a scheme gets
+ * "http". `path` starts with a slash and is not encoded. False if the result does not fit, or if `base`
+ * is malformed: then nothing is appended, and a request to the empty URL fails. */
+bool url_with_path(struct text *to, const char *base, const char *path);
