@@ -147,7 +147,7 @@ static bool must_wait(const struct sidecar *sidecar)
 static void note_decision(struct sidecar *sidecar)
 {
     const struct decision *decision = &sidecar->decision;
-    for (size_t i = 0; i < SIDECAR_RULES_MAX && decide_rule_name(i) != NULL; i++)
+    for (size_t i = 0; decide_rule_name(i) != NULL; i++)
         if (decide_rule_name(i) == decision->rule)
             sidecar->rule_counts[i]++;
     bool same_rule = strcmp(sidecar->last_rule, decision->rule) == 0;

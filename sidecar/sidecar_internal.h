@@ -32,7 +32,6 @@ enum {
     SIDECAR_BUSY_MS = 100,    /* at least so often while something is going on */
     SIDECAR_CALM_MS = 1000,   /* so often always, … */
     SIDECAR_SLACK_MS = 350,   /* … or so much later, when something else wakes us */
-    SIDECAR_RULES_MAX = 64,
     SIDECAR_RETRY_MS = 100, /* after a plan that failed; doubles up to … */
     SIDECAR_RETRY_MAX_MS = 5000,
 };
@@ -102,7 +101,7 @@ struct sidecar {
     char last_rule[LIMIT_NAME];
     char last_reason[LIMIT_REASON];
     bool last_said; /* false: it had to wait for the plan that ran */
-    uint64_t rule_counts[SIDECAR_RULES_MAX];
+    uint64_t rule_counts[DECIDE_RULES_MAX];
     bool stopping; /* SIGTERM with guards of our own */
     int exit_status;
     struct mono refuses_since; /* this member must not lead though nobody else does; 0: no */

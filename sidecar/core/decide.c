@@ -68,6 +68,7 @@ static const struct {
 };
 
 enum { N_RULES = sizeof(rules) / sizeof(rules[0]) };
+_Static_assert((int)N_RULES <= (int)DECIDE_RULES_MAX, "raise DECIDE_RULES_MAX");
 
 #define ACTION_NAME(name, text) [ACT_##name] = (text),
 static const char *const action_names[] = { ACTIONS(ACTION_NAME) };

@@ -66,6 +66,8 @@ void decision_defer(struct decision *decision, enum action running);
 
 const char *action_name(enum action action);
 
+enum { DECIDE_RULES_MAX = 64 }; /* the size of tables indexed by rule */
+
 /* The rules in their order, for --print-rules; NULL past the end. */
 const char *decide_rule_name(size_t index);
 
