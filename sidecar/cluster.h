@@ -13,22 +13,11 @@
 #include "base/err.h"
 #include "base/instant.h"
 #include "loop/loop.h"
+#include "sidecar/core/record.h"
 #include "sidecar/core/view.h"
 
 struct cluster;
 struct etcd;
-
-/* S6: what our volume remembers of this store: its id and the highest revision at which /sync was
- * seen. Asked in every cluster_fill, so it must answer from memory; a higher revision is to be
- * brought to the disk (fsync) beside the loop, and SAME is said once it is there. `sync_revision`:
- * /sync's mod_revision; where /sync does not exist, the revision at which that was seen. */
-enum cluster_memory {
-    CLUSTER_SAME,
-    CLUSTER_RECORDING, /* not on the disk yet: `same_cluster` is false, but for who leads already */
-    CLUSTER_OTHER,     /* another id or a lower revision */
-};
-typedef enum cluster_memory cluster_remember_fn(void *arg, uint64_t cluster_id,
-                                                int64_t sync_revision);
 
 struct cluster_spec {
     struct loop *loop;
@@ -36,9 +25,8 @@ struct cluster_spec {
     const char *prefix; /* "/service/demo/"; copied */
     const char *self;   /* copied */
     int64_t ttl_ms;
-    cluster_remember_fn *remember; /* NULL: nothing is remembered (witness), always the same */
     loop_fn *changed; /* something in the table or in its reachability is new; from the loop */
-    void *arg;        /* of both */
+    void *arg;
 };
 
 /* Begins to read at once. */
@@ -49,6 +37,8 @@ void cluster_set_ttl(struct cluster *cluster, int64_t ttl_ms);
 /* The store's part of the view, all of it but what peers answered (observe/peers.h). Asks in
  * passing whether the lease of an unmarked holder record still lives (L7), at most every 500 ms. */
 void cluster_fill(struct cluster *cluster, struct mono now, struct store_view *ret_view);
+/* S6: what the machine compares with the state file. Meaningful once the view is `loaded`. */
+struct store_identity cluster_identity(const struct cluster *cluster);
 
 /* One key, its name without the prefix ("config", "members/a"). Borrowed until the loop goes on. */
 struct cluster_key {

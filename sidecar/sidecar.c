@@ -1,22 +1,19 @@
 /* The cycle. */
 #include "sidecar/sidecar.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "sidecar/core/give_way.h"
-#include "sidecar/core/sync.h"
 #include "sidecar/sidecar_failsafe.h"
 #include "sidecar/sidecar_internal.h"
 
 void sidecar_stale(void *arg)
 {
     struct sidecar *sidecar = arg;
-    struct mono due = mono_add(sidecar->cycled_at, SIDECAR_PACE_MS);
+    struct mono due = mono_add(sidecar->cycled_at, CYCLE_PACE_MS);
     source_arm_at(sidecar->pace, mono_max(due, loop_now(sidecar->loop)));
 }
 
@@ -36,21 +33,6 @@ static void fill_survey(const struct sidecar *sidecar, struct store_view *store)
     const struct etcd_member_status *status = etcd_member_status(sidecar->etcd_member);
     (void)text_copy(store->with_data, LIMIT_NAME, status->with_data);
     (void)text_copy(store->unsaid, LIMIT_NAME, status->unsaid);
-}
-
-/* A5: a gap between cycles, or a wall clock that jumped against the monotonic one. */
-static bool clear_head(struct sidecar *sidecar, struct mono now)
-{
-    int64_t offset_ms = clock_wall().ms - now.ms;
-    int64_t gap_ms = mono_diff(now, sidecar->cycled_at);
-    bool jumped = llabs(offset_ms - sidecar->wall_offset_ms) > 1000;
-    bool slept = sidecar->cycled_at.ms != 0 && gap_ms > 3 * SIDECAR_CALM_MS;
-    sidecar->wall_offset_ms = offset_ms;
-    if (slept)
-        log_warn("cycle: the control loop did not run for %lld ms; this process or its node was "
-                 "stalled or suspended",
-                 (long long)gap_ms);
-    return !jumped && !slept;
 }
 
 static void fill_guard(const struct sidecar *sidecar, struct guard_view *guard)
@@ -74,15 +56,11 @@ static void observe(struct sidecar *sidecar)
 {
     struct view *view = sidecar->view;
     view->now = loop_now(sidecar->loop);
-    view->clear_head = clear_head(sidecar, view->now);
     (void)text_copy(view->self, LIMIT_NAME, sidecar->config->name);
     view->tags = sidecar->tags;
     if (sidecar_follows_elsewhere(sidecar->settings))
         tags_forbid_failover(&view->tags);
     view->policy = sidecar_policy(sidecar);
-    view->accept_restored = sidecar->remembrance.accepted;
-    view->orders = sidecar->orders;
-    view->memory = sidecar->memory;
     cluster_fill(sidecar->cluster, view->now, &view->store);
     fill_survey(sidecar, &view->store);
     view->store.failsafe_committed = publish_failsafe_committed(sidecar->publish);
@@ -93,66 +71,17 @@ static void observe(struct sidecar *sidecar)
     postgres_fill(sidecar->postgres, view);
 }
 
-/* Who was to be cloned from a leader that is no more leads now. Later, a standby again, it must not give
- * up its data for that order. */
-static void drop_reinit(struct sidecar *sidecar)
-{
-    struct view *view = sidecar->view;
-    if (!sidecar->orders.reinit || !view->lease.owns_key)
-        return;
-    log_warn("reinit: request canceled because this member is now the leader");
-    sidecar->orders.reinit = view->orders.reinit = false;
-}
-
-/* The next start is not the one that was meant. */
-static void drop_start_timeout(struct sidecar *sidecar)
-{
-    if (!sidecar->orders.restart && sidecar->view->pg.state == PG_UP)
-        sidecar->orders.start_timeout_ms = 0;
-}
-
-/* An order to make this etcd's cluster ends with there being one. */
-static void drop_claim(struct sidecar *sidecar)
-{
-    if (sidecar->view->store.initialize != 0)
-        sidecar->orders.claim = sidecar->view->orders.claim = false;
-}
-
-static void forget_former_leader(struct sidecar *sidecar)
-{
-    const struct view *view = sidecar->view;
-    if (view->store.leader_create_revision == sidecar->leader_seen)
-        return;
-    sidecar->leader_seen = view->store.leader_create_revision;
-    memory_forget_leader(&sidecar->memory);
-    sidecar->view->memory = sidecar->memory;
-}
-
-static void learn_from_clone(struct sidecar *sidecar)
-{
-    if (sidecar->view->pg.streaming)
-        sidecar->memory.clone_unproven = sidecar->view->memory.clone_unproven = false;
-}
-
 /* --- decide --- */
-
-/* A plan runs, and what was decided is no reason to drop it. */
-static bool must_wait(const struct sidecar *sidecar)
-{
-    const struct plan *running = runner_plan(sidecar->runner);
-    return running != NULL && !plan_gives_way(running->action, runner_step(sidecar->runner)->kind,
-                                              sidecar->decision.action);
-}
 
 static void note_decision(struct sidecar *sidecar)
 {
-    const struct decision *decision = &sidecar->decision;
+    const struct decision *decision = &sidecar->machine.decision;
     for (size_t i = 0; decide_rule_name(i) != NULL; i++)
         if (decide_rule_name(i) == decision->rule)
             sidecar->rule_counts[i]++;
     bool same_rule = strcmp(sidecar->last_rule, decision->rule) == 0;
     /* What must wait for the plan that runs is no news before that has ended. */
-    bool waits = must_wait(sidecar);
+    bool waits = machine_defers_decision(&sidecar->machine);
     bool due = !sidecar->last_said && !waits;
     if (same_rule && strcmp(sidecar->last_reason, decision->reason) == 0 && !due)
         return;
@@ -168,151 +97,60 @@ static void note_decision(struct sidecar *sidecar)
     (void)text_copy(sidecar->last_rule, sizeof(sidecar->last_rule), decision->rule);
 }
 
-/* --- act --- */
-
-static bool presses(enum action action)
+static void decide_on_view(struct sidecar *sidecar)
 {
-    return action == ACT_FENCE || action == ACT_DEMOTE || action == ACT_TAKE ||
-           action == ACT_PROMOTE || action == ACT_RELEASE;
+    const struct machine_event event = {
+        MACHINE_OBSERVED,
+        .observed = { .wall_offset_ms = clock_wall().ms - sidecar->view->now.ms,
+                      .store = cluster_identity(sidecar->cluster),
+                      .guard = sidecar_guard_facts(sidecar) },
+    };
+    sidecar_send(sidecar, &event);
+    lease_keeper_suspend(sidecar->keeper, sidecar->machine.guard.suspended);
+    note_decision(sidecar);
+    view_ring_add(sidecar->views, sidecar->view, &sidecar->machine.decision);
 }
 
-static void back_off(struct sidecar *sidecar, enum action action)
-{
-    struct retry *retry = &sidecar->retry;
-    int64_t pause_ms = SIDECAR_RETRY_MS;
-    if (retry->action == action && retry->pause_ms > 0)
-        pause_ms = retry->pause_ms * 2;
-    int64_t most_ms = presses(action) ? SIDECAR_RETRY_MS : SIDECAR_RETRY_MAX_MS;
-    if (pause_ms > most_ms)
-        pause_ms = most_ms;
-    *retry = (struct retry){ action, pause_ms, mono_add(sidecar->view->now, pause_ms) };
-}
+/* --- effects --- */
 
-static bool must_pause(const struct sidecar *sidecar, enum action action)
+static void announce_plan(struct sidecar *sidecar)
 {
-    return sidecar->retry.action == action && mono_before(sidecar->view->now, sidecar->retry.at);
-}
-
-/* A server that is down is restarted by its start. */
-static bool restarts(enum action action)
-{
-    return action == ACT_RESTART || action == ACT_START_PRIMARY || action == ACT_START_STANDBY;
-}
-
-static void clear_orders(struct sidecar *sidecar, const struct runner_end *end)
-{
-    if (restarts(end->action) && !end->dropped)
-        sidecar->orders.restart = false;
-    if (end->action == ACT_RELOAD && end->completed)
-        sidecar->orders.reload = false;
-    if (end->action == ACT_RECLONE && end->completed)
-        sidecar->orders.reinit = false;
-}
-
-static void learn_from_rewind(struct sidecar *sidecar, const struct runner_end *end)
-{
-    if (end->action != ACT_REWIND || end->dropped)
-        return;
-    sidecar->memory.rewind_checked = end->completed;
-    /* A leader that went away says nothing of our data: again, after a pause. (Where pg_rewind had begun to
-     * change them, their mark says so: pg.rewinding.) */
-    sidecar->memory.rewind_failed =
-        !end->completed && end->step.kind == STEP_REWIND && end->code != ERR_UNREACHABLE;
-}
-
-static void log_plan_end(const struct sidecar *sidecar, const struct runner_end *end)
-{
-    int took = (int)mono_diff(sidecar->view->now, sidecar->plan_began);
-    struct log_fields fields = { .action = action_name(end->action), .outcome = "completed" };
-    if (end->completed) {
-        log_with(LOG_LEVEL_INFO, fields, "plan: %s completed in %d ms", fields.action, took);
-        return;
-    }
-    fields.step = step_name(end->step.kind);
-    fields.outcome = end->dropped ? "interrupted" : "failed";
-    log_with(end->dropped ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, fields,
-             "plan: %s %s at \"%s\" after %d ms: %s", fields.action, fields.outcome, fields.step,
-             took, end->why);
-}
-
-static void plan_ended(struct sidecar *sidecar, const struct runner_end *end)
-{
-    log_plan_end(sidecar, end);
-    if (end->completed)
-        sidecar->retry = (struct retry){ .action = ACT_WAIT };
-    else if (!end->dropped)
-        back_off(sidecar, end->action);
-    clear_orders(sidecar, end);
-    learn_from_rewind(sidecar, end);
-    if (end->action == ACT_SYNC_GROW)
-        sync_note_growth(&sidecar->memory, sidecar->view, &end->step, end->completed);
-    if ((end->action == ACT_CLONE || end->action == ACT_RECLONE) && end->completed)
-        sidecar->memory.clone_unproven = true;
-    if ((end->action == ACT_TAKE || end->action == ACT_PROMOTE) && end->completed)
-        sidecar->memory.promoted_at = sidecar->view->now;
-    if (end->action == ACT_STOPPED && end->completed)
-        sidecar->memory.handed_over = true;
-    if (!sidecar->view->guard.stop_requested)
-        publish_ask_out(sidecar->publish, false);
-    sidecar_urgent(sidecar);
-}
-
-static void start_plan(struct sidecar *sidecar)
-{
-    const struct decision *decision = &sidecar->decision;
-    if (decision->action == ACT_WAIT || must_pause(sidecar, decision->action))
-        return;
-    struct plan plan = plan_make(sidecar->view, decision);
-    if (plan.n == 0)
-        return;
+    const struct decision *decision = &sidecar->machine.decision;
     if (decision->accepts_loss)
         publish_event(sidecar->publish, "accepted-loss", decision->reason);
     if (decision->action == ACT_BYPASS_ARCHIVE)
         log_warn("%s; restarting PostgreSQL without it. Check the archive", decision->reason);
-    sidecar->plan_began = sidecar->view->now;
-    runner_start(sidecar->runner, &plan, sidecar->view);
 }
 
-/* Does the plan wait for what a standby has received, or will it in a moment? The standby looks at its
- * position for who asks (sidecar_api.c). */
-static bool hands_over(const struct sidecar *sidecar)
+void sidecar_send(void *arg, const struct machine_event *event)
 {
-    const struct plan *plan = runner_plan(sidecar->runner);
-    if (plan == NULL || plan->action != ACT_HANDOVER)
-        return false;
-    enum step_kind kind = runner_step(sidecar->runner)->kind;
-    return kind == STEP_STOP_FAST || kind == STEP_KILL_TREE || kind == STEP_AWAIT_RECEIVED;
-}
-
-static void act(struct sidecar *sidecar)
-{
-    struct runner_end end;
-    if (runner_plan(sidecar->runner) != NULL && !must_wait(sidecar)) {
-        runner_drop(sidecar->runner, &end);
-        plan_ended(sidecar, &end);
-    }
-    if (runner_plan(sidecar->runner) == NULL)
-        start_plan(sidecar);
-    else if (runner_cycle(sidecar->runner, sidecar->view, &end))
-        plan_ended(sidecar, &end);
-    if (hands_over(sidecar))
-        peers_ask(sidecar->peers, &sidecar->view->store, SIDECAR_HANDOVER_MS);
-    else if (sidecar->decision.ask_peers)
-        peers_ask(sidecar->peers, &sidecar->view->store, 500);
+    struct sidecar *sidecar = arg;
+    const struct effects effects = machine_step(&sidecar->machine, event);
+    if (effects.stalled_ms != 0)
+        log_warn("cycle: the control loop did not run for %lld ms; this process or its node was "
+                 "stalled or suspended",
+                 (long long)effects.stalled_ms);
+    if (effects.guard_silent)
+        sidecar_guard_warn_silent(sidecar);
+    if (effects.replace_guard)
+        sidecar_guard_replace(sidecar);
+    if (effects.write_record)
+        sidecar_write_memory(sidecar);
+    if (effects.reinit_canceled)
+        log_warn("reinit: request canceled because this member is now the leader");
+    runner_end_step(sidecar->runner, &effects);
+    if (effects.withdraw_nosync)
+        publish_ask_out(sidecar->publish, false);
+    if (effects.plan_began)
+        announce_plan(sidecar);
+    runner_start_step(sidecar->runner, &effects);
+    if (effects.ask_peers_ms != 0)
+        peers_ask(sidecar->peers, &sidecar->view->store, effects.ask_peers_ms);
+    if (effects.cycle_now)
+        sidecar_urgent(sidecar);
 }
 
 /* --- the cycle --- */
-
-static bool is_busy(const struct sidecar *sidecar)
-{
-    const struct view *view = sidecar->view;
-    return runner_plan(sidecar->runner) != NULL || view->pg.waiters > 0 ||
-           !view->store.leader_exists || view->guard.stop_requested ||
-           sidecar->retry.action != ACT_WAIT || view->pg.state == PG_STARTING ||
-           (sidecar->guard_care.silent_since.ms != MONO_NEVER.ms &&
-            !sidecar->guard_care.wordless) ||
-           view->pg.state == PG_STOPPING;
-}
 
 /* Part 3: the primary's node should not host the raft leader. Moving it drops what is proposed in that
  * moment, so it waits until no plan (a promotion) is under way. */
@@ -322,29 +160,16 @@ static void tell_etcd_member(const struct sidecar *sidecar)
     if (sidecar->etcd_member == NULL)
         return;
     bool fresh = lease_left_ms(&view->lease, view->now) > view->policy.ttl_ms / 2;
-    bool calm =
-        view_is_primary(view) && view->pg.state == PG_UP && runner_plan(sidecar->runner) == NULL;
+    bool calm = view_is_primary(view) && view->pg.state == PG_UP && !sidecar->machine.run.running;
     etcd_member_leader_is(sidecar->etcd_member, view->store.leader_exists ? view->store.leader : "",
                           fresh && calm);
 }
 
-/* The next look: soon while something is going on, and in time for L2. */
-static void plan_next_cycle(struct sidecar *sidecar)
+static void arm_next_cycle(struct sidecar *sidecar)
 {
-    const struct view *view = sidecar->view;
-    bool busy = is_busy(sidecar);
-    postgres_set_busy(sidecar->postgres, busy);
-    int64_t in_ms = hands_over(sidecar) ? SIDECAR_HANDOVER_MS
-                    : busy              ? SIDECAR_BUSY_MS
-                                        : SIDECAR_CALM_MS;
-    int64_t slack_ms = in_ms == SIDECAR_CALM_MS ? SIDECAR_SLACK_MS : 0;
-    int64_t left_ms = lease_left_ms(&view->lease, view->now);
-    int64_t demote_ms = lease_demote_ms(&view->lease, view->policy.cpu_limited);
-    if (view_is_primary(view) && left_ms >= demote_ms && left_ms - demote_ms < in_ms + slack_ms) {
-        in_ms = left_ms - demote_ms + 1;
-        slack_ms = 0;
-    }
-    source_arm_loosely(sidecar->pace, in_ms, slack_ms);
+    struct pace pace = machine_pace(&sidecar->machine);
+    postgres_set_busy(sidecar->postgres, pace.busy);
+    source_arm_loosely(sidecar->pace, pace.in_ms, pace.slack_ms);
 }
 
 /* L7: "a second connection fences the first". */
@@ -360,7 +185,7 @@ static bool fenced(struct sidecar *sidecar)
 
 static void end_when_stopped(struct sidecar *sidecar)
 {
-    if (!sidecar->memory.handed_over || !sidecar->stopping)
+    if (!sidecar->view->memory.handed_over || !sidecar->stopping)
         return;
     if (sidecar->etcd_member == NULL || etcd_member_stop(sidecar->etcd_member))
         loop_stop(sidecar->loop);
@@ -374,16 +199,15 @@ static void cycle_of_witness(struct sidecar *sidecar)
     view->policy = sidecar_policy(sidecar);
     cluster_fill(sidecar->cluster, view->now, &view->store);
     view->lease = *lease_keeper_lease(sidecar->keeper);
-    sidecar->decision = (struct decision){ .action = ACT_WAIT, .rule = "witness" };
-    (void)snprintf(sidecar->decision.reason, LIMIT_REASON,
-                   "witness: votes in etcd and does not run PostgreSQL");
+    sidecar_send(sidecar, &(struct machine_event){ .kind = MACHINE_WITNESSED });
+    view_ring_add(sidecar->views, view, &sidecar->machine.decision);
     sidecar_publish(sidecar);
     sidecar_api_fill(sidecar);
     if (sidecar->stopping &&
         (sidecar->etcd_member == NULL || etcd_member_stop(sidecar->etcd_member)))
         loop_stop(sidecar->loop);
-    source_arm_loosely(sidecar->pace, sidecar->stopping ? SIDECAR_BUSY_MS : SIDECAR_CALM_MS,
-                       sidecar->stopping ? 0 : SIDECAR_SLACK_MS);
+    source_arm_loosely(sidecar->pace, sidecar->stopping ? CYCLE_BUSY_MS : CYCLE_CALM_MS,
+                       sidecar->stopping ? 0 : CYCLE_SLACK_MS);
 }
 
 void sidecar_cycle(void *arg)
@@ -397,24 +221,16 @@ void sidecar_cycle(void *arg)
     if (sidecar->options.witness) {
         cycle_of_witness(sidecar);
     } else {
-        sidecar_guard_mend(sidecar);
+        sidecar_guard_look(sidecar);
         observe(sidecar);
-        sidecar_remember_members(sidecar);
-        forget_former_leader(sidecar);
-        drop_reinit(sidecar);
-        learn_from_clone(sidecar);
-        drop_claim(sidecar);
-        drop_start_timeout(sidecar);
-        sidecar->decision = decide(sidecar->view);
-        if (must_wait(sidecar))
-            decision_defer(&sidecar->decision, runner_plan(sidecar->runner)->action);
-        note_decision(sidecar);
+        decide_on_view(sidecar);
         sidecar_publish(sidecar);
-        act(sidecar);
+        sidecar_send(sidecar, &(struct machine_event){ .kind = MACHINE_PLAN });
+        sidecar_send(sidecar, &(struct machine_event){ .kind = MACHINE_ACT });
         sidecar_failsafe_cycle(sidecar);
         sidecar_api_fill(sidecar);
         tell_etcd_member(sidecar);
-        plan_next_cycle(sidecar);
+        arm_next_cycle(sidecar);
         end_when_stopped(sidecar);
     }
     sidecar->cycled_at = began;

@@ -87,7 +87,8 @@ static void new_controls(struct sidecar *sidecar)
         return;
     sidecar->control_local = control_local_new(&(struct control_local_spec){
         .loop = sidecar->loop,
-        .orders = &sidecar->orders,
+        .orders = &sidecar->view->orders,
+        .send = sidecar_send,
         .state = sidecar_api_newest,
         .state_arg = sidecar,
         .changed = sidecar_urgent,
@@ -308,9 +309,9 @@ static bool is_upkeep(enum action action)
 
 static void fill_plan(const struct sidecar *sidecar, struct api_state *state)
 {
-    const struct plan *plan = sidecar->runner != NULL ? runner_plan(sidecar->runner) : NULL;
+    const struct plan *plan = run_plan(&sidecar->machine.run);
     state->running = plan != NULL && !is_upkeep(plan->action) ? action_name(plan->action) : NULL;
-    state->running_step = plan != NULL ? step_name(runner_step(sidecar->runner)->kind) : NULL;
+    state->running_step = plan != NULL ? step_name(run_step(&sidecar->machine.run)->kind) : NULL;
 }
 
 /* Texts that are borrowed until the loop goes on: the watch may have freed them since the last cycle. */
@@ -339,9 +340,8 @@ void sidecar_api_fill(struct sidecar *sidecar)
     struct api_snapshot *shot = sidecar->snapshot;
     struct api_state *state = &shot->state;
     state->view = sidecar->view;
-    state->decision = &sidecar->decision;
+    state->decision = &sidecar->machine.decision;
     state->lease = lease_keeper_lease(sidecar->keeper);
-    view_ring_add(sidecar->views, sidecar->view, &sidecar->decision);
     if (sidecar->postgres != NULL)
         fill_postgres(sidecar, shot);
     state->failsafe_active = !sidecar->options.witness && sidecar_failsafe_active(sidecar);

@@ -123,7 +123,6 @@ static void build_store(struct sidecar *sidecar)
         .prefix = config->prefix,
         .self = config->name,
         .ttl_ms = ttl_ms,
-        .remember = witness ? NULL : sidecar_remember,
         .changed = sidecar_urgent,
         .arg = sidecar,
     });
@@ -168,10 +167,10 @@ static void build_postgres(struct sidecar *sidecar)
     });
     sidecar->steps_postgres = steps_postgres_new(sidecar->postgres);
     sidecar->runner = runner_new(&(struct runner_spec){
-        .loop = sidecar->loop,
+        .machine = &sidecar->machine,
         .store = sidecar->steps_store,
         .postgres = sidecar->steps_postgres,
-        .changed = sidecar_urgent,
+        .send = sidecar_send,
         .arg = sidecar,
     });
     sidecar->peers = peers_new(&(struct peers_spec){
@@ -187,7 +186,6 @@ static void build_postgres(struct sidecar *sidecar)
 
 static void build_failsafe(struct sidecar *sidecar)
 {
-    sidecar->memory.started_at = clock_mono();
     sidecar->failsafe = failsafe_round_new(&(struct failsafe_round_spec){
         .loop = sidecar->loop,
         .http = sidecar->http,
@@ -248,8 +246,8 @@ enum err_code sidecar_new(struct loop *loop, const struct sidecar_options *optio
     sidecar->options = *options;
     sidecar->config = config;
     sidecar->view = mem_struct(struct view);
-    sidecar->wall_offset_ms = clock_wall().ms - clock_mono().ms;
-    sidecar->decision = (struct decision){ .action = ACT_WAIT, .rule = "starting" };
+    struct mono now = clock_mono();
+    machine_init(&sidecar->machine, sidecar->view, now, clock_wall().ms - now.ms);
     sidecar->pace = loop_timer(loop, sidecar_cycle, sidecar);
     sidecar->urgent = loop_defer(loop, sidecar_cycle, sidecar);
     enum err_code code = build(sidecar, err);
@@ -289,7 +287,7 @@ struct sidecar *sidecar_free(struct sidecar *sidecar)
     http_free(sidecar->http);
     http_tls_free(sidecar->etcd_tls);
     http_tls_free(sidecar->peer_tls);
-    state_file_free(sidecar->remembrance.file);
+    state_file_free(sidecar->state_file);
     settings_free(sidecar->settings);
     config_free(sidecar->config);
     config_free(sidecar->former_config);

@@ -117,13 +117,12 @@ static void read_ask(const json_t *body, struct failsafe_ask *ask)
 static void accept(struct sidecar *sidecar, const struct failsafe_ask *ask,
                    struct api_pending *pending)
 {
-    struct memory *memory = &sidecar->memory;
     struct mono now = clock_mono(); /* not the loop's: the asker counts from before this */
-    if (!mono_before(now, memory->promised_until))
+    if (!mono_before(now, sidecar->view->memory.promised_until))
         log_warn("failsafe: acknowledged %s as primary without etcd; not joining the leader "
                  "race for one ttl",
                  ask->name);
-    failsafe_promise(memory, now, ask, sidecar->view->policy.ttl_ms);
+    sidecar_send(sidecar, &(struct machine_event){ MACHINE_PROMISED, .promised = { now, ask } });
     char lsn[32];
     (void)snprintf(lsn, sizeof(lsn), "%llu", (unsigned long long)sidecar->view->pg.position);
     if (sidecar->view->pg.position == LSN_NONE)
@@ -138,10 +137,9 @@ void sidecar_answer_failsafe(void *arg, const struct api_order *order, struct ap
     struct failsafe_ask ask;
     char why[LIMIT_REASON];
     read_ask(order->body, &ask);
-    const struct plan *plan = runner_plan(sidecar->runner);
     sidecar->view->now = clock_mono();
     sidecar->view->lease = *lease_keeper_lease(sidecar->keeper);
-    switch (failsafe_judge(sidecar->view, plan != NULL ? plan->action : ACT_WAIT, &ask, why)) {
+    switch (failsafe_judge(sidecar->view, run_action(&sidecar->machine.run), &ask, why)) {
     case FAILSAFE_ACCEPTED:
         accept(sidecar, &ask, pending);
         return;
@@ -159,7 +157,7 @@ bool sidecar_failsafe_active(const struct sidecar *sidecar)
 {
     const struct lease *lease = lease_keeper_lease(sidecar->keeper);
     struct mono now = loop_now(sidecar->loop);
-    if (mono_before(now, sidecar->memory.promised_until))
+    if (mono_before(now, sidecar->view->memory.promised_until))
         return true;
     return lease->held_once && lease_by_promise(lease) && lease_holds(lease, now);
 }

@@ -15,7 +15,6 @@
 
 enum {
     TREE_GONE_MS = 30000,
-    WORDLESS_MS = 500, /* a tree that is killed is gone sooner */
     SEEK_MS = 500,
     SEEK_PAUSE_MS = 5,
 };
@@ -129,44 +128,32 @@ static void look_for_tree(struct sidecar *sidecar, const struct guard_status *st
     care->job = loop_work(sidecar->loop, seek_tree, seek_done, NULL, sidecar);
 }
 
-/* G1: "without that word (frozen, D state) renewal stops and the lease runs out". The guard's deadline ends
- * before it does. The word is missing for long where a disk hangs and what was killed does not end. */
-static bool is_wordless(struct sidecar *sidecar, const struct guard_status *status)
+void sidecar_guard_look(struct sidecar *sidecar)
 {
-    const struct lease *lease = lease_keeper_lease(sidecar->keeper);
-    bool silent = lease->owns_key && !lease->lifted && !status->gone &&
-                  (!status->connected || status->child == GUARD_CHILD_DYING);
-    struct guard_care *care = &sidecar->guard_care;
-    struct mono now = loop_now(sidecar->loop);
-    if (!silent)
-        care->silent_since = MONO_NEVER;
-    else if (mono_before(now, care->silent_since))
-        care->silent_since = now;
-    bool wordless = silent && mono_diff(now, care->silent_since) > WORDLESS_MS;
-    if (wordless && !care->wordless)
-        log_warn("guard: %s; suspending lease renewal until the guard confirms that PostgreSQL "
-                 "has exited",
-                 status->connected ? "PostgreSQL processes have not exited after SIGKILL"
-                                   : "the guard is not responding");
-    care->wordless = wordless;
-    return wordless;
+    if (sidecar->config->postgres_socket != NULL)
+        look_for_tree(sidecar, guard_client_status(sidecar->guard));
 }
 
-/* "After a lost guard the sidecar itself kills the whole tree and counts it gone by the rule of G1;
- * until then it neither renews nor releases." */
-void sidecar_guard_mend(struct sidecar *sidecar)
+struct guard_facts sidecar_guard_facts(const struct sidecar *sidecar)
 {
-    const struct guard_status *status = guard_client_status(sidecar->guard);
-    const struct plan *running = runner_plan(sidecar->runner);
-    /* Once it was told of the handover, or is being told, it ends by itself. */
-    bool ends = sidecar->memory.handed_over || (running != NULL && running->action == ACT_STOPPED);
-    bool ours = sidecar->config->postgres_socket == NULL;
-    bool lost = status->dead && ours && !ends;
-    bool wordless = is_wordless(sidecar, status);
-    lease_keeper_suspend(sidecar->keeper, lost || wordless);
-    if (!ours)
-        look_for_tree(sidecar, status);
-    if (!lost || sidecar->guard_care.job != NULL)
+    return (struct guard_facts){
+        .ours = sidecar->config->postgres_socket == NULL,
+        .dying = guard_client_status(sidecar->guard)->child == GUARD_CHILD_DYING,
+    };
+}
+
+void sidecar_guard_warn_silent(const struct sidecar *sidecar)
+{
+    log_warn("guard: %s; suspending lease renewal until the guard confirms that PostgreSQL "
+             "has exited",
+             guard_client_status(sidecar->guard)->connected
+                 ? "PostgreSQL processes have not exited after SIGKILL"
+                 : "the guard is not responding");
+}
+
+void sidecar_guard_replace(struct sidecar *sidecar)
+{
+    if (sidecar->guard_care.job != NULL)
         return;
     log_error("guard: the guard exited unexpectedly; killing its child processes and "
               "starting a new guard");

@@ -13,7 +13,7 @@
 #include "sidecar/cluster.h"
 #include "sidecar/control.h"
 #include "sidecar/core/alarm_news.h"
-#include "sidecar/core/decide.h"
+#include "sidecar/core/machine.h"
 #include "sidecar/etcd_member/etcd_member.h"
 #include "sidecar/file_watch.h"
 #include "sidecar/guard/guard_client.h"
@@ -25,22 +25,6 @@
 #include "sidecar/sidecar_guard.h"
 #include "sidecar/sidecar_memory.h"
 #include "sidecar/view_json.h"
-
-enum {
-    SIDECAR_PACE_MS = 20,     /* the cycle at most so often, unless something ended */
-    SIDECAR_HANDOVER_MS = 15, /* … while writes wait for a standby's word */
-    SIDECAR_BUSY_MS = 100,    /* at least so often while something is going on */
-    SIDECAR_CALM_MS = 1000,   /* so often always, … */
-    SIDECAR_SLACK_MS = 350,   /* … or so much later, when something else wakes us */
-    SIDECAR_RETRY_MS = 100, /* after a plan that failed; doubles up to … */
-    SIDECAR_RETRY_MAX_MS = 5000,
-};
-
-struct retry { /* when a failed plan may be tried again */
-    enum action action;
-    int64_t pause_ms;
-    struct mono at;
-};
 
 /* Record boundaries of our WAL, newest last: a standby's flush position may lie inside a record, and
  * after a restart it holds whole records only (S7). */
@@ -82,22 +66,17 @@ struct sidecar {
     struct api_server *server;
     struct view_ring *views;
 
-    struct remembrance remembrance;
+    struct state_file *state_file;
     struct boundaries boundaries;
     char guard_socket[LIMIT_PATH];
     struct guard_care guard_care;
     struct file_watch *certificates;
     struct source *pace;   /* the next cycle */
     struct source *urgent; /* a cycle in the next turn of the loop */
-    struct mono cycled_at, plan_began;
-    int64_t wall_offset_ms;
+    struct mono cycled_at;
 
     struct view *view;
-    struct decision decision;
-    struct memory memory;
-    struct orders orders;
-    struct retry retry;
-    int64_t leader_seen; /* create_revision of the leader key of the last cycle */
+    struct machine machine;
     char last_rule[LIMIT_NAME];
     char last_reason[LIMIT_REASON];
     bool last_said; /* false: it had to wait for the plan that ran */
@@ -124,7 +103,6 @@ bool sidecar_history(void *arg, struct text *to);
 
 /* sidecar_publish.c */
 void sidecar_publish(struct sidecar *sidecar);
-struct tags sidecar_shown_tags(const struct sidecar *sidecar);
 void sidecar_positions(const struct pg_facts *facts, struct member *member);
 json_t *sidecar_pending_restart(const struct pg_facts *facts); /* new reference */
 json_t *sidecar_member_extras(const struct config *config, const struct pg_facts *facts,
@@ -144,3 +122,4 @@ const struct api_state *sidecar_api_newest(void *arg);
 void sidecar_stale(void *arg);  /* a cycle at the pace */
 void sidecar_urgent(void *arg); /* a cycle in the next turn */
 void sidecar_cycle(void *arg);
+machine_send_fn sidecar_send;

@@ -83,30 +83,15 @@ json_t *sidecar_member_extras(const struct config *config, const struct pg_facts
     return extras;
 }
 
-/* Who would refuse to lead (S6) is no successor: nobody hands the key over to it, or waits for it. A list of
- * members that could not be written is no reason. */
-struct tags sidecar_shown_tags(const struct sidecar *sidecar)
-{
-    struct tags tags = sidecar->tags;
-    bool cannot_record = sidecar->view->store.recording && sidecar->remembrance.again.ms != 0;
-    if (view_distrusts_store(sidecar->view) || cannot_record ||
-        sidecar_follows_elsewhere(sidecar->settings))
-        tags_forbid_failover(&tags);
-    return tags;
-}
-
 static void publish_own_member(struct sidecar *sidecar)
 {
     const struct pg_facts *facts = postgres_facts(sidecar->postgres);
-    struct member member = { .state = facts->state,
-                             .role = facts->role,
-                             .tags = sidecar_shown_tags(sidecar) };
+    struct member member = { .state = facts->state, .role = facts->role };
     (void)text_copy(member.name, sizeof(member.name), sidecar->config->name);
     (void)text_copy(member.version, sizeof(member.version), PATRONI_VERSION);
     sidecar_urls(sidecar, &member);
     sidecar_positions(facts, &member);
-    member.pause = sidecar->settings->pause;
-    member.checkpoint_pending = view_is_primary(sidecar->view) && !sidecar->view->pg.checkpointed;
+    machine_show(&sidecar->machine, &member);
     const char *scheduled = control_local_scheduled(sidecar->control_local);
     auto_json json_t *extras = sidecar_member_extras(sidecar->config, facts, scheduled);
     auto_json json_t *json = member_to_json(&member, extras);
@@ -174,7 +159,7 @@ static void say_one_copy(struct sidecar *sidecar, bool leads)
 /* Another member may take over in a moment: then it is nothing that a person should hear of. */
 static void say_refused(struct sidecar *sidecar)
 {
-    const struct decision *decision = &sidecar->decision;
+    const struct decision *decision = &sidecar->machine.decision;
     const struct mono now = sidecar->view->now;
     if (!decision->refuses) {
         sidecar->refuses_since = (struct mono){ 0 };
@@ -232,7 +217,7 @@ static void collect_alarms(struct sidecar *sidecar)
     const char *trouble = postgres_facts(sidecar->postgres)->trouble;
     sidecar->alarms = *postgres_alarms(sidecar->postgres);
     alarm_raise(&sidecar->alarms, ALARM_OPERATION_FAILED, "%s", trouble);
-    alarms_from_view(&sidecar->alarms, sidecar->view, &sidecar->decision);
+    alarms_from_view(&sidecar->alarms, sidecar->view, &sidecar->machine.decision);
 }
 
 static void announce_alarms(struct sidecar *sidecar)

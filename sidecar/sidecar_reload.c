@@ -63,7 +63,8 @@ void sidecar_reload(struct sidecar *sidecar)
         log_warn("reload: changes in the pgvigil and etcd3 sections take effect when the "
                  "sidecar restarts");
     use_config(sidecar, config);
-    sidecar->orders.reload = !sidecar->options.witness;
+    if (!sidecar->options.witness)
+        sidecar_send(sidecar, &(struct machine_event){ .kind = MACHINE_RELOAD });
     log_info("reload: configuration reloaded");
     sidecar_urgent(sidecar);
 }

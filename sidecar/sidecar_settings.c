@@ -131,9 +131,6 @@ void sidecar_read_settings(struct sidecar *sidecar)
 struct policy sidecar_policy(const struct sidecar *sidecar)
 {
     const struct settings *settings = sidecar->settings;
-    int64_t start_timeout_ms = sidecar->orders.start_timeout_ms;
-    if (start_timeout_ms == 0)
-        start_timeout_ms = settings->primary_start_timeout_s * 1000;
     return (struct policy){
         .ttl_ms = settings->ttl_s * 1000,
         .cpu_limited = is_cpu_limited(sidecar),
@@ -148,7 +145,7 @@ struct policy sidecar_policy(const struct sidecar *sidecar)
         .clone_on_divergence = settings->clone_on_divergence,
         .clone_on_rewind_failure = settings->clone_on_rewind_failure,
         .auto_reclone = settings->auto_reclone,
-        .primary_start_timeout_ms = start_timeout_ms,
+        .primary_start_timeout_ms = settings->primary_start_timeout_s * 1000,
         .may_bootstrap = true,
     };
 }
@@ -203,7 +200,7 @@ bool sidecar_confirmed(void *arg, struct text *value, int64_t *ret_sync_revision
 bool sidecar_first_config(void *arg, struct text *to)
 {
     struct sidecar *sidecar = arg;
-    bool is_new = runner_plan(sidecar->runner)->action == ACT_BOOTSTRAP;
+    bool is_new = run_action(&sidecar->machine.run) == ACT_BOOTSTRAP;
     auto_json json_t *config = is_new ? NULL : json_incref(sidecar->settings->config);
     if (config == NULL)
         config = settings_default_config(sidecar->config);

@@ -105,10 +105,9 @@ static void start_restart(struct control_local *local, int64_t timeout_ms)
     local->old_start_us = state->postgres.postmaster_start_us;
     local->patience_ms = timeout_ms > 0 ? timeout_ms : usual_patience_ms(state);
     local->until = mono_add(loop_now(local->spec.loop), local->patience_ms);
-    local->spec.orders->restart = true;
-    local->spec.orders->start_timeout_ms = timeout_ms;
     source_arm_in(local->poll, LOCAL_POLL_MS);
-    wake(local);
+    local->spec.send(local->spec.arg,
+                     &(struct machine_event){ MACHINE_RESTART, .restart = { timeout_ms } });
 }
 
 static void run_restart(void *arg, const struct api_order *order, struct api_pending *pending)
@@ -222,10 +221,9 @@ static void run_reload(void *arg, const struct api_order *order, struct api_pend
 {
     struct control_local *local = arg;
     (void)order;
-    local->spec.orders->reload = true;
+    local->spec.send(local->spec.arg, &(struct machine_event){ .kind = MACHINE_RELOAD });
     if (local->spec.reload != NULL)
         local->spec.reload(local->spec.arg);
-    wake(local);
     api_pending_reply(pending, 202, "reload scheduled");
 }
 
@@ -237,9 +235,8 @@ static void run_reinitialize(void *arg, const struct api_order *order, struct ap
         api_pending_reply(pending, 503, "reinitialize already in progress");
         return;
     }
-    local->spec.orders->reinit = true;
-    local->spec.orders->from_leader = order->from_leader;
-    wake(local);
+    local->spec.send(local->spec.arg,
+                     &(struct machine_event){ MACHINE_REINIT, .reinit = { order->from_leader } });
     api_pending_reply(pending, 200, "reinitialize started");
 }
 

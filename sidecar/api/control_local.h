@@ -1,22 +1,23 @@
 #pragma once
 /* Orders that this node carries out itself through the cycle: restart (at once or scheduled), reload,
- * reinitialize. An order is a flag in struct orders (core/view.h); what became of it is read from the
+ * reinitialize. An order is an event for the machine; what became of it is read from the
  * state, again and again, until it is seen or its time is over. */
 #include "loop/loop.h"
 #include "sidecar/api/server.h"
 #include "sidecar/control.h"
-#include "sidecar/core/view.h"
+#include "sidecar/core/machine.h"
 
 struct control_local;
 
 struct control_local_spec {
     struct loop *loop;
-    struct orders *orders; /* set here, cleared by the cycle when done or given up */
+    const struct orders *orders; /* those that are pending */
+    machine_send_fn *send;
     api_state_fn *state;
     void *state_arg;
-    loop_fn *changed; /* orders were set: a cycle is due */
+    loop_fn *changed; /* the scheduled restart has changed: a cycle is due */
     loop_fn *reload;  /* POST /reload: read the configuration again, as SIGHUP does; may be NULL */
-    void *arg;        /* of both */
+    void *arg;        /* of send, changed and reload */
 };
 
 struct control_local *control_local_new(const struct control_local_spec *spec);

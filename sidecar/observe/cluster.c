@@ -231,25 +231,13 @@ static bool holder_is_gone(struct cluster *cluster, struct mono now)
 
 /* --- the view --- */
 
-/* S6. A revision that is still being recorded keeps this node from racing; one that leads already
- * does not stop to be fit because it has just written /sync itself. */
-static void fill_same_cluster(const struct cluster *cluster, struct store_view *view)
+struct store_identity cluster_identity(const struct cluster *cluster)
 {
-    view->same_cluster = cluster->state->loaded && cluster->spec.remember == NULL;
-    if (!cluster->state->loaded || cluster->spec.remember == NULL)
-        return;
-    int64_t revision = view->sync.exists ? view->sync.mod_revision : cluster->sync_absent_revision;
-    switch (cluster->spec.remember(cluster->spec.arg, cluster->state->id, revision)) {
-    case CLUSTER_SAME:
-        view->same_cluster = true;
-        break;
-    case CLUSTER_RECORDING:
-        view->same_cluster = view->leader_exists && strcmp(view->leader, cluster->self) == 0;
-        view->recording = !view->same_cluster;
-        break;
-    case CLUSTER_OTHER:
-        break;
-    }
+    const struct sync_state *sync = &cluster->words.view.sync;
+    return (struct store_identity){
+        .cluster_id = cluster->state->id,
+        .sync_revision = sync->exists ? sync->mod_revision : cluster->sync_absent_revision,
+    };
 }
 
 static void fill_failover(const struct cluster *cluster, struct mono now,
@@ -276,7 +264,7 @@ void cluster_fill(struct cluster *cluster, struct mono now, struct store_view *r
     ret_view->loaded = cluster->state->loaded;
     ret_view->reachable = cluster->state->heard_once &&
                           mono_diff(now, cluster->state->heard) <= cluster->spec.ttl_ms / 2;
-    fill_same_cluster(cluster, ret_view);
+    ret_view->same_cluster = ret_view->loaded; /* until record_judge says otherwise */
     ret_view->age_ms = mono_diff(now, cluster->state->word_at);
     ret_view->renewed_ttl_ms = cluster->renewed_ttl_ms;
     if (cluster_value(cluster, "pgvigil/renewed") != NULL)

@@ -8,14 +8,7 @@
 
 #include "base/err.h"
 #include "loop/loop.h"
-#include "sidecar/core/accept.h"
-
-struct store_memory {
-    bool exists;                  /* false: no file yet (first start, or a new volume) */
-    uint64_t etcd_cluster_id;     /* as etcd's header says */
-    int64_t sync_revision;        /* highest mod_revision at which /sync was seen */
-    struct known_members members; /* the others; nobody: a file of an older version */
-};
+#include "sidecar/core/record.h"
 
 struct state_file;
 

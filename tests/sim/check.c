@@ -226,7 +226,8 @@ void check_replaced(struct sim *sim, int node)
 void check_leader_lived(struct sim *sim, int node)
 {
     const struct runner *runner = &sim->node[node].runner;
-    int leader = node_index(runner->plan.steps[runner->plan.n - 1].name);
+    const struct plan *plan = &sim->node[node].machine.run.plan;
+    int leader = node_index(plan->steps[plan->n - 1].name);
     const struct pg *pg = &sim->pg[leader];
     bool leads = pg->state == PG_UP && !pg->in_recovery;
     if (!leads && pg->since_us < runner->began_us)
@@ -310,8 +311,8 @@ static bool waits_in_vain(const struct sim *sim, const struct pg *pg)
 static bool may_wake(const struct sim *sim, int i)
 {
     const struct node *node = &sim->node[i];
-    const struct runner *runner = &node->runner;
-    bool busy = runner->running && runner->plan.steps[runner->at].kind != STEP_CHECKPOINT;
+    const struct step *step = run_step(&node->machine.run);
+    bool busy = step != NULL && step->kind != STEP_CHECKPOINT;
     return node->alive && sim_lives(sim, i, PROC_SIDECAR) && node->lease.owns_key && !busy;
 }
 

@@ -147,10 +147,12 @@ static void on_asked(struct sim *sim, const struct event *event)
     memcpy(ask.name, node_name(asker), sizeof("n1"));
     node->view.now = node_clock(sim, self);
     node->view.lease = node->lease;
-    enum action running = node->runner.running ? node->runner.plan.action : ACT_WAIT;
+    enum action running = run_action(&node->machine.run);
     bool yes = failsafe_judge(&node->view, running, &ask, why) == FAILSAFE_ACCEPTED;
     if (yes)
-        failsafe_promise(&node->memory, node->view.now, &ask, node->view.policy.ttl_ms);
+        node_send(
+            sim, self,
+            &(struct machine_event){ MACHINE_PROMISED, .promised = { node->view.now, &ask } });
     struct event answer = {
         .fn = on_answer, .host = asker, .proc = PROC_SIDECAR, .arg = { self, event->arg[1], yes }
     };
@@ -194,7 +196,7 @@ static void on_look(struct sim *sim, const struct event *event)
     struct node *node = &sim->node[i];
     struct mono now = node_clock(sim, i);
     if (node->round.usable && !node->round.under_way && !mono_before(now, due_at(node)) &&
-        lease_holds(&node->lease, now))
+        lease_holds(&node->lease, now) && !node->machine.guard.suspended)
         begin(sim, i);
     sim_at(sim, MS(node->view.policy.ttl_ms / 32), event);
 }

@@ -123,7 +123,7 @@ static void on_person(struct sim *sim, const struct event *event)
     if (!sim->pg[i].lost)
         return;
     if (sim->node[i].alive)
-        sim->node[i].orders.reinit = true;
+        node_send(sim, i, &(struct machine_event){ .kind = MACHINE_REINIT });
     node_wake(sim, i);
     sim_at(sim, SECONDS(3), event);
 }
@@ -177,8 +177,7 @@ static void on_tag(struct sim *sim, const struct event *event)
 {
     int i = (int)event->arg[0];
     const struct node *node = &sim->node[i];
-    bool takes =
-        node->runner.running && node->runner.plan.action == ACT_TAKE && node->lease.owns_key;
+    bool takes = run_action(&node->machine.run) == ACT_TAKE && node->lease.owns_key;
     if (!takes && sim->now_us < event->arg[1] && !sim->no_failover[i]) {
         sim_at(sim, MS(5), event);
         return;
@@ -440,13 +439,13 @@ bool fault_orders(struct sim *sim, struct fault *fault)
         return false;
     int64_t what = rng_range(&sim->rng, 0, 3);
     if (what == 0)
-        node->orders.restart = true;
+        node_send(sim, fault->target, &(struct machine_event){ .kind = MACHINE_RESTART });
     else if (what == 1)
-        node->orders.reload = true;
+        node_send(sim, fault->target, &(struct machine_event){ .kind = MACHINE_RELOAD });
     else if (what == 2)
         node->pending_reload = true;
     else if (spare(sim, fault->target))
-        node->orders.reinit = true;
+        node_send(sim, fault->target, &(struct machine_event){ .kind = MACHINE_REINIT });
     node_wake(sim, fault->target);
     return true;
 }

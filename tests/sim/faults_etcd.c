@@ -340,10 +340,7 @@ static void on_accepted(struct sim *sim, const struct event *event)
             continue;
         next.arg[0] |= 1 << i;
         sim->tainted = true;
-        sim->node[i].store_known = sim->store.cluster_id;
-        sim->node[i].highest_sync_mod = 0;
-        sim->node[i].accept_restored = true;
-        node_wake(sim, i);
+        node_send(sim, i, &(struct machine_event){ .kind = MACHINE_ACCEPT });
     }
     if (event->arg[0] == 0 && next.arg[0] != 0) {
         struct event chosen = { .fn = on_chosen, .host = HOST_NONE };

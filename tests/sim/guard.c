@@ -30,6 +30,7 @@ void guard_heard(struct sim *sim, int i)
         .create_revision = guard->deadline.cookie.create_revision,
         .stop_requested = guard->stop.requested,
     };
+    node->guard_seen_dying = !gone && (guard->killing || !pg->postmaster);
     node->lease.lifted = node->guard_seen.lifted;
     node_wake(sim, i);
 }

@@ -1,40 +1,28 @@
 #pragma once
-/* One sidecar: what it knows, its lease and renewals, its running plan. The real decide(), plan_make()
- * and step_await() work on the view that is built here from knowledge that may be stale. */
+/* One sidecar: the product's machine, and the models that fill its view from knowledge that may be
+ * stale and that carry out its effects. */
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "sidecar/core/await.h"
-#include "sidecar/core/decide.h"
-#include "sidecar/core/plan.h"
+#include "sidecar/core/machine.h"
 #include "sidecar/core/sync.h"
-#include "sidecar/core/view.h"
 #include "sidecar/guard/cookie.h"
 #include "tests/sim/pg.h"
 #include "tests/sim/renewal.h"
 #include "tests/sim/store.h"
 #include "tests/sim/store_request.h"
 
+/* The operation of the running step. */
 struct runner {
-    bool running;
-    bool op_done;          /* the operation half of the present step */
-    enum err_code op_code; /* of the last operation that ended */
-    bool op_failed;
     uint32_t op;    /* tells late answers from the present operation's */
     uint32_t frame; /* the operation whose frame the guard has not answered; 0: none */
-    size_t at;
-    struct mono step_began;
     int64_t began_us;
-    struct plan plan;
-    struct plan_memory memory;
     bool accepts_loss;
     bool doubtful; /* a try of this transaction had no answer */
     bool sending;
     int64_t released; /* the lease that a release gave up */
     struct txn txn;
     int64_t data_id[DATA_MAX]; /* as the plan began */
-    enum action failed;        /* the last plan that did; ACT_WAIT: it succeeded */
-    int64_t retry_us, pause_us;
 };
 
 struct poll {
@@ -82,9 +70,7 @@ struct node {
     bool holder_gone; /* of cache.holder.lease */
     bool holder_asking;
     int64_t holder_asked_us;
-    int64_t highest_sync_mod; /* on its volume (S6) */
-    int store_known;          /* etcd's cluster id, on its volume as well */
-    bool accept_restored;
+    int64_t sync_absent_rev; /* at which /sync was first missed; 0: it exists */
 
     struct lease lease;
     bool granting;
@@ -103,6 +89,7 @@ struct node {
 
     bool guard_connected;
     struct guard_view guard_seen;
+    bool guard_seen_dying;
     struct pg seen; /* Postgres as last probed */
     int64_t seen_us;
     struct mono moving_at; /* the last probe that did not find commits stalled */
@@ -110,10 +97,7 @@ struct node {
     lsn_t progress_lsn[DATA_MAX];
     struct mono walsender_gone[DATA_MAX];
 
-    struct memory memory;
     bool wants_out; /* nosync was asked for by a plan */
-    struct orders orders;
-    int64_t leader_seen;
     bool pending_reload;
     int slots_known;
     struct kv_member published, publishing_now;
@@ -130,7 +114,11 @@ struct node {
     int rule_index; /* of last_rule */
     enum action last_action;
     char last_reason[LIMIT_REASON]; /* while a transcript is made */
+
+    /* Not cleared at boot: */
+    struct machine machine;
     struct view view;
+    struct store_memory state_file; /* on its volume (S6) */
 };
 
 void node_boot(struct sim *sim, int node);

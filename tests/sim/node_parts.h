@@ -1,13 +1,13 @@
 #pragma once
 /* The parts of a sidecar, each in a file of its own. */
-#include "sidecar/core/decide.h"
-#include "sidecar/core/plan.h"
+#include "sidecar/core/machine.h"
 #include "tests/sim/pg.h"
 
 struct node;
 
 /* observe.c */
-void observe_fill(struct sim *sim, int node);
+/* Fills the view; returns its MACHINE_OBSERVED. */
+struct machine_event observe_fill(struct sim *sim, int node);
 void observe_store(struct sim *sim, int node, int64_t rev);
 void observe_heard(struct sim *sim, int node, int64_t sent_us, int64_t rev);
 void observe_resync(struct sim *sim, int node);
@@ -42,9 +42,10 @@ bool failsafe_committed(const struct node *node);
 void publish(struct sim *sim, int node);
 
 /* runner.c */
-void runner_begin(struct sim *sim, int node, const struct decision *decision);
-void runner_go(struct sim *sim, int node);
-void runner_drop(struct sim *sim, int node);
+/* Steps the machine and carries out the effects. */
+void node_send(struct sim *sim, int node, const struct machine_event *event);
+/* The operation under way is forgotten. */
+void runner_cancel(struct sim *sim, int node);
 /* The operation of the step has ended. */
 void runner_op_done(struct sim *sim, int node, uint32_t op, enum err_code code);
 

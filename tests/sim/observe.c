@@ -46,8 +46,10 @@ static void note_vanished(struct sim *sim, int i, const struct kv *before, const
         node->renewed = after->renewed;
         node->renewed_seen_us = sim->now_us;
     }
-    if (after->sync.exists && after->sync.mod > node->highest_sync_mod)
-        node->highest_sync_mod = after->sync.mod;
+    if (after->sync.exists)
+        node->sync_absent_rev = 0;
+    else if (node->sync_absent_rev == 0)
+        node->sync_absent_rev = after->rev;
 }
 
 void observe_store(struct sim *sim, int i, int64_t rev)
@@ -57,6 +59,8 @@ void observe_store(struct sim *sim, int i, int64_t rev)
     if (kv == NULL || (node->loaded && rev <= node->cache.rev && !node->cache_void))
         return;
     if (rev > node->cache.rev || node->cache_void) {
+        if (node->cache_void)
+            node->sync_absent_rev = 0;
         node->cache_void = false;
         node->cache_of = sim->store.cluster_id;
         node->heard_rev = rev;
@@ -151,7 +155,7 @@ static void fill_peer(struct sim *sim, int i, int p, struct peer *peer)
     const struct kv_member *member = &node->cache.member[p];
     put_name(peer->member.name, p);
     peer->has_key = member->exists;
-    memcpy(peer->member.api_url, "x", sizeof("x"));
+    put_name(peer->member.api_url, p);
     peer->member.state = member->state;
     peer->member.role = member->role;
     peer->member.pause = member->pause;
@@ -253,9 +257,6 @@ static void fill_store(struct sim *sim, int i)
     store->reachable =
         node->heard_us >= 0 && sim->now_us - node->heard_us <= MS(node->view.policy.ttl_ms / 2);
     store->loaded = node->loaded && !node->resync;
-    int64_t sync_seen = node->cache.sync.exists ? node->cache.sync.mod : node->cache.rev;
-    store->same_cluster = sim->mutation == MUT_ANY_STORE || (sync_seen >= node->highest_sync_mod &&
-                                                             node->store_known == node->cache_of);
     store->age_ms = (sim->now_us - node->word_us) / 1000;
     store->holder.lease_gone = node->holder_gone && !holding_may_last(sim, node);
     store->failover.age_ms = (sim->now_us - node->failover_seen_us) / 1000;
@@ -434,19 +435,26 @@ void observe_poll(struct sim *sim, int i)
 
 /* ---- all of it ------------------------------------------------------------------------ */
 
-void observe_fill(struct sim *sim, int i)
+static struct store_identity store_identity(const struct sim *sim, const struct node *node)
+{
+    if (sim->mutation == MUT_ANY_STORE)
+        return (struct store_identity){ .cluster_id = 1 };
+    return (struct store_identity){
+        .cluster_id = (uint64_t)node->cache_of,
+        .sync_revision = node->cache.sync.exists ? node->cache.sync.mod : node->sync_absent_rev,
+    };
+}
+
+struct machine_event observe_fill(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
     struct view *view = &node->view;
     view->now = node_clock(sim, i);
-    view->clear_head = sim->now_us - node->cycle_us <= SECONDS(3);
     move_set_ttl(sim, i, sim_ttl_ms(sim, &node->cache));
     view->policy.pause = node->cache.config.setting[SETTING_PAUSE];
     view->policy.sync_on = sim->sync_on && !node->cache.config.setting[SETTING_SYNC_OFF];
     view->policy.failsafe = sim->failsafe && !node->cache.config.setting[SETTING_FAILSAFE_OFF];
     view->policy.sync_strict = sim->strict && view->policy.sync_on;
-    view->accept_restored = node->accept_restored;
-    view->memory = node->memory;
     view->lease = node->lease;
     view->guard = node->guard_seen;
     if (!sim->guard[i].alive) { /* its socket is closed; its tree is ours to look after */
@@ -455,8 +463,12 @@ void observe_fill(struct sim *sim, int i)
         view->guard.dead = !sim->guard[i].apart;
         view->guard.gone = sim->guard[i].apart && !view->guard.tree_alive;
     }
-    view->orders = node->orders;
     view->tags.nofailover = sim->no_failover[i];
     fill_store(sim, i);
     fill_pg(sim, i);
+    const struct guard_facts guard = { .ours = !sim->guard[i].apart,
+                                       .dying = node->guard_seen_dying };
+    return (struct machine_event){
+        MACHINE_OBSERVED, .observed = { .store = store_identity(sim, node), .guard = guard }
+    };
 }

@@ -162,7 +162,7 @@ static void on_write(struct sim *sim, const struct event *event)
     if (pg->n_waiters < WAITERS_MAX - 2)
         (void)pg_commit(sim, event->host);
     /* Busier where it matters. */
-    bool busy = !pg->postmaster || sim->node[event->host].runner.running;
+    bool busy = !pg->postmaster || sim->node[event->host].machine.run.running;
     int64_t pause =
         busy ? rng_range(&sim->rng, MS(3), MS(25)) : rng_range(&sim->rng, MS(40), MS(700));
     pg_event(sim, event->host, pause + pg->slow_us, on_write, 0);

@@ -32,14 +32,16 @@ static struct kv_member member_now(const struct sim *sim, int i)
     const struct pg *pg = &node->seen;
     struct kv_member member = { .exists = true, .lease = node->lease.id };
     fill_state(node, &member);
+    struct member shown = { .pause = false };
+    machine_show(&node->machine, &shown);
     member.nosync = node->wants_out;
-    member.nofailover = sim->no_failover[i];
-    member.pause = node->cache.config.setting[SETTING_PAUSE];
+    member.nofailover = shown.tags.nofailover;
+    member.pause = shown.pause;
+    member.checkpoint_pending = shown.checkpoint_pending;
     if (pg->state != PG_UP)
         return member;
     member.timeline = pg->branch < 0 ? 0 : sim->branch[pg->branch].timeline.tli;
     member.streaming = pg->in_recovery && pg->connected;
-    member.checkpoint_pending = !pg->in_recovery && !pg->checkpointed;
     member.location = pg->flush;
     member.received = pg->in_recovery ? pg->flush : LSN_NONE;
     member.replayed = member.received;

@@ -173,7 +173,7 @@ static void step(struct sim *sim, int i, int64_t ctx, const struct reply *reply)
     struct lease_renewal *renewal = &sequence->renewal;
     if (!sequence->active || (int64_t)sequence->id != ctx >> 1)
         return;
-    if (reply->code != ERR_OK || node->lease.id == 0) {
+    if (reply->code != ERR_OK || node->lease.id == 0 || node->machine.guard.suspended) {
         sequence->active = false;
         return;
     }
@@ -251,7 +251,7 @@ static void on_hedge(struct sim *sim, const struct event *event)
 {
     struct node *node = &sim->node[event->host];
     if (node->alive && node->lease.id != 0 && node->round_us == event->arg[0] &&
-        node->renewed_us < event->arg[0] && !node->move.sending)
+        node->renewed_us < event->arg[0] && !node->move.sending && !node->machine.guard.suspended)
         begin_at(sim, event->host, 1);
 }
 
@@ -263,6 +263,8 @@ void renew_begin(struct sim *sim, int i)
         renew_grant(sim, i);
         return;
     }
+    if (node->machine.guard.suspended)
+        return;
     if (node->move.sending) /* it would find the key under a lease that nobody knows yet */
         return;
     begin_at(sim, i, 0);

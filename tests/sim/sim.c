@@ -223,8 +223,7 @@ void sim_init(struct sim *sim, uint64_t seed, enum mutation mutation, enum mutat
              sim->strict ? ", strict" : "", sim->failsafe ? ", failsafe" : "");
     for (int i = 0; i < sim->n; i++) {
         sim->node[i].alive = false;
-        sim->node[i].highest_sync_mod = 0;
-        sim->node[i].store_known = 1;
+        sim->node[i].state_file = (struct store_memory){ .exists = true, .etcd_cluster_id = 1 };
         sim->guard[i].alive = true;
         struct event start = { .fn = boot, .host = HOST_NONE, .arg = { i } };
         sim_at(sim, rng_range(&sim->rng, 0, SECONDS(3)), &start);

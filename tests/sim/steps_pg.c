@@ -383,7 +383,7 @@ static enum outcome read_flush(struct sim *sim, int i, const struct step *step)
 {
     enum outcome outcome = needs_primary(sim, i, step);
     if (outcome == DONE)
-        sim->node[i].runner.memory.flush = sim->pg[i].flush;
+        sim->node[i].machine.run.memory.flush = sim->pg[i].flush;
     return outcome;
 }
 
@@ -463,9 +463,9 @@ static void on_op(struct sim *sim, const struct event *event)
 {
     int i = event->host;
     struct runner *runner = &sim->node[i].runner;
-    if (!runner->running || runner->op != (uint32_t)event->arg[0])
+    const struct step *step = run_step(&sim->node[i].machine.run);
+    if (step == NULL || runner->op != (uint32_t)event->arg[0])
         return;
-    const struct step *step = &runner->plan.steps[runner->at];
     /* The guard runs the tools, in the order in which it was asked. */
     bool waits = by_tool(step->kind) && sim->host[i].frozen[PROC_GUARD];
     enum outcome outcome = waits ? AGAIN : table[step->kind].fn(sim, i, step);
@@ -486,9 +486,9 @@ static void on_op(struct sim *sim, const struct event *event)
 static void on_torn(struct sim *sim, const struct event *event)
 {
     const struct runner *runner = &sim->node[event->host].runner;
-    if (runner->running && runner->op == (uint32_t)event->arg[0] &&
-        !pg_tree_alive(&sim->pg[event->host]) &&
-        source(sim, event->host, runner->plan.steps[runner->at].name) != NULL)
+    const struct step *step = run_step(&sim->node[event->host].machine.run);
+    if (step != NULL && runner->op == (uint32_t)event->arg[0] &&
+        !pg_tree_alive(&sim->pg[event->host]) && source(sim, event->host, step->name) != NULL)
         sim->pg[event->host].torn = true;
 }
 

@@ -125,9 +125,9 @@ static void succeeded(struct sim *sim, int i, const struct lease_taken *taken)
     } else if (txn->kind == TXN_RELEASE) {
         let_go(node);
     } else if (txn->kind == TXN_SYNC) {
-        node->runner.memory.sync_mod_revision = rev;
+        node->machine.run.memory.sync_mod_revision = rev;
     } else if (txn->kind == TXN_CONFIG) {
-        node->runner.memory.config_mod_revision = rev;
+        node->machine.run.memory.config_mod_revision = rev;
     }
     observe_store(sim, i, rev);
     runner_op_done(sim, i, node->runner.op, ERR_OK);
@@ -214,12 +214,12 @@ static void on_answer(struct sim *sim, int i, int64_t ctx, const struct reply *r
 {
     struct node *node = &sim->node[i];
     struct runner *runner = &node->runner;
-    if (!runner->running || runner->op != (uint32_t)ctx)
+    if (!node->machine.run.running || runner->op != (uint32_t)ctx)
         return;
     if (reply->code != ERR_OK) {
         runner->doubtful = true;
-        const struct step *step = &runner->plan.steps[runner->at];
-        if (mono_diff(node_clock(sim, i), runner->step_began) + 100 < step->deadline_ms)
+        const struct step *step = run_step(&node->machine.run);
+        if (mono_diff(node_clock(sim, i), node->machine.run.step_began) + 100 < step->deadline_ms)
             send(sim, i);
         else
             failed(sim, i, ERR_TIMEOUT);
@@ -266,7 +266,7 @@ static bool make_take(struct sim *sim, struct node *node, struct txn *txn)
     if (sim->mutation == MUT_TAKE_NO_HOLDER || sim->mutation == MUT_TAKE_OVER)
         txn->cmp_holder_mod = CMP_NONE;
     txn->cmp_sync_mod = sim->mutation == MUT_TAKE_OVER ? CMP_NONE : view->store.sync.mod_revision;
-    txn->cmp_config_mod = node->runner.memory.config_mod_revision;
+    txn->cmp_config_mod = node->machine.run.memory.config_mod_revision;
     txn->cmp_failsafe_mod = view->store.failsafe_mod_revision;
     txn->cmp_renewed = anew || sim->mutation == MUT_TAKE_OVER ? CMP_NONE : node->cache.renewed;
     if (sim->mutation == MUT_TAKE_NO_CONFIG)
@@ -330,8 +330,8 @@ static bool make_release(struct sim *sim, struct node *node, const struct step *
 static bool make_sync(struct sim *sim, struct node *node, const struct step *step, struct txn *txn)
 {
     txn->standbys = set_of(&step->names);
-    txn->cmp_sync_mod = node->runner.memory.sync_mod_revision != 0
-                            ? node->runner.memory.sync_mod_revision
+    txn->cmp_sync_mod = node->machine.run.memory.sync_mod_revision != 0
+                            ? node->machine.run.memory.sync_mod_revision
                             : node->view.store.sync.mod_revision;
     txn->cmp_leader_mod = node->lease.mod_revision;
     if (sim->mutation == MUT_SYNC_NO_COMPARE)
@@ -418,13 +418,13 @@ static bool begin(struct sim *sim, int i, const struct step *step, enum txn_kind
     node->runner.txn = txn_make(kind, i);
     node->runner.doubtful = false;
     if (is_there(node, kind)) {
-        node->runner.op_done = true;
+        runner_op_done(sim, i, node->runner.op, ERR_OK);
         return true;
     }
     if (make(sim, i, step, &node->runner.txn))
         send(sim, i);
     else
-        node->runner.op_failed = true;
+        runner_op_done(sim, i, node->runner.op, ERR_REFUSED);
     return true;
 }
 
@@ -460,7 +460,7 @@ static bool begin_revoke(struct sim *sim, int i)
 static void on_ask_out(struct sim *sim, const struct event *event)
 {
     struct node *node = &sim->node[event->host];
-    if (!node->runner.running || node->runner.op != (uint32_t)event->arg[0])
+    if (!node->machine.run.running || node->runner.op != (uint32_t)event->arg[0])
         return;
     if (node->published.nosync)
         runner_op_done(sim, event->host, node->runner.op, ERR_OK);

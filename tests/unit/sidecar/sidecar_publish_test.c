@@ -110,29 +110,14 @@ START_TEST(archive_recovery_in_the_key)
 }
 END_TEST
 
-/* S6: while the newest /sync cannot be written to the volume, not for anything else that could not. */
-START_TEST(nofailover_of_one_that_would_refuse)
+START_TEST(a_standby_cluster_is_recognized)
 {
-    static struct view view;
-    static struct settings settings;
-    static struct sidecar sidecar = { .view = &view, .settings = &settings };
-    view.store.loaded = view.store.same_cluster = true;
-    sidecar.remembrance.again.ms = 1;
-    ck_assert(!sidecar_shown_tags(&sidecar).nofailover);
-    view.store.same_cluster = false;
-    view.store.recording = true;
-    ck_assert(sidecar_shown_tags(&sidecar).nofailover);
-    sidecar.remembrance.again.ms = 0;
-    ck_assert(!sidecar_shown_tags(&sidecar).nofailover);
-    view.store.recording = false;
-    ck_assert(sidecar_shown_tags(&sidecar).nofailover);
-    /* Nothing here may promote a standby cluster. */
-    view.store.same_cluster = true;
-    ck_assert(!sidecar_shown_tags(&sidecar).nofailover);
+    struct settings settings = { .config = NULL };
+    ck_assert(!sidecar_follows_elsewhere(&settings));
     settings.config = json_pack("{s:{s:s}}", "standby_cluster", "host", "elsewhere");
-    ck_assert(sidecar_shown_tags(&sidecar).nofailover);
+    ck_assert(sidecar_follows_elsewhere(&settings));
     json_object_set_new(settings.config, "standby_cluster", json_null());
-    ck_assert(!sidecar_shown_tags(&sidecar).nofailover);
+    ck_assert(!sidecar_follows_elsewhere(&settings));
     json_decref(settings.config);
 }
 END_TEST
@@ -149,7 +134,7 @@ int main(void)
     tcase_add_test(tcase, pending_restart_in_the_key);
     tcase_add_test(tcase, proxy_in_the_key);
     tcase_add_test(tcase, archive_recovery_in_the_key);
-    tcase_add_test(tcase, nofailover_of_one_that_would_refuse);
+    tcase_add_test(tcase, a_standby_cluster_is_recognized);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

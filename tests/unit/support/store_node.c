@@ -32,16 +32,6 @@ static void on_cycle(void *arg)
     source_arm_in(node->cycle, 200);
 }
 
-static enum cluster_memory on_remember(void *arg, uint64_t cluster_id, int64_t sync_revision)
-{
-    ck_assert(cluster_id != 0);
-    ck_assert(sync_revision != 0);
-    struct store_node *node = arg;
-    node->asked_id = cluster_id;
-    node->asked_revision = sync_revision;
-    return node->remembered;
-}
-
 static void on_deadline(void *arg, struct mono deadline, int64_t lease_id, int64_t create_revision)
 {
     struct store_node *node = arg;
@@ -79,7 +69,7 @@ static bool on_history(void *arg, struct text *to)
 void store_node_start(struct store_node *node, struct etcd_cluster *servers, const char *name,
                       int64_t ttl_ms)
 {
-    *node = (struct store_node){ .loop = servers->loop, .remembered = CLUSTER_SAME };
+    *node = (struct store_node){ .loop = servers->loop };
     node->http = http_new(node->loop, ttl_ms / 2);
     node->etcd =
         etcd_new(node->loop, node->http, &(struct etcd_config){ .endpoints = servers->urls });
@@ -88,7 +78,6 @@ void store_node_start(struct store_node *node, struct etcd_cluster *servers, con
                                                         .prefix = "/service/t/",
                                                         .self = name,
                                                         .ttl_ms = ttl_ms,
-                                                        .remember = on_remember,
                                                         .changed = on_changed,
                                                         .arg = node });
     node->keeper = lease_keeper_new(&(struct lease_keeper_spec){ .loop = node->loop,

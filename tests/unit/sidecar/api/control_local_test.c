@@ -19,7 +19,8 @@ struct world {
     struct loop *loop;
     struct rest_client rest;
     struct api_stub stub;
-    struct orders orders;
+    struct machine machine;
+    struct view view;
     struct api_control control;
     struct control_local *local;
     struct api_server *server;
@@ -40,6 +41,12 @@ static void on_changed(void *arg)
     ((struct world *)arg)->cycles++;
 }
 
+static void on_event(void *arg, const struct machine_event *event)
+{
+    struct world *world = arg;
+    world->cycles += machine_step(&world->machine, event).cycle_now;
+}
+
 static struct world *world_new(void)
 {
     struct world *world = mem_struct(struct world);
@@ -48,8 +55,10 @@ static struct world *world_new(void)
     world->rest.loop = world->loop;
     world->rest.http = http_new(world->loop, 5000);
     api_stub_standby(&world->stub);
+    machine_init(&world->machine, &world->view, clock_mono(), 0);
     world->local = control_local_new(&(struct control_local_spec){ .loop = world->loop,
-                                                                   .orders = &world->orders,
+                                                                   .orders = &world->view.orders,
+                                                                   .send = on_event,
                                                                    .state = world_state,
                                                                    .state_arg = world,
                                                                    .changed = on_changed,
@@ -78,7 +87,7 @@ START_TEST(restart_on_fallback)
 {
     struct world *world = world_new();
     struct http_call *call = rest_start(&world->rest, "POST /restart", "{}");
-    while (!world->orders.restart)
+    while (!world->view.orders.restart)
         run_for(world->loop, 10);
     alarm_raise(&world->stub.state.alarms, ALARM_CONFIG_REJECTED, "FATAL");
     world->stub.state.postgres.postmaster_start_us += 5;
@@ -96,10 +105,10 @@ START_TEST(restart)
     struct http_call *call = rest_start(&world->rest, "POST /restart", "{}");
     run_for(world->loop, 200);
     ck_assert(!world->rest.done);
-    ck_assert(world->orders.restart);
+    ck_assert(world->view.orders.restart);
     ck_assert_int_gt(world->cycles, 0);
     rest_expect(&world->rest, "GET /liveness", NULL, 200, "");
-    world->orders.restart = false;
+    world->view.orders.restart = false;
     world->stub.state.postgres.queryable = false;
     world->rest.done = false;
     run_for(world->loop, 200);
@@ -120,7 +129,7 @@ START_TEST(restart_that_fails)
     struct world *world = world_new();
     struct http_call *call = rest_start(&world->rest, "POST /restart", NULL);
     run_for(world->loop, 100);
-    world->orders.restart = false;
+    world->view.orders.restart = false;
     world->stub.state.postgres.state = MEMBER_START_FAILED;
     rest_wait(&world->rest);
     http_call_free(call);
@@ -177,9 +186,9 @@ START_TEST(scheduled)
     snprintf(body, sizeof(body), "{\"schedule\":\"%s\",\"role\":\"replica\"}", at);
     rest_expect(&world->rest, "POST /restart", body, 202, "Restart scheduled");
     run_for(world->loop, 100);
-    ck_assert(!world->orders.restart);
+    ck_assert(!world->view.orders.restart);
     run_for(world->loop, 600);
-    ck_assert(world->orders.restart);
+    ck_assert(world->view.orders.restart);
     ck_assert_ptr_null(control_local_scheduled(world->local));
     world_free(world);
 }
@@ -200,7 +209,7 @@ START_TEST(scheduled_for_another)
     postgres->postmaster_start_us = started_us + 1;
     int cycles = world->cycles;
     run_for(world->loop, 1200);
-    ck_assert(!world->orders.restart);
+    ck_assert(!world->view.orders.restart);
     ck_assert_ptr_null(control_local_scheduled(world->local));
     ck_assert_int_gt(world->cycles, cycles); /* the member key shows it */
     world_free(world);
@@ -219,7 +228,7 @@ START_TEST(scheduled_with_conditions)
         snprintf(body, sizeof(body), "{\"schedule\":\"%s\",%s}", at, filters[i]);
         rest_expect(&world->rest, "POST /restart", body, 202, "Restart scheduled");
         run_for(world->loop, 500);
-        ck_assert_msg(!world->orders.restart, "%s", filters[i]);
+        ck_assert_msg(!world->view.orders.restart, "%s", filters[i]);
         ck_assert_ptr_null(control_local_scheduled(world->local));
     }
     world_free(world);
@@ -230,9 +239,9 @@ START_TEST(reload_and_reinitialize)
 {
     struct world *world = world_new();
     rest_expect(&world->rest, "POST /reload", NULL, 202, "reload scheduled");
-    ck_assert(world->orders.reload);
+    ck_assert(world->view.orders.reload);
     rest_expect(&world->rest, "POST /reinitialize", NULL, 200, "reinitialize started");
-    ck_assert(world->orders.reinit);
+    ck_assert(world->view.orders.reinit);
     rest_expect(&world->rest, "POST /reinitialize", NULL, 503, "reinitialize already in progress");
     rest_expect(&world->rest, "POST /reinitialize", "{\"force\":true}", 200,
                 "reinitialize started");

@@ -184,28 +184,24 @@ START_TEST(at_rest_few_requests)
 }
 END_TEST
 
-/* S6: another etcd, or an older state of it, is not the same cluster; so is one whose /sync is not
- * on our volume yet. */
-START_TEST(the_volume_has_the_last_word)
+/* S6: without /sync, the revision at which it was first missed stands in for its own. */
+START_TEST(identity_without_sync)
 {
-    struct view *view = store_node_view(&a);
-    ck_assert(view->store.same_cluster && !view->store.recording);
-    free(view);
-    a.remembered = CLUSTER_RECORDING;
-    view = store_node_view(&a);
-    ck_assert(!view->store.same_cluster && view->store.recording);
-    free(view);
-    a.remembered = CLUSTER_OTHER;
-    view = store_node_view(&a);
-    ck_assert(!view->store.same_cluster && !view->store.recording);
-    free(view);
+    struct store_identity first = cluster_identity(a.cluster);
+    ck_assert_uint_eq(first.cluster_id, cluster_id(a.cluster));
+    ck_assert(first.cluster_id != 0 && first.sync_revision != 0);
+    store_node_put(&a, "/service/t/config", "1");
+    run_for(loop, 100);
+    ck_assert_int_eq(cluster_identity(a.cluster).sync_revision, first.sync_revision);
 }
 END_TEST
 
 static bool is_another(struct store_node *node)
 {
-    free(store_node_view(node));
-    return node->asked_revision < 50;
+    struct view *view = store_node_view(node);
+    bool loaded = view->store.loaded;
+    free(view);
+    return loaded && cluster_identity(node->cluster).sync_revision < 50;
 }
 
 /* S6: an etcd that was made anew behind our back: nothing of the former one is believed, and the
@@ -218,8 +214,8 @@ START_TEST(a_store_made_anew_is_noticed)
     run_for(loop, 100);
     struct view *view = store_node_view(&a);
     ck_assert(view->store.sync.exists && view->store.config_exists);
-    ck_assert_int_eq(a.asked_revision, view->store.sync.mod_revision);
-    ck_assert_int_gt(a.asked_revision, 50);
+    ck_assert_int_eq(cluster_identity(a.cluster).sync_revision, view->store.sync.mod_revision);
+    ck_assert_int_gt(cluster_identity(a.cluster).sync_revision, 50);
     free(view);
     etcd_server_kill(&servers, 0);
     char command[200];
@@ -294,7 +290,7 @@ int main(void)
     suite_add_tcase(suite, quick);
     TCase *slow = suite_add_slow(suite, "one etcd, what takes longer", 60);
     tcase_add_checked_fixture(slow, setup, teardown);
-    tcase_add_test(slow, the_volume_has_the_last_word);
+    tcase_add_test(slow, identity_without_sync);
     tcase_add_test(slow, at_rest_few_requests);
     tcase_add_test(slow, the_watch_survives_a_restart);
     tcase_add_test(slow, a_store_made_anew_is_noticed);

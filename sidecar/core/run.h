@@ -1,0 +1,45 @@
+#pragma once
+/* Runs one plan at a time, step by step: the operation, then the condition on the newest view. A step
+ * that fails or whose deadline passes ends the plan, unless it is optional. Part of core/machine.h,
+ * which alone calls the functions that change a run. */
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "base/err.h"
+#include "sidecar/core/await.h"
+#include "sidecar/core/effects.h"
+#include "sidecar/core/plan.h"
+
+enum run_phase {
+    RUN_OPERATING, /* the operation of the step is under way */
+    RUN_AWAITING,  /* it has succeeded; the condition does not hold yet */
+    RUN_BROKEN,    /* it has failed */
+};
+
+struct run {
+    bool running;
+    struct plan plan;
+    size_t at;
+    enum run_phase phase;
+    struct mono plan_began, step_began;
+    struct mono deadline;      /* of the step; MONO_NEVER: none */
+    struct plan_memory memory; /* the operations leave their results here */
+    struct err failure;
+};
+
+/* NULL when nothing runs. */
+const struct plan *run_plan(const struct run *run);
+const struct step *run_step(const struct run *run);
+/* ACT_WAIT when nothing runs. */
+enum action run_action(const struct run *run);
+
+/* Begins run->plan, which has at least one step. Nothing may be running. */
+void run_begin(struct run *run, const struct view *view, struct effects *effects);
+/* Ends at most one step, so that each condition is judged on a view newer than the step before. */
+void run_advance(struct run *run, const struct view *view, struct effects *effects);
+void run_interrupt(struct run *run, const struct view *view, struct effects *effects);
+/* `err` may be NULL. */
+void run_operation_ended(struct run *run, enum err_code code, const struct err *err,
+                         struct effects *effects);
+/* The step is only a condition. */
+void run_no_operation(struct run *run, struct effects *effects);
