@@ -10,10 +10,10 @@
 #include "http/http.h"
 #include "settings/settings.h"
 #include "sidecar/arguments.h"
+#include "sidecar/config/cpu_limit.h"
 #include "sidecar/core/decide.h"
-#include "sidecar/cpu_limit.h"
 #include "sidecar/sidecar.h"
-#include "sidecar/state_dir.h"
+#include "sidecar/state/state_dir.h"
 #include "json/json.h"
 
 #ifndef PGVIGIL_VERSION

@@ -1,6 +1,6 @@
 #pragma once
 /* What the volume remembers of the store (S6), and what a person's accept makes of it. */
-#include "sidecar/postgres/state_file.h"
+#include "sidecar/state/state_file.h"
 
 struct sidecar;
 

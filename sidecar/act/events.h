@@ -3,7 +3,7 @@
  * read by people and by the controller (design part 8 and 9). An event is
  * {"n":1234,"at":"2026-01-31T23:59:59.123456+00:00","member":"a","kind":"failover","text":"…"};
  * n counts up over all members, its slot is n modulo LIMIT_EVENTS. */
-#include "sidecar/cluster.h"
+#include "sidecar/observe/cluster.h"
 
 struct events;
 

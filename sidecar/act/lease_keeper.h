@@ -18,7 +18,7 @@
 #include "base/text.h"
 #include "cluster/lease.h"
 #include "loop/loop.h"
-#include "sidecar/cluster.h"
+#include "sidecar/observe/cluster.h"
 
 struct lease_keeper;
 

@@ -15,7 +15,7 @@
 #include "cluster/lsn.h"
 #include "loop/loop.h"
 #include "sidecar/act/lease_keeper.h"
-#include "sidecar/cluster.h"
+#include "sidecar/observe/cluster.h"
 
 struct publish;
 

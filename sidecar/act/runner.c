@@ -6,7 +6,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "sidecar/act/steps_store.h"
 
 struct runner {
     struct runner_spec spec;

@@ -1,8 +1,9 @@
 #pragma once
 /* Starts and cancels the operations of the running plan as the machine's effects say (core/machine.h),
  * and logs plans and steps. It decides nothing. */
+#include "sidecar/act/steps_store.h"
 #include "sidecar/core/machine.h"
-#include "sidecar/step.h"
+#include "sidecar/postgres/steps_postgres.h"
 
 struct runner;
 

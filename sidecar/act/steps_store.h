@@ -1,6 +1,6 @@
 #pragma once
 /* The operation half of the steps that write the store (core/plan.h, `store`). Each is one etcd
- * transaction; the compares are those that plan.h names. How failures are told (act/step.h):
+ * transaction; the compares are those that plan.h names. How failures are told (core/step_op.h):
  *
  * ERR_CONFLICT  a compare was lost; the text says what is different; the table is read again
  * ERR_TIMEOUT   the reply was lost: it may have happened; the table is read again
@@ -11,8 +11,10 @@
 #include "base/text.h"
 #include "sidecar/act/lease_keeper.h"
 #include "sidecar/act/publish.h"
-#include "sidecar/cluster.h"
-#include "sidecar/step.h"
+#include "sidecar/core/step_op.h"
+#include "sidecar/observe/cluster.h"
+
+struct steps_store;
 
 /* Texts that the owner has; each adds to `to`, false: there is none (the step is then done at once,
  * WRITE_CONFIG refused). */
@@ -32,6 +34,11 @@ struct steps_store_spec {
 struct steps_store *steps_store_new(const struct steps_store_spec *spec);
 /* Every step_op must have been freed before. */
 struct steps_store *steps_store_free(struct steps_store *steps);
+
+/* False for the store and for PostgreSQL alike: the step is only a condition. */
+bool steps_store_has(enum step_kind kind);
+/* Starts the operation. Never NULL; failures come through `done`. */
+struct step_op *steps_store_start(struct steps_store *steps, const struct step_call *call);
 
 /* A plan begins: the ids of the members' data are remembered, so that WRITE_SYNC compares what they
  * were before anybody looked at walsenders (S2). To be called by the runner with the plan's first

@@ -11,7 +11,7 @@
 #include "base/instant.h"
 #include "etcd/kv.h"
 #include "loop/loop.h"
-#include "sidecar/cluster.h"
+#include "sidecar/observe/cluster.h"
 
 struct store_txn;
 

@@ -4,8 +4,8 @@
  * whose Postgres a person knows to be down. */
 #include "http/http.h"
 #include "loop/loop.h"
+#include "sidecar/api/control.h"
 #include "sidecar/api/server.h"
-#include "sidecar/control.h"
 #include "sidecar/core/accept.h"
 
 struct control_accept;

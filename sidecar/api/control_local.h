@@ -3,8 +3,8 @@
  * reinitialize. An order is an event for the machine; what became of it is read from the
  * state, again and again, until it is seen or its time is over. */
 #include "loop/loop.h"
+#include "sidecar/api/control.h"
 #include "sidecar/api/server.h"
-#include "sidecar/control.h"
 #include "sidecar/core/machine.h"
 
 struct control_local;

@@ -6,9 +6,9 @@
 #include "http/http.h"
 #include "loop/loop.h"
 #include "settings/config.h"
+#include "sidecar/api/control.h"
 #include "sidecar/api/server.h"
-#include "sidecar/cluster.h"
-#include "sidecar/control.h"
+#include "sidecar/observe/cluster.h"
 
 struct control_store;
 

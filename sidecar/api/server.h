@@ -9,8 +9,8 @@
 
 #include "base/err.h"
 #include "loop/loop.h"
+#include "sidecar/api/control.h"
 #include "sidecar/api/state.h"
-#include "sidecar/control.h"
 
 enum api_verify { API_VERIFY_NONE, API_VERIFY_OPTIONAL, API_VERIFY_REQUIRED };
 

@@ -103,7 +103,7 @@ struct api_state {
 
     size_t n_rules;
     const uint64_t *rule_counts;   /* how often decide_rule_name(i) has won */
-    const struct view_ring *views; /* recorded views (sidecar/view_json.h); may be NULL */
+    const struct view_ring *views; /* recorded views (sidecar/replay/view_json.h); may be NULL */
 };
 
 /* Facts that several answers ask for. `now` is the time of the request (CLOCK_BOOTTIME). */

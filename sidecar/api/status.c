@@ -6,10 +6,10 @@
 #include <sys/time.h>
 
 #include "base/clock.h"
+#include "sidecar/api/patroni.h"
 #include "sidecar/api/routes.h"
 #include "sidecar/core/accept.h"
-#include "sidecar/patroni.h"
-#include "sidecar/view_json.h"
+#include "sidecar/replay/view_json.h"
 #include "json/json.h"
 
 const char *status_time(int64_t us, char buffer[STATUS_TIME_MAX])

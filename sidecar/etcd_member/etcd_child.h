@@ -4,8 +4,8 @@
 #include "base/err.h"
 #include "loop/loop.h"
 #include "settings/config.h"
+#include "sidecar/core/membership/member_core.h"
 #include "sidecar/etcd_member/etcd_argv.h"
-#include "sidecar/etcd_member/member_core.h"
 
 struct etcd_child;
 

@@ -3,7 +3,7 @@
  * it. Pure. */
 #include "base/err.h"
 #include "base/text.h"
-#include "sidecar/etcd_member/member_core.h"
+#include "sidecar/core/membership/member_core.h"
 
 enum { FORMATION_MAX = 3072 };
 

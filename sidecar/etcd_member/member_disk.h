@@ -7,7 +7,7 @@
 #include "base/limits.h"
 #include "loop/loop.h"
 #include "settings/config.h"
-#include "sidecar/etcd_member/member_view.h"
+#include "sidecar/core/membership/member_view.h"
 
 /* <parent of etcd's data>/pgvigil/mark.json, and <state_dir>/mark.json on data nodes. */
 struct member_disk_facts {

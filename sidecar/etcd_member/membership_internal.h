@@ -7,9 +7,9 @@
 #include "http/http.h"
 #include "loop/loop.h"
 #include "settings/config.h"
+#include "sidecar/core/membership/member_core.h"
 #include "sidecar/etcd_member/etcd_child.h"
 #include "sidecar/etcd_member/formation.h"
-#include "sidecar/etcd_member/member_core.h"
 #include "sidecar/etcd_member/member_disk.h"
 #include "sidecar/etcd_member/membership.h"
 

@@ -1,6 +1,6 @@
 /* What the store tells: the feed of our prefix (etcd/feed.h), what its changes mean, single keys, and
  * the question whether a holder's lease still lives. */
-#include "sidecar/cluster.h"
+#include "sidecar/observe/cluster.h"
 
 #include <stdlib.h>
 #include <string.h>

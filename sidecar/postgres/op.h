@@ -2,12 +2,12 @@
 /* One operation of steps_postgres under way, and what operations are made of: work in the thread
  * pool, a tool, a request to the guard, a query, a pause. At most one of each kind runs at a time;
  * freeing the operation drops them. Private to the step_*.c. */
+#include "sidecar/core/step_op.h"
 #include "sidecar/postgres/conf_write.h"
 #include "sidecar/postgres/context.h"
 #include "sidecar/postgres/session.h"
 #include "sidecar/postgres/step_list.h"
 #include "sidecar/postgres/steps_postgres.h"
-#include "sidecar/step.h"
 
 struct op_ticket;
 

@@ -1,7 +1,7 @@
 #pragma once
 /* The inside of the simulated membership: three nodes, what lies on them and who hears whom (formation_world.c);
  * what they do, what befalls them, and a person's orders (formation.c). */
-#include "sidecar/etcd_member/member_core.h"
+#include "sidecar/core/membership/member_core.h"
 #include "tests/sim/sim.h"
 
 enum {

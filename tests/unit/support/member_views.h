@@ -1,6 +1,6 @@
 #pragma once
 /* What a sidecar may see of the three etcd members, for tests of the decision about its own. */
-#include "sidecar/etcd_member/member_core.h"
+#include "sidecar/core/membership/member_core.h"
 
 enum { FOUNDER, STANDBY, WITNESS, N };
 enum { CLUSTER = 0xc1 };

@@ -7,7 +7,7 @@
 #include "../../support/golden.h"
 #include "../../support/view_stub.h"
 #include "base/text.h"
-#include "sidecar/view_json.h"
+#include "sidecar/replay/view_json.h"
 #include "tests/unit/support/suite.h"
 #include "json/json.h"
 

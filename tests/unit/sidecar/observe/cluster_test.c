@@ -1,4 +1,4 @@
-#include "sidecar/cluster.h"
+#include "sidecar/observe/cluster.h"
 
 #include <check.h>
 #include <signal.h>

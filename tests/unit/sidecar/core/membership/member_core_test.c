@@ -1,13 +1,13 @@
 /* The decision about the pod's etcd member (design part 7, E1 to E3). */
-#include "sidecar/etcd_member/member_core.h"
+#include "sidecar/core/membership/member_core.h"
 
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "../../support/member_views.h"
 #include "base/text.h"
+#include "tests/unit/support/member_views.h"
 #include "tests/unit/support/suite.h"
 
 /* --- E1 --- */

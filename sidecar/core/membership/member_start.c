@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "sidecar/etcd_member/member_rules.h"
+#include "sidecar/core/membership/member_rules.h"
 
 enum { GUARD_AWAY_MS = 3000, RETIRED = 2 };
 

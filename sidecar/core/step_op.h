@@ -4,7 +4,6 @@
 #include <stdbool.h>
 
 #include "base/err.h"
-#include "loop/loop.h"
 #include "sidecar/core/await.h"
 #include "sidecar/core/plan.h"
 
@@ -31,13 +30,3 @@ static inline struct step_op *step_op_free(struct step_op *op)
         op->free(op);
     return NULL;
 }
-
-struct steps_store;
-struct steps_postgres;
-
-/* Which of the two executes this kind; false for both: the step is only a condition. */
-bool steps_store_has(enum step_kind kind);
-bool steps_postgres_has(enum step_kind kind);
-/* Starts the operation. Never NULL; failures come through `done`. */
-struct step_op *steps_store_start(struct steps_store *steps, const struct step_call *call);
-struct step_op *steps_postgres_start(struct steps_postgres *steps, const struct step_call *call);

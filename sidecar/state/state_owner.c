@@ -1,4 +1,4 @@
-#include "sidecar/state_owner.h"
+#include "sidecar/state/state_owner.h"
 
 #include <dirent.h>
 #include <stdio.h>

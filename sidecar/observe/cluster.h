@@ -1,7 +1,7 @@
 #pragma once
 /* The cluster as last seen in the store: a table of our prefix, filled by one range and then kept
- * by one watch from that revision on. It lies in the top folder because observe/ fills it, act/
- * writes through it and api/ shows it. It decides nothing; `changed` says that the view is stale.
+ * by one watch from that revision on.
+ * It decides nothing; `changed` says that the view is stale.
  *
  * Own writes are applied at once (cluster_saw), with the revision of the answer; what the watch
  * brings later is then no news. A watch that is lost, compacted, or that a read beside it shows to

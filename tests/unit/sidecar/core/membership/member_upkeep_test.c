@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "sidecar/etcd_member/member_core.h"
+#include "sidecar/core/membership/member_core.h"
 #include "tests/unit/support/suite.h"
 
 enum { US, STANDBY, WITNESS, N };

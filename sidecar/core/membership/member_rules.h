@@ -1,6 +1,6 @@
 #pragma once
 /* The rules of member_decide, in their files; the order stands in member_core.c alone. */
-#include "sidecar/etcd_member/member_core.h"
+#include "sidecar/core/membership/member_core.h"
 
 typedef bool member_rule_fn(const struct member_view *view, struct member_decision *decision);
 

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "sidecar/etcd_member/member_rules.h"
+#include "sidecar/core/membership/member_rules.h"
 
 enum { SILENT_MS = 10000 };
 

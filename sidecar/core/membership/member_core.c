@@ -1,11 +1,11 @@
 /* The order of the rules, and the facts that they share. */
-#include "sidecar/etcd_member/member_core.h"
+#include "sidecar/core/membership/member_core.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "sidecar/etcd_member/member_rules.h"
+#include "sidecar/core/membership/member_rules.h"
 
 enum when { ALWAYS, DOWN, RUNNING };
 

@@ -1,4 +1,4 @@
-#include "sidecar/cpu_limit.h"
+#include "sidecar/config/cpu_limit.h"
 
 #include "base/clean.h"
 #include "base/file.h"

@@ -2,7 +2,7 @@
 /* The decision about the pod's etcd member: a pure function of what was seen (design part 7, E1-E5;
  * leader placement of part 3). Small named rules, the first that applies wins; the order stands in
  * member_core.c. No clock, no I/O. */
-#include "sidecar/etcd_member/member_view.h"
+#include "sidecar/core/membership/member_view.h"
 
 enum {
     MEMBER_UNHEARD_MS = 10000, /* E3: nobody may have heard the old member for so long */

@@ -1,12 +1,12 @@
-#include "sidecar/file_watch.h"
+#include "sidecar/config/file_watch.h"
 
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "../support/until.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/until.h"
 
 static struct loop *loop;
 static struct file_watch *watch;

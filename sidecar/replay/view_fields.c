@@ -1,6 +1,6 @@
 /* What a recorded view consists of. A field that is added to the view and forgotten here fails the
  * test that compares a filled view with its copy. */
-#include "sidecar/view_fields.h"
+#include "sidecar/replay/view_fields.h"
 
 #include <stddef.h>
 

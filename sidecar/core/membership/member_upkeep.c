@@ -1,7 +1,7 @@
 /* Leader placement (part 3) and upkeep (E5), by the sidecar beside the raft leader. */
 #include <stdio.h>
 
-#include "sidecar/etcd_member/member_rules.h"
+#include "sidecar/core/membership/member_rules.h"
 
 enum { CALM_DEFRAG_BYTES = 64 << 20 };
 

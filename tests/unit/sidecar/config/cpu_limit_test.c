@@ -1,4 +1,4 @@
-#include "sidecar/cpu_limit.h"
+#include "sidecar/config/cpu_limit.h"
 
 #include <check.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* Recorded views (style A26): a view comes back from JSON as it was, whatever is in it. */
-#include "sidecar/view_json.h"
+#include "sidecar/replay/view_json.h"
 
 #include <check.h>
 #include <stdlib.h>

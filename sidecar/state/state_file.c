@@ -1,4 +1,4 @@
-#include "sidecar/postgres/state_file.h"
+#include "sidecar/state/state_file.h"
 
 #include <inttypes.h>
 #include <stdio.h>

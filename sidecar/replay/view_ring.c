@@ -3,7 +3,7 @@
 
 #include "base/limits.h"
 #include "base/mem.h"
-#include "sidecar/view_json.h"
+#include "sidecar/replay/view_json.h"
 #include "json/json.h"
 
 struct view_ring {

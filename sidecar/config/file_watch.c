@@ -1,4 +1,4 @@
-#include "sidecar/file_watch.h"
+#include "sidecar/config/file_watch.h"
 
 #include <stdlib.h>
 #include <string.h>

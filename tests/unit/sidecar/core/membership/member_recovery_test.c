@@ -1,11 +1,11 @@
 /* The decision about the pod's etcd member where no quorum is left (design part 7, E4). */
-#include "sidecar/etcd_member/member_core.h"
+#include "sidecar/core/membership/member_core.h"
 
 #include <check.h>
 #include <stdlib.h>
 
-#include "../../support/member_views.h"
 #include "base/text.h"
+#include "tests/unit/support/member_views.h"
 #include "tests/unit/support/suite.h"
 
 /* E4: no quorum: nothing is done, whatever else is the case; a person is told after a while. */

@@ -1,5 +1,5 @@
 /* What a member remembers of the store (S6), and options as Patroni's configuration writes them. */
-#include "sidecar/postgres/state_file.h"
+#include "sidecar/state/state_file.h"
 
 #include <check.h>
 #include <jansson.h>

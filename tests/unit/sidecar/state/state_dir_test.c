@@ -1,5 +1,5 @@
 /* Which state directory each of two instances in one parent directory gets. */
-#include "sidecar/state_dir.h"
+#include "sidecar/state/state_dir.h"
 #include "tests/unit/support/suite.h"
 
 #include <check.h>

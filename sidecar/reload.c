@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "cluster/tags_json.h"
 #include "sidecar/sidecar_internal.h"
-#include "sidecar/state_dir.h"
+#include "sidecar/state/state_dir.h"
 #include "json/json.h"
 
 enum { CERTIFICATES_MS = 60000 };

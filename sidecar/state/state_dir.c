@@ -1,4 +1,4 @@
-#include "sidecar/state_dir.h"
+#include "sidecar/state/state_dir.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -16,7 +16,7 @@
 #include "sidecar/guard/guard_client_identity.h"
 #include "sidecar/postgres/files.h"
 #include "sidecar/postgres/place.h"
-#include "sidecar/state_owner.h"
+#include "sidecar/state/state_owner.h"
 
 enum { LOCK_TRIES = 500, LOCK_RETRY_MS = 10 };
 

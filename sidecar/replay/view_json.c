@@ -1,5 +1,5 @@
 /* A view as JSON and back, by the tables of view_fields.c. */
-#include "sidecar/view_json.h"
+#include "sidecar/replay/view_json.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -8,7 +8,7 @@
 
 #include "base/limits.h"
 #include "base/mem.h"
-#include "sidecar/view_fields.h"
+#include "sidecar/replay/view_fields.h"
 #include "json/json.h"
 
 /* ---- writing ---------------------------------------------------------------------------------- */
