@@ -1,0 +1,83 @@
+/* The order of the rules. */
+#include "sidecar/core/membership/member_core.h"
+
+#include "sidecar/core/membership/member_rules.h"
+
+enum when { ALWAYS, DOWN, RUNNING };
+
+/* The first that applies wins. What a person ordered and what keeps data safe comes first. */
+static const struct {
+    const char *name;
+    member_rule_fn *applies;
+    enum when when;
+} rules[] = {
+    { "stopping", member_rule_stopping, ALWAYS },
+    { "guard-away", member_rule_guard_away, ALWAYS },
+    { "disk", member_rule_disk, ALWAYS },
+    { "recover", member_rule_recover, ALWAYS },
+    { "ending", member_rule_ending, ALWAYS },
+
+    { "program", member_rule_program, DOWN },
+    { "superseded", member_rule_superseded, DOWN },
+    { "disputed", member_rule_disputed, DOWN },
+    { "removed", member_rule_removed, DOWN },
+    { "spoilt", member_rule_spoilt, DOWN },
+    { "pause", member_rule_pause, DOWN },
+    { "half-founded", member_rule_half_founded, DOWN },
+    { "other-cluster", member_rule_other_cluster, DOWN },
+    { "restart", member_rule_restart, DOWN },
+    { "join", member_rule_join, DOWN },
+    { "found", member_rule_found, DOWN },
+    { "formation", member_rule_formation, DOWN },
+    { "nothing-left", member_rule_nothing_left, DOWN },
+    { "ask", member_rule_ask, DOWN },
+
+    { "outlived", member_rule_outlived, RUNNING },
+    { "silent", member_rule_silent, RUNNING },
+    { "remember", member_rule_remember, RUNNING },
+    { "no-quorum", member_rule_no_quorum, RUNNING },
+    { "learner", member_rule_learner, RUNNING },
+    { "promote", member_rule_promote, RUNNING },
+    { "again", member_rule_again, RUNNING },
+    { "add", member_rule_add, RUNNING },
+    { "replace", member_rule_replace, RUNNING },
+    { "url", member_rule_url, RUNNING },
+    { "compact", member_rule_compact, RUNNING },
+    { "shrink", member_rule_shrink, RUNNING },
+    { "disarm", member_rule_disarm, RUNNING },
+    { "no-space", member_rule_no_space, RUNNING },
+    { "move", member_rule_move, RUNNING },
+    { "defragment", member_rule_defrag, RUNNING },
+    { "beside", member_rule_beside, RUNNING },
+    { "replace-waits", member_rule_replace_waits, RUNNING },
+    { "calm", member_rule_calm, RUNNING }, /* the last of each half always applies */
+};
+
+enum { N_RULES = sizeof(rules) / sizeof(rules[0]) };
+
+struct member_decision member_decide(const struct member_view *view)
+{
+    struct member_decision decision = { .action = MEMBER_WAIT, .rule = "none" };
+    for (size_t rule = 0; rule < N_RULES; rule++) {
+        bool fits =
+            rules[rule].when == ALWAYS || (rules[rule].when == RUNNING) == view->guard.alive;
+        if (!fits || !rules[rule].applies(view, &decision))
+            continue;
+        decision.rule = rules[rule].name;
+        return decision;
+    }
+    return decision;
+}
+
+const char *member_rule_name(size_t index)
+{
+    return index < N_RULES ? rules[index].name : NULL;
+}
+
+const char *member_action_name(enum member_action action)
+{
+#define MEMBER_ACTION_TEXT(name, text) [MEMBER_##name] = (text),
+    static const char *const names[] = { MEMBER_ACTIONS(MEMBER_ACTION_TEXT) };
+#undef MEMBER_ACTION_TEXT
+    return action < MEMBER_ACTION_MAX ? names[action] : "?";
+}
