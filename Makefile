@@ -21,7 +21,7 @@
 # PG=15 (integration: the main cases on Debian 12's PostgreSQL), ETCD=3.6 (integration: the main cases on
 # etcd 3.6; images: the etcd image with it).
 
-VERSION := 0.1.0
+VERSION := 0.2.0
 
 .DEFAULT_GOAL := all
 .DELETE_ON_ERROR:

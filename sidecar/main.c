@@ -16,10 +16,6 @@
 #include "sidecar/state_dir.h"
 #include "json/json.h"
 
-#ifndef PGVIGIL_VERSION
-#define PGVIGIL_VERSION "0.1.0"
-#endif
-
 static void print_help(void)
 {
     puts(

@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
-    helm.sh/chart: pgvigil-0.1.0
+    app.kubernetes.io/version: "0.2.0"
+    helm.sh/chart: pgvigil-0.2.0
 spec:
   podSelector: 
     matchLabels: 
@@ -62,8 +62,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
-    helm.sh/chart: pgvigil-0.1.0
+    app.kubernetes.io/version: "0.2.0"
+    helm.sh/chart: pgvigil-0.2.0
 spec:
   podSelector: 
     matchLabels: 
@@ -110,8 +110,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
-    helm.sh/chart: pgvigil-0.1.0
+    app.kubernetes.io/version: "0.2.0"
+    helm.sh/chart: pgvigil-0.2.0
 spec:
   podSelector: 
     matchLabels: 
@@ -150,8 +150,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
-    helm.sh/chart: pgvigil-0.1.0
+    app.kubernetes.io/version: "0.2.0"
+    helm.sh/chart: pgvigil-0.2.0
 spec:
   minAvailable: 2
   selector: 
@@ -174,8 +174,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
-    helm.sh/chart: pgvigil-0.1.0
+    app.kubernetes.io/version: "0.2.0"
+    helm.sh/chart: pgvigil-0.2.0
 spec:
   maxUnavailable: 1
   selector: 
@@ -195,8 +195,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
-    helm.sh/chart: pgvigil-0.1.0
+    app.kubernetes.io/version: "0.2.0"
+    helm.sh/chart: pgvigil-0.2.0
 # Only the controller's pods mount its token, and say so themselves.
 automountServiceAccountToken: false
 
@@ -210,8 +210,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
-    helm.sh/chart: pgvigil-0.1.0
+    app.kubernetes.io/version: "0.2.0"
+    helm.sh/chart: pgvigil-0.2.0
 data:
   data.yml: |
     scope: "db"
@@ -341,8 +341,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
-    helm.sh/chart: pgvigil-0.1.0
+    app.kubernetes.io/version: "0.2.0"
+    helm.sh/chart: pgvigil-0.2.0
   annotations:
     pgvigil/revision: "ea2d464b2020ef6b"
     pgvigil/bootstrap: "aa9ad06c6c69b2b7"
@@ -375,8 +375,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
-    helm.sh/chart: pgvigil-0.1.0
+    app.kubernetes.io/version: "0.2.0"
+    helm.sh/chart: pgvigil-0.2.0
 rules:
   - apiGroups: [""]
     resources: [pods]
@@ -421,8 +421,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
-    helm.sh/chart: pgvigil-0.1.0
+    app.kubernetes.io/version: "0.2.0"
+    helm.sh/chart: pgvigil-0.2.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: db-controller}
 subjects:
   - {kind: ServiceAccount, name: db-controller, namespace: "default"}
@@ -438,8 +438,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
-    helm.sh/chart: pgvigil-0.1.0
+    app.kubernetes.io/version: "0.2.0"
+    helm.sh/chart: pgvigil-0.2.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -464,8 +464,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
-    helm.sh/chart: pgvigil-0.1.0
+    app.kubernetes.io/version: "0.2.0"
+    helm.sh/chart: pgvigil-0.2.0
 spec:
   type: ClusterIP
   ipFamilyPolicy: PreferDualStack
@@ -488,8 +488,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
-    helm.sh/chart: pgvigil-0.1.0
+    app.kubernetes.io/version: "0.2.0"
+    helm.sh/chart: pgvigil-0.2.0
 spec:
   type: ClusterIP
   ipFamilyPolicy: PreferDualStack
@@ -510,8 +510,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
-    helm.sh/chart: pgvigil-0.1.0
+    app.kubernetes.io/version: "0.2.0"
+    helm.sh/chart: pgvigil-0.2.0
 spec:
   replicas: 2
   revisionHistoryLimit: 2
@@ -530,8 +530,8 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "0.1.0"
-        helm.sh/chart: pgvigil-0.1.0
+        app.kubernetes.io/version: "0.2.0"
+        helm.sh/chart: pgvigil-0.2.0
         app.kubernetes.io/component: controller
       annotations:
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: tmp
@@ -575,7 +575,7 @@ spec:
         - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       containers:
         - name: controller
-          image: pgvigil/controller:0.1.0
+          image: pgvigil/controller:0.2.0
           imagePullPolicy: IfNotPresent
           env:
             - {name: PGVIGIL_RELEASE, value: "db"}
@@ -637,8 +637,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
-    helm.sh/chart: pgvigil-0.1.0
+    app.kubernetes.io/version: "0.2.0"
+    helm.sh/chart: pgvigil-0.2.0
   annotations: 
     pgvigil/revision: ea2d464b2020ef6b
     pgvigil/template: a7aca22246fb1752
@@ -659,8 +659,8 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "0.1.0"
-        helm.sh/chart: pgvigil-0.1.0
+        app.kubernetes.io/version: "0.2.0"
+        helm.sh/chart: pgvigil-0.2.0
         app.kubernetes.io/component: witness
         pgvigil/member: "true"
       annotations:
@@ -705,7 +705,7 @@ spec:
         - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       initContainers:
         - name: prepare
-          image: pgvigil/sidecar:0.1.0
+          image: pgvigil/sidecar:0.2.0
           imagePullPolicy: IfNotPresent
           command:
             - /bin/sh
@@ -727,7 +727,7 @@ spec:
           volumeMounts:
             - {name: run, mountPath: /run/pgvigil}
         - name: etcd
-          image: pgvigil/etcd:0.1.0
+          image: pgvigil/etcd:0.2.0
           imagePullPolicy: IfNotPresent
           restartPolicy: Always
           command: [/run/pgvigil/guard, --socket, /run/pgvigil/etcd.sock, --lock, /var/lib/etcd/lock, --no-deadline, --grace, "120"]
@@ -753,7 +753,7 @@ spec:
             
       containers:
         - name: sidecar
-          image: pgvigil/sidecar:0.1.0
+          image: pgvigil/sidecar:0.2.0
           imagePullPolicy: IfNotPresent
           command: [pgvigil-guard, --supervise, --grace, "120", --, pgvigil-sidecar, --witness, /etc/pgvigil/pgvigil.yml]
           env:
@@ -813,8 +813,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
-    helm.sh/chart: pgvigil-0.1.0
+    app.kubernetes.io/version: "0.2.0"
+    helm.sh/chart: pgvigil-0.2.0
   annotations:
     pgvigil/revision: "ea2d464b2020ef6b"
 spec:
@@ -835,8 +835,8 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "0.1.0"
-        helm.sh/chart: pgvigil-0.1.0
+        app.kubernetes.io/version: "0.2.0"
+        helm.sh/chart: pgvigil-0.2.0
         app.kubernetes.io/component: data
         pgvigil/member: "true"
       annotations:
@@ -868,7 +868,7 @@ spec:
       
       initContainers:
         - name: prepare
-          image: pgvigil/sidecar:0.1.0
+          image: pgvigil/sidecar:0.2.0
           imagePullPolicy: IfNotPresent
           command:
             - /bin/sh
@@ -890,7 +890,7 @@ spec:
           volumeMounts:
             - {name: run, mountPath: /run/pgvigil}
         - name: etcd
-          image: pgvigil/etcd:0.1.0
+          image: pgvigil/etcd:0.2.0
           imagePullPolicy: IfNotPresent
           restartPolicy: Always
           command: [/run/pgvigil/guard, --socket, /run/pgvigil/etcd.sock, --lock, /var/lib/etcd/lock, --no-deadline, --grace, "120"]
@@ -915,7 +915,7 @@ spec:
             - {name: run, mountPath: /etc/group, subPath: group, readOnly: true}
             
         - name: sidecar
-          image: pgvigil/sidecar:0.1.0
+          image: pgvigil/sidecar:0.2.0
           imagePullPolicy: IfNotPresent
           restartPolicy: Always
           command: [pgvigil-guard, --supervise, --grace, "120", --, pgvigil-sidecar, /etc/pgvigil/pgvigil.yml]
