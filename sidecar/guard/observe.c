@@ -25,7 +25,7 @@ static void print_status(const struct proto_status *status)
     static const struct {
         unsigned flag;
         const char *text;
-    } facts[] = { { PROTO_LIFTED, "the deadline is lifted" },
+    } facts[] = { { PROTO_LIFTED, "the fencing deadline is suspended" },
                   { PROTO_KILLED_BY_DEADLINE, "the last child was killed by its deadline" },
                   { PROTO_STOP_REQUESTED, "a stop was requested" },
                   { PROTO_LOCK_HELD, "the lock is held" },

@@ -87,7 +87,7 @@ static void reject(struct postgres *postgres, const char *reason)
     alarm_raise(&postgres->alarms, ALARM_HBA_REJECTED, "%s. %s", reason,
                 postgres->hba.rejected
                     ? "Keeping the last valid pg_hba.conf and pg_ident.conf; correct or revert "
-                      "postgresql.pg_hba or postgresql.pg_ident"
+                      "postgresql.pg_hba or postgresql.pg_ident (line 2 is the first entry)"
                     : "Correct it before PostgreSQL is restarted");
     conf_compare(postgres);
 }
