@@ -102,7 +102,8 @@ static const struct option rows[] = {
     IGNORED("restapi.thread_pool_size", "the REST API has no thread pool"),
 
     ENV_ROW("ctl.cacert", OPTION_TEXT, ctl.cacert, "CTL_CACERT",
-            .help = "CA for verifying the members' REST API certificates"),
+            .help = "the only CA trusted for the members' REST API certificates; host names "
+                    "are verified too"),
     ENV_ROW("ctl.certfile", OPTION_TEXT, ctl.certfile, "CTL_CERTFILE",
             .help = "client certificate for requests to members"),
     ENV_ROW("ctl.keyfile", OPTION_TEXT, ctl.keyfile, "CTL_KEYFILE",
@@ -130,7 +131,7 @@ static const struct option rows[] = {
     ENV_ROW("etcd3.password", OPTION_SECRET, etcd.password, "ETCD3_PASSWORD",
             .help = "password for this user"),
     ENV_ROW("etcd3.cacert", OPTION_TEXT, etcd.cacert, "ETCD3_CACERT",
-            .help = "CA for verifying etcd's certificate"),
+            .help = "the only CA trusted for etcd's certificate"),
     ENV_ROW("etcd3.cert", OPTION_TEXT, etcd.cert, "ETCD3_CERT",
             .help = "client certificate for etcd"),
     ENV_ROW("etcd3.key", OPTION_TEXT, etcd.key, "ETCD3_KEY",
@@ -255,7 +256,8 @@ static const struct option rows[] = {
     IGNORED("thread_stack_size", "threads are not configurable"),
 
     STORE_ROW("ttl", OPTION_DURATION, ttl_s, .min = 3, .max = 3600, .fallback = "30",
-              .help = "time to live of the leader lease, in seconds; 10 in a new cluster"),
+              .help = "time to live of the leader lease, from 3 to 3600 seconds; 10 in a new "
+                      "cluster"),
     STORE_ROW("loop_wait", OPTION_DURATION, loop_wait_s, .min = 1, .fallback = "10",
               .help = "accepted for compatibility with Patroni's tools; not used"),
     STORE_ROW("retry_timeout", OPTION_DURATION, retry_timeout_s, .min = 3, .fallback = "10",
@@ -277,8 +279,8 @@ static const struct option rows[] = {
                   "not implemented; only lease expiry limits the duration of a shutdown"),
     STORE_ROW("synchronous_mode", OPTION_CHOICE, synchronous_mode, .choices = "off|on|quorum",
               .fallback = "off",
-              .help = "on: commits wait for the synchronous standbys; on in a new cluster; "
-                      "quorum is not implemented"),
+              .help = "whether commits wait for a synchronous standby; on in a new cluster; "
+                      "quorum is not implemented and acts as on"),
     STORE_ROW("synchronous_mode_strict", OPTION_BOOL, synchronous_mode_strict, .fallback = "false",
               .help = "block commits while no synchronous standby is available"),
     STORE_ROW("synchronous_node_count", OPTION_INT, synchronous_node_count, .min = 1,
