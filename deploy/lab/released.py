@@ -17,12 +17,15 @@ REPOSITORY = Path(__file__).resolve().parents[2]
 SIDECAR = ("pgvigil-guard", "pgvigil-sidecar", "pgvigilctl")
 
 
+class NoHistory(CommandFailed):
+    """The checkout does not contain the release: it is a shallow clone or an exported tree."""
+
+
 def _build(folder: Path) -> None:
     try:
         run("git", "-C", str(REPOSITORY), "cat-file", "-e", f"{COMMIT}^{{commit}}")
     except CommandFailed:
-        raise CommandFailed(f"the upgrade tests build commit {TAG}, which this checkout does not contain; "
-                            'run "git fetch --unshallow", or use a full clone') from None
+        raise NoHistory(f'needs commit {TAG} from the git history; run "git fetch --unshallow"') from None
     with tempfile.TemporaryDirectory(dir=folder.parent) as scratch:
         archive, source = f"{scratch}/source.tar", f"{scratch}/source"
         run("git", "-C", str(REPOSITORY), "archive", "--prefix=source/", "-o", archive, COMMIT)

@@ -43,11 +43,14 @@ export PGVIGIL_CACHE="${PGVIGIL_CACHE:-$HOME/.cache/pgvigil}"
 bin=$PGVIGIL_CACHE/debian-$debian/bin
 mkdir -p "$bin"
 
-# Debian 12 has promtool only in the package of the Prometheus server, which must not be installed as a side effect.
-unpack_promtool() {
+# unpack PACKAGE PROGRAM: puts one program of a package into $bin without installing the package.
+unpack() {
 	scratch=$(mktemp -d)
-	(cd "$scratch" && apt-get download prometheus && dpkg-deb -x prometheus_*.deb . && mv usr/bin/promtool "$bin/")
-	rm -rf "$scratch"
+	trap 'rm -rf "$scratch"' EXIT
+	cd "$scratch"
+	apt-get download -o Acquire::Retries=3 "$1" || { as_root apt-get update && apt-get download "$1"; }
+	dpkg-deb -x ./*.deb .
+	mv "$(find . -type f -path "*/bin/$2")" "$bin/"
 }
 
 # Another python3 on PATH (pyenv, a virtual environment) would not find Debian's modules.
@@ -56,7 +59,9 @@ if [ "$target" != demo ]; then
 	for program in clang clang-format clang-tidy; do
 		ln -sf "/usr/bin/$program-$clang" "$bin/$program"
 	done
-	[ "$debian" != 12 ] || [ -x "$bin/promtool" ] || step promtool "unpacking promtool" unpack_promtool
+	# Installed, these packages would replace the system's busybox and enable a Prometheus server.
+	[ -x "$bin/busybox" ] || step busybox "unpacking busybox" unpack busybox-static busybox
+	[ "$debian" != 12 ] || [ -x "$bin/promtool" ] || step promtool "unpacking promtool" unpack prometheus promtool
 fi
 etcd=$("$repo/deploy/setup/etcd.sh" "${ETCD:-3.5}")
 

@@ -14,7 +14,7 @@ REPORT = re.compile(r"ERROR: \w+Sanitizer.*|\S+: runtime error: .*|Sanitizer has
 
 
 class Skip(Exception):
-    """Said with the reason; the list of reasons that CI accepts is empty."""
+    """Raised with the reason, which tests/check.sh compares with tests/allowed-skips."""
 
 
 class Case:
