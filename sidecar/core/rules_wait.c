@@ -36,8 +36,7 @@ bool rule_store_unread(const struct view *view, struct decision *decision)
 {
     if (view->store.loaded)
         return false;
-    return say(decision, ACT_WAIT,
-               "no response from etcd since the sidecar started; the cluster state is unknown");
+    return say(decision, ACT_WAIT, "no response from etcd; the cluster state is unknown");
 }
 
 bool rule_store_away(const struct view *view, struct decision *decision)
