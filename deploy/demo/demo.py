@@ -85,9 +85,9 @@ def table(cluster):
 
 
 def show_failover(node, known):
-    """The plans that the node has logged, apart from the lines in `known`."""
+    """The log lines of the node's promotion, apart from the lines in `known`."""
     for log_line in node.logs().splitlines():
-        if f" {node.name} " in log_line and "plan: " in log_line and log_line not in known:
+        if f" {node.name} " in log_line and "plan: acquire leader key" in log_line and log_line not in known:
             line(paint(log_line[11:165], "2"))
 
 
