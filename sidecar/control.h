@@ -26,6 +26,8 @@
     X(FAILSAFE, "failsafe")           /* L6: a primary asks for our acknowledgement */             \
     X(ACCEPT, "accept")               /* S6: a person accepts this store */                        \
     X(ETCD_RECOVER, "recover quorum") /* E4 */                                                     \
+    X(DETAILS, "details")             /* GET /patroni?details=1 */                                 \
+    X(OVERVIEW, "overview")           /* GET /pgvigil/overview */                                  \
     X(MEMBER_REMOVE, "remove member") /* DELETE /pgvigil/members/<name> */
 
 #define API_ORDER_ENUM(name, text) API_##name,

@@ -6,6 +6,7 @@
 #include "base/clean.h"
 #include "base/mem.h"
 #include "control_store_internal.h"
+#include "sidecar/api/overview.h"
 #include "json/json.h"
 
 struct store_op *store_op_new(struct control_store *store, const struct api_order *order,
@@ -91,6 +92,7 @@ struct control_store *control_store_new(const struct control_store_spec *spec)
 {
     struct control_store *store = mem_struct(struct control_store);
     store->spec = *spec;
+    store->overview = overview_new(&store->spec);
     return store;
 }
 
@@ -100,6 +102,7 @@ struct control_store *control_store_free(struct control_store *store)
         return NULL;
     while (store->ops != NULL)
         op_free(store->ops);
+    overview_free(store->overview);
     free(store);
     return NULL;
 }
@@ -112,6 +115,7 @@ void control_store_install(struct control_store *store, struct api_control *cont
     control->ops[API_SWITCHOVER] = (struct api_op){ .run = control_switchover, .arg = store };
     control->ops[API_SWITCHOVER_FORGET] =
         (struct api_op){ .run = control_switchover_forget, .arg = store };
+    overview_install(store->overview, control);
 }
 
 void control_store_set_config(struct control_store *store, const struct config *config,

@@ -1,7 +1,8 @@
 #pragma once
 /* Orders that are writes of the store: PATCH and PUT of /config, switchover, failover, and their
  * withdrawal (patroni-compat 2.5), on every member, leader or not, Postgres running or not; and, on the
- * leader, the removal of a member that is gone (design part 9). */
+ * leader, the removal of a member that is gone (design part 9). It also owns the overview (overview.h),
+ * which uses the same connections and configuration. */
 #include "etcd/etcd.h"
 #include "http/http.h"
 #include "loop/loop.h"

@@ -38,6 +38,7 @@ struct store_op {
 struct control_store {
     struct control_store_spec spec;
     struct store_op *ops;
+    struct overview *overview;
 };
 
 /* New, in the list of its store. */

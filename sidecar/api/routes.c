@@ -86,9 +86,9 @@ static bool first_segment_is(const char *path, const char *segment)
 /* E1: no secret is in /pgvigil/etcd, every sidecar may ask; recorded views are for operators. */
 static struct route pgvigil_get(const char *path)
 {
-    return (struct route){ .handler = api_pgvigil_get,
-                           .unsafe = strcmp(path, "/pgvigil/etcd") != 0,
-                           .open_to_peers = true };
+    bool anonymous = strcmp(path, "/pgvigil/etcd") == 0 || strcmp(path, "/pgvigil/overview") == 0;
+    return (
+        struct route){ .handler = api_pgvigil_get, .unsafe = !anonymous, .open_to_peers = true };
 }
 
 struct route route_find(const struct request *request)
@@ -101,6 +101,8 @@ struct route route_find(const struct request *request)
             return routes[i].route;
     if (request->method != METHOD_GET)
         return (struct route){ 0 };
+    if (strcmp(request->path, "/ui") == 0 || strcmp(request->path, "/ui/") == 0)
+        return (struct route){ .handler = api_page };
     if (first_segment_is(request->path, "pgvigil"))
         return pgvigil_get(request->path);
     return (struct route){ .handler = api_health };

@@ -46,7 +46,8 @@ enum reply_kind {
     REPLY_JSON,
     REPLY_TEXT,
     REPLY_METRICS,
-    REPLY_HTML
+    REPLY_HTML,
+    REPLY_PAGE /* HTML with page_add_headers */
 };
 
 struct reply {
@@ -104,7 +105,7 @@ api_handler_fn api_cluster;
 api_handler_fn api_history;
 api_handler_fn api_config;
 api_handler_fn api_failsafe;
-api_handler_fn api_pgvigil_get; /* /pgvigil/views, /pgvigil/etcd */
+api_handler_fn api_pgvigil_get; /* /pgvigil/views, /pgvigil/etcd, /pgvigil/overview */
 /* New reference: the body of /patroni, also of every health check. */
 json_t *status_json(const struct api_state *state, const struct request *request);
 /* New reference: our own part of /patroni: rule and reason in words. */
@@ -112,6 +113,10 @@ json_t *status_pgvigil(const struct api_state *state, struct mono now);
 /* "2026-01-31 23:59:59.123456+00:00", no fraction when it is zero. */
 enum { STATUS_TIME_MAX = 40 };
 const char *status_time(int64_t us, char buffer[STATUS_TIME_MAX]);
+
+/* page.c */
+api_handler_fn api_page;
+void page_add_headers(struct text *to);
 
 /* metrics.c */
 api_handler_fn api_metrics;

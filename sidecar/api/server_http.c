@@ -137,6 +137,7 @@ static const char *content_type(enum reply_kind kind)
     case REPLY_METRICS:
         return "text/plain";
     case REPLY_HTML:
+    case REPLY_PAGE:
         return "text/html;charset=utf-8";
     }
     return NULL;
@@ -195,6 +196,8 @@ static void add_head(struct text *out, const struct exchange *exchange, const st
         text_addf(out, "Server: %s\r\nDate: %s\r\nContent-Type: %s\r\n", server_name(settings),
                   date, content_type(reply->kind));
     }
+    if (reply->kind == REPLY_PAGE)
+        page_add_headers(out);
     if (reply->header != NULL)
         text_addf(out, "%s: %s\r\n", reply->header, reply->header_value);
     for (size_t i = 0; i < settings->n_headers && reply->kind != REPLY_BARE; i++)
@@ -243,10 +246,10 @@ static void deliver_late(struct lws *wsi)
         lws_set_timeout(wsi, PENDING_TIMEOUT_CLOSE_SEND, LWS_TO_KILL_SYNC);
 }
 
-/* A failsafe round comes every ttl/4 as long as etcd is away. */
+/* A failsafe round comes every ttl/4 as long as etcd is away, and the status page polls. */
 static bool is_news(enum api_order_kind kind)
 {
-    return kind != API_FAILSAFE;
+    return kind != API_FAILSAFE && kind != API_DETAILS && kind != API_OVERVIEW;
 }
 
 static void give_order(struct exchange *exchange, struct reply *reply)

@@ -248,6 +248,8 @@ json_t *status_pgvigil(const struct api_state *state, struct mono now)
 
 struct reply api_patroni(const struct api_state *state, const struct request *request)
 {
+    if (text_equal(request_arg(request, "details"), "1"))
+        return reply_order(API_DETAILS);
     auto_json json_t *body = status_json(state, request);
     return reply_json(200, body);
 }
@@ -288,6 +290,8 @@ static struct reply recorded_views(const struct api_state *state)
 
 struct reply api_pgvigil_get(const struct api_state *state, const struct request *request)
 {
+    if (strcmp(request->path, "/pgvigil/overview") == 0)
+        return reply_order(API_OVERVIEW);
     if (strcmp(request->path, "/pgvigil/views") == 0)
         return recorded_views(state);
     if (strcmp(request->path, "/pgvigil/etcd") == 0) {

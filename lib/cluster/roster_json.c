@@ -1,0 +1,145 @@
+#include "cluster/roster_json.h"
+
+#include <string.h>
+
+#include "base/limits.h"
+#include "cluster/cluster_json.h"
+#include "json/json.h"
+
+enum { ROSTER_MAX = 2 * LIMIT_MEMBERS };
+
+static const char *text_of(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+    return text != NULL ? text : "";
+}
+
+static bool is_registered(const json_t *entry)
+{
+    return json_is_true(json_object_get(entry, "registered"));
+}
+
+/* The length of a URL without its path. */
+static size_t origin_length(const char *url)
+{
+    const char *scheme_end = strstr(url, "://");
+    size_t host = scheme_end != NULL ? (size_t)(scheme_end - url) + 3 : 0;
+    return host + strcspn(url + host, "/");
+}
+
+json_t *roster_find(const json_t *roster, const char *name)
+{
+    for (size_t i = 0; i < json_array_size(roster); i++)
+        if (strcmp(text_of(json_array_get(roster, i), "name"), name) == 0)
+            return json_array_get(roster, i);
+    return NULL;
+}
+
+static json_t *find_alias(const json_t *roster, const json_t *entry)
+{
+    const char *url = text_of(entry, "api_url");
+    size_t len = origin_length(url);
+    for (size_t i = 0; len > 0 && i < json_array_size(roster); i++) {
+        json_t *other = json_array_get(roster, i);
+        const char *other_url = text_of(other, "api_url");
+        if (origin_length(other_url) == len && strncmp(url, other_url, len) == 0 &&
+            !(is_registered(entry) && is_registered(other)))
+            return other;
+    }
+    return NULL;
+}
+
+void roster_merge(json_t *roster, const json_t *entry)
+{
+    static const char *const keys[] = { "name",    "api_url",    "host",    "port",
+                                        "witness", "registered", "etcd_url" };
+    if (text_of(entry, "name")[0] == '\0')
+        return;
+    json_t *known = roster_find(roster, text_of(entry, "name"));
+    if (known == NULL)
+        known = find_alias(roster, entry);
+    if (known == NULL && json_array_size(roster) >= ROSTER_MAX)
+        return;
+    if (known == NULL) {
+        known = json_object();
+        json_array_append_new(roster, known);
+    }
+    if (is_registered(entry))
+        json_object_set(known, "name", json_object_get(entry, "name"));
+    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
+        if (json_object_get(known, keys[i]) == NULL && json_object_get(entry, keys[i]) != NULL)
+            json_object_set(known, keys[i], json_object_get(entry, keys[i]));
+}
+
+void roster_merge_key(json_t *roster, const char *name, const json_t *value, bool witness)
+{
+    auto_json json_t *entry =
+        cluster_member_json(&(struct cluster_facts){ .leader = "" }, name, value);
+    json_object_set_new(entry, "registered", json_true());
+    if (witness)
+        json_object_set_new(entry, "witness", json_true());
+    roster_merge(roster, entry);
+}
+
+void roster_set_error(json_t *entry, const char *error)
+{
+    char printable[ERR_TEXT_MAX];
+    text_copy(printable, sizeof(printable), error);
+    text_make_printable(printable);
+    json_object_set_new(entry, "error", json_string(printable));
+}
+
+json_t *roster_url(json_t *entry)
+{
+    const char *url = text_of(entry, "api_url");
+    if (url[0] != '\0')
+        return json_sprintf("%.*s" ROSTER_PATH, (int)origin_length(url), url);
+    roster_set_error(entry, "it is not registered in etcd, so its address is unknown");
+    return NULL;
+}
+
+/* After a restart, an address may belong to another member or cluster. */
+static enum err_code check_identity(const json_t *entry, const char *scope, const json_t *status,
+                                    struct err *err)
+{
+    const json_t *identity = json_object_get(status, "patroni");
+    const char *name = text_of(identity, "name");
+    if (name[0] == '\0')
+        return err_set(err, ERR_PROTOCOL, "the reply is not a member's status");
+    if (scope != NULL && strcmp(text_of(identity, "scope"), scope) != 0)
+        return err_set(err, ERR_CONFLICT, "its address is used by cluster %s",
+                       text_of(identity, "scope"));
+    if (is_registered(entry) && strcmp(name, text_of(entry, "name")) != 0)
+        return err_set(err, ERR_CONFLICT, "its address is used by member %s", name);
+    return ERR_OK;
+}
+
+void roster_take_reply(json_t *entry, const char *scope, int http_status, const char *body)
+{
+    auto_json json_t *status = NULL;
+    struct err err;
+    enum err_code code = http_status == 200
+                             ? json_parse(body, strlen(body), "reply", &status, &err)
+                             : err_set(&err, ERR_REFUSED, "HTTP status %d", http_status);
+    if (code != ERR_OK || check_identity(entry, scope, status, &err) != ERR_OK) {
+        roster_set_error(entry, err.text);
+        return;
+    }
+    json_object_set(entry, "status", status);
+    if (json_is_true(json_object_get(json_object_get(status, "pgvigil"), "witness")))
+        json_object_set_new(entry, "witness", json_true());
+}
+
+void roster_fold_aliases(json_t *roster)
+{
+    for (size_t i = json_array_size(roster); i-- > 0;) {
+        json_t *entry = json_array_get(roster, i);
+        const json_t *identity = json_object_get(json_object_get(entry, "status"), "patroni");
+        json_t *member = roster_find(roster, text_of(identity, "name"));
+        if (member == NULL || member == entry)
+            continue;
+        json_object_update_missing(member, entry);
+        json_object_del(member, "error");
+        json_array_remove(roster, i);
+    }
+}

@@ -1,0 +1,157 @@
+#include "sidecar/api/details.h"
+
+#include <string.h>
+
+#include "cluster/cluster_json.h"
+#include "cluster/roster_json.h"
+#include "sidecar/api/routes.h"
+#include "json/json.h"
+
+enum { POSTGRES_PORT = 5432 };
+
+static void merge_new(json_t *roster, json_t *entry)
+{
+    roster_merge(roster, entry);
+    json_decref(entry);
+}
+
+static void merge_keys(json_t *roster, const struct api_key *keys, size_t n, bool witness)
+{
+    for (size_t i = 0; i < n; i++) {
+        auto_json json_t *value = NULL;
+        (void)json_parse(keys[i].json, strlen(keys[i].json), keys[i].name, &value, NULL);
+        roster_merge_key(roster, keys[i].name, value, witness);
+    }
+}
+
+static json_t *own_entry(const struct api_state *state, const struct config *config)
+{
+    char host[LIMIT_URL];
+    int port;
+    json_t *entry = json_pack("{s:s}", "name", state->name);
+    const char *rest = config->restapi.connect_address, *pg = config->postgresql.connect_address;
+    if (rest != NULL)
+        json_object_set_new(entry, "api_url",
+                            json_sprintf("%s://%s/patroni",
+                                         config->restapi.certfile != NULL ? "https" : "http",
+                                         rest));
+    if (state->witness) {
+        json_object_set_new(entry, "witness", json_true());
+    } else if (pg != NULL && config_split_address(pg, POSTGRES_PORT, host, &port)) {
+        json_object_set_new(entry, "host", json_string(host));
+        json_object_set_new(entry, "port", json_integer(port));
+    }
+    return entry;
+}
+
+json_t *details_roster(const struct api_state *state, const struct config *config)
+{
+    json_t *roster = json_array();
+    merge_new(roster, own_entry(state, config));
+    merge_keys(roster, state->store.members, state->store.n_members, false);
+    merge_keys(roster, state->store.witnesses, state->store.n_witnesses, true);
+    for (size_t i = 0; i < config->managed.n; i++) {
+        const struct config_member *member = &config->managed.members[i];
+        bool own = text_equal(member->name, config->managed.name);
+        merge_new(roster, json_pack("{s:s,s:s*,s:s*}", "name", own ? state->name : member->name,
+                                    "api_url", member->api_url, "etcd_url", member->client_url));
+    }
+    for (size_t i = 0; state->view != NULL && i < state->view->store.n_peers; i++)
+        merge_new(roster, json_pack("{s:s}", "name", state->view->store.peers[i].member.name));
+    cluster_sort_members(roster);
+    return roster;
+}
+
+static json_int_t bytes_behind(lsn_t end, lsn_t position)
+{
+    return end > position ? (json_int_t)(end - position) : 0;
+}
+
+static json_t *replication_json(const struct view *view)
+{
+    json_t *list = json_array();
+    for (size_t i = 0; i < view->pg.n_walsenders; i++) {
+        const struct walsender *sender = &view->pg.walsenders[i];
+        bool sync = sender->sync && names_has(&view->store.sync.standbys, sender->name);
+        json_t *row = json_pack("{s:s,s:b,s:b}", "name", sender->name, "streaming",
+                                sender->streaming, "sync", sync);
+        if (sender->flush != LSN_NONE && sender->replay != LSN_NONE) {
+            json_object_set_new(row, "flush_lag",
+                                json_integer(bytes_behind(view->pg.position, sender->flush)));
+            json_object_set_new(row, "replay_lag",
+                                json_integer(bytes_behind(view->pg.position, sender->replay)));
+        }
+        json_array_append_new(list, row);
+    }
+    return list;
+}
+
+static void add_volume(json_t *volumes, const char *name, struct volume volume)
+{
+    if (volume.size != 0)
+        json_object_set_new(volumes, name,
+                            json_pack("{s:I,s:I}", "size", (json_int_t)volume.size, "free",
+                                      (json_int_t)volume.free));
+}
+
+static void add_storage(json_t *details, const struct details_input *input)
+{
+    const struct storage_usage *usage = &input->state->storage;
+    json_t *volumes = json_object(), *slots = json_array();
+    add_volume(volumes, "data", usage->data);
+    add_volume(volumes, "wal", usage->wal);
+    add_volume(volumes, "etcd", input->etcd_volume);
+    for (size_t i = 0; i < usage->n_slots; i++)
+        json_array_append_new(slots, json_pack("{s:s,s:I}", "name", usage->slots[i].name,
+                                               "retained", (json_int_t)usage->slots[i].retained));
+    json_object_set_new(details, "volumes", volumes);
+    json_object_set_new(details, "slots", slots);
+    json_object_set_new(details, "old_data_directories", json_integer(usage->set_aside));
+    json_object_set_new(details, "archive_pending",
+                        json_integer((json_int_t)usage->archive_pending));
+}
+
+/* What is known only after the cluster's keys have been read from etcd. */
+static void add_cluster(json_t *details, const struct details_input *input)
+{
+    const struct view *view = input->state->view;
+    const struct policy *policy = &view->policy;
+    if (view->store.leader_exists)
+        json_object_set_new(details, "leader", json_string(view->store.leader));
+    json_object_set_new(details, "archiving", json_boolean(input->archiving));
+    json_object_set_new(details, "settings",
+                        json_pack("{s:I,s:b,s:b,s:i,s:I}", "ttl", (json_int_t)policy->ttl_ms / 1000,
+                                  "synchronous_mode", policy->sync_on, "synchronous_mode_strict",
+                                  policy->sync_strict, "synchronous_node_count", policy->sync_count,
+                                  "maximum_lag_on_failover",
+                                  (json_int_t)policy->max_lag_on_failover));
+}
+
+static json_t *etcd_json(const struct details_input *input)
+{
+    const struct view *view = input->state->view;
+    const struct config_etcd *etcd = &input->config->etcd;
+    bool tls = false;
+    for (size_t i = 0; i < etcd->endpoints.n; i++)
+        tls |= text_starts_with(etcd->endpoints.item[i], "https:");
+    return json_pack("{s:b,s:b,s:b}", "reachable", view != NULL && view->store.reachable,
+                     "external", etcd->external, "tls", tls);
+}
+
+json_t *details_status(const struct details_input *input)
+{
+    const struct api_state *state = input->state;
+    const struct view *view = state->view;
+    json_t *details = json_pack("{s:o,s:o}", "members", details_roster(state, input->config),
+                                "etcd", etcd_json(input));
+    if (view != NULL && view->store.loaded)
+        add_cluster(details, input);
+    if (view != NULL && !state->witness)
+        json_object_set_new(details, "guard_connected", json_boolean(view->guard.connected));
+    if (view != NULL && state->postgres.queryable && state->postgres.role == MEMBER_ROLE_PRIMARY)
+        json_object_set_new(details, "replication", replication_json(view));
+    add_storage(details, input);
+    json_t *status = status_json(state, &(struct request){ .now = input->now });
+    json_object_set_new(status, "details", details);
+    return status;
+}

@@ -1,0 +1,138 @@
+"""The status page in headless Chromium. Screenshots go to build/integration/<case>/."""
+import concurrent.futures
+import json
+import pathlib
+import signal
+
+from lab.cluster import PASSWORDS, wait_for
+
+from . import case
+from .archive import roles
+from .browser import Browser, build_image
+
+STATE = """(() => {
+  const all = selector => [...document.querySelectorAll(selector)];
+  const text = (node, selector) => node.querySelector(selector)?.textContent ?? "";
+  return {
+    level: document.querySelector("#verdict p")?.classList[1],
+    stale: !document.getElementById("stale").hidden,
+    roles: Object.fromEntries(all(".member").map(card => [text(card, "h3"), text(card, ".badge")])),
+    problems: all("#problems li").map(row => [text(row, ".badge"), text(row, "strong"), text(row, ".message")]),
+    history: all("#history tr").map(row => row.cells[1]?.textContent).filter(Boolean),
+    lease: parseFloat(all("#summary dd")[2]?.textContent) || 0,
+  };
+})()"""
+OVERFLOWS = "document.documentElement.scrollWidth > innerWidth"
+
+
+def wait_page(browser, what, holds):
+    seen = []
+
+    def look():
+        seen.append(browser.evaluate(STATE))
+        return holds(seen[-1])
+    try:
+        wait_for(what, look, 60, 0.2)
+    except Exception as error:
+        raise AssertionError(f"{error}; the page shows {seen[-1:]}") from error
+    return seen[-1]
+
+
+def shot(context, browser, name):
+    browser.screenshot(pathlib.Path("build", "integration", context.case.name, f"{name}.png"))
+
+
+@case("status-page-failover")
+def failover(context):
+    """The witness's page follows a failover without a reload, and says when its own member stops answering."""
+    build_image()
+    cluster = context.make()
+    browser = Browser(cluster)
+    cluster.start()
+    cluster.wait_healthy()
+    context.load()
+    old, new = roles(cluster)
+    origin = f"http://{cluster.witness.ip}:8008"
+    browser.emulate(1100, 790, "light")
+    browser.open(f"{origin}/ui")
+    browser.evaluate("window.loadedOnce = true")
+    page = wait_page(browser, "a healthy cluster", lambda page: page["level"] == "ok")
+    assert page["roles"] == {old.name: "Primary", new.name: "Sync standby", "w": "Witness"}
+    assert 0 < page["lease"] <= cluster.ttl and page["history"] == [] and not page["stale"], page
+
+    old.kill()
+    wait_page(browser, "the lost primary", lambda p: p["level"] == "critical" and p["roles"][old.name] == "Unreachable")
+    page = wait_page(browser, "the new primary", lambda p: p["roles"][new.name] == "Primary" and p["history"])
+    assert page["history"] == [new.name] and page["roles"][old.name] == "Unreachable" and page["level"] != "ok", page
+    browser.emulate(1100, 790, "dark")
+    shot(context, browser, "degraded-dark")
+    browser.emulate(1100, 790, "light")
+    old.start()
+    wait_page(browser, "the rejoin", lambda p: p["level"] == "ok" and p["roles"][old.name] == "Sync standby")
+    shot(context, browser, "healthy")
+
+    cluster.witness.signal(r"^\S*pgvigil-sidecar ", signal.SIGSTOP)
+    wait_page(browser, "the notice that it is stale", lambda page: page["stale"])
+    shot(context, browser, "stale")
+    cluster.witness.signal(r"^\S*pgvigil-sidecar ", signal.SIGCONT)
+    wait_page(browser, "updates again", lambda page: not page["stale"] and page["level"] == "ok")
+    assert browser.evaluate("window.loadedOnce")
+    fetched = browser.evaluate("performance.getEntriesByType('resource').map(entry => entry.name)")
+    assert set(fetched) == {f"{origin}/pgvigil/overview"}
+    assert browser.errors() == []
+    assert context.settle() is new
+
+
+@case("status-page-markup")
+def markup(context):
+    """Markup in a member's name and in another member's alarm stays text, also on a narrow screen."""
+    name, word = "<img src=x onerror=window.ran=1>", "<script>window.ran=1</script><b>" + "long" * 20
+
+    def edit(node, config):
+        if node.witness:
+            config["name"] = name
+            config["pgvigil"]["etcd"]["name"] = node.name
+    build_image()
+    cluster = context.make(edit=edit)
+    browser = Browser(cluster)
+    cluster.start()
+    cluster.wait_healthy()
+    context.load()
+    primary, standby = roles(cluster)
+    config = cluster.config_of(standby)
+    config["postgresql"]["pg_hba"].append(f"host all all 0.0.0.0/0 {word}")
+    standby.configure(config)
+    assert standby.rest("/reload", "POST")[0] == 202
+    browser.emulate(360, 1500, "dark")
+    browser.open(f"http://{primary.ip}:8008/ui/")
+    page = wait_page(browser, "the standby's alarm", lambda page: any(
+        row[:2] == ["hba-rejected", standby.name] and word in row[2] for row in page["problems"]))
+    assert page["roles"] == {primary.name: "Primary", standby.name: "Sync standby", name: "Witness"}
+    assert browser.evaluate("[window.ran, document.querySelectorAll('main img, main script, main b').length]") == [None, 0]
+    assert not browser.evaluate(OVERFLOWS)
+    shot(context, browser, "narrow")
+    assert browser.errors() == []
+    assert browser.evaluate("(() => { try { document.body.innerHTML = '<b>'; } catch { return 'refused'; } })()") == "refused"
+    context.settle()
+
+
+@case("status-page-data")
+def data(context):
+    """The page's data hold no secret, reach many clients while a member hangs, and are not logged per request."""
+    cluster = context.up(dcs={"postgresql": {"parameters": {"archive_command": "true archive-secret"}}})
+    context.load()
+    primary, standby = roles(cluster)
+    for node in cluster.nodes:
+        replies = [node.rest(path) for path in ("/ui", "/pgvigil/overview", "/patroni?details=1")]
+        assert [status for status, _ in replies] == [200] * 3
+        assert not [word for word in (*PASSWORDS.values(), "demo-rest", "archive-secret") if word in json.dumps(replies)]
+    cluster.witness.signal(r"^\S*pgvigil-sidecar ", signal.SIGSTOP)
+    wait_for("the silent witness", lambda: "error" in primary.rest("/pgvigil/overview", timeout=5)[1]["members"][-1], 10)
+    with concurrent.futures.ThreadPoolExecutor(40) as pool:
+        replies = list(pool.map(lambda _: primary.rest("/pgvigil/overview", timeout=5), range(120)))
+    cluster.witness.signal(r"^\S*pgvigil-sidecar ", signal.SIGCONT)
+    for status, body in replies:
+        assert status == 200
+        assert {m["name"]: "status" in m for m in body["members"]} == {primary.name: True, standby.name: True, "w": False}
+    assert "overview" not in primary.logs()
+    assert context.settle() is primary

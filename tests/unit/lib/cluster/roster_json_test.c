@@ -1,0 +1,91 @@
+#include "cluster/roster_json.h"
+
+#include <check.h>
+
+#include "base/limits.h"
+#include "tests/unit/support/suite.h"
+#include "json/json.h"
+
+static const char reply_of_a[] = "{\"patroni\": {\"name\": \"a\", \"scope\": \"demo\"}}";
+
+static json_t *add(json_t *roster, const char *name, const char *url, bool registered)
+{
+    auto_json json_t *entry =
+        json_pack("{s:s,s:s*,s:s*,s:o*}", "name", name, "api_url", url, "etcd_url",
+                  registered ? NULL : "e", "registered", registered ? json_true() : NULL);
+    roster_merge(roster, entry);
+    return roster_find(roster, name);
+}
+
+START_TEST(one_address_is_one_member_unless_both_are_registered)
+{
+    auto_json json_t *roster = json_array();
+    add(roster, "etcd-a", "http://h:8008", false);
+    ck_assert_ptr_nonnull(
+        json_object_get(add(roster, "a", "http://h:8008/patroni", true), "etcd_url"));
+    ck_assert_uint_eq(json_array_size(roster), 1);
+    add(roster, "b", "http://h:8008/patroni", true);
+    add(roster, "c", "http://h:80", false);
+    ck_assert_uint_eq(json_array_size(roster), 3);
+}
+END_TEST
+
+START_TEST(a_member_with_two_addresses_is_folded)
+{
+    auto_json json_t *roster = json_array();
+    roster_take_reply(add(roster, "etcd-a", "http://name:8008", false), "demo", 200, reply_of_a);
+    json_t *a = add(roster, "a", "http://10.0.0.1:8008", true);
+    roster_set_error(a, "refused");
+    roster_fold_aliases(roster);
+    ck_assert_uint_eq(json_array_size(roster), 1);
+    ck_assert(json_object_get(a, "status") != NULL && json_object_get(a, "error") == NULL);
+}
+END_TEST
+
+static const struct {
+    const char *name, *scope;
+    int http_status;
+    const char *body;
+    bool accepted;
+} replies[] = {
+    { "a", "demo", 200, reply_of_a, true },    { "a", NULL, 200, reply_of_a, true },
+    { "a", "other", 200, reply_of_a, false },  { "b", "demo", 200, reply_of_a, false },
+    { "a", "demo", 403, reply_of_a, false },   { "a", NULL, 200, "[]", false },
+    { "a", "demo", 200, "<html>\xff", false },
+};
+
+START_TEST(only_the_members_own_reply_counts)
+{
+    auto_json json_t *roster = json_array();
+    json_t *entry = add(roster, replies[_i].name, "http://h", true);
+    roster_take_reply(entry, replies[_i].scope, replies[_i].http_status, replies[_i].body);
+    ck_assert_int_eq(json_object_get(entry, "status") != NULL, replies[_i].accepted);
+    ck_assert_int_eq(json_object_get(entry, "error") == NULL, replies[_i].accepted);
+}
+END_TEST
+
+START_TEST(addresses_and_limit)
+{
+    auto_json json_t *roster = json_array();
+    auto_json json_t *url = roster_url(add(roster, "a", "https://[::1]:8008/patroni", true));
+    ck_assert_str_eq(json_string_value(url), "https://[::1]:8008/patroni?details=1");
+    ck_assert_ptr_null(roster_url(add(roster, "b", NULL, false)));
+    ck_assert_ptr_nonnull(json_object_get(roster_find(roster, "b"), "error"));
+    for (int i = 0; i < 4 * LIMIT_MEMBERS; i++)
+        add(roster, (char[]){ 'm', (char)('0' + i), 0 }, NULL, true);
+    ck_assert_uint_eq(json_array_size(roster), 2 * LIMIT_MEMBERS);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("roster_json");
+    TCase *tcase = tcase_create("roster");
+    tcase_add_test(tcase, one_address_is_one_member_unless_both_are_registered);
+    tcase_add_test(tcase, a_member_with_two_addresses_is_folded);
+    tcase_add_loop_test(tcase, only_the_members_own_reply_counts, 0,
+                        (int)(sizeof(replies) / sizeof(replies[0])));
+    tcase_add_test(tcase, addresses_and_limit);
+    suite_add_tcase(suite, tcase);
+    return suite_run(suite);
+}
