@@ -127,6 +127,7 @@ void ctl_narrow_members(json_t *members, bool pending, bool any);
 
 typedef int ctl_verb_fn(struct ctl *ctl);
 ctl_verb_fn ctl_verb_list;
+ctl_verb_fn ctl_verb_doctor;
 ctl_verb_fn ctl_verb_switchover;
 ctl_verb_fn ctl_verb_failover;
 ctl_verb_fn ctl_verb_restart;

@@ -17,6 +17,8 @@ static const struct {
 } verbs[] = {
     { "list", ctl_verb_list, "[-e] [-t] [-f FORMAT] [-W | -w SECONDS]",
       "Show members, roles, replication lag and alarms" },
+    { "doctor", ctl_verb_doctor, "[-f FORMAT] [--timeout S]",
+      "Check the cluster and print each problem with its remedy" },
     { "history", ctl_verb_history, "[-f FORMAT]", "Show the history of failovers and switchovers" },
     { "switchover", ctl_verb_switchover, "[--leader NAME] [--candidate NAME] [--scheduled TIME]",
       "Switch the primary role to a standby" },
@@ -130,7 +132,8 @@ static int print_help(const char *verb)
          "      --force              do not ask for confirmation\n"
          "      --wait               wait for completion\n"
          "      --version, --help\n\n"
-         "Exit status: 0 success, 1 failure, 2 usage error.");
+         "Exit status: 0 success, 1 failure, 2 usage error.\n"
+         "doctor: 0 healthy, 1 critical, 3 warnings, 4 something could not be checked.");
     return CTL_OK;
 }
 

@@ -1,6 +1,7 @@
 #include "ctl/usage.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* --force means "do not prompt", which also holds for subcommands that never do. */
@@ -11,6 +12,7 @@ static const struct {
     const char *subcommand, *options;
 } accepted[] = {
     { "list", " format extended timestamp watch " },
+    { "doctor", " format timeout " },
     { "history", " format " },
     { "switchover", " format extended leader candidate scheduled wait " },
     { "failover", " format extended candidate wait " },
@@ -50,5 +52,8 @@ const char *ctl_usage_error(const struct ctl_args *args)
         return "--wait cannot be combined with --scheduled";
     if (strcmp(args->verb, "rollout") == 0 && args->timeout != NULL && !is_seconds(args->timeout))
         return "--timeout: expected a number of seconds";
+    if (strcmp(args->verb, "doctor") == 0 && args->timeout != NULL &&
+        (!is_seconds(args->timeout) || strtol(args->timeout, NULL, 10) == 0))
+        return "--timeout: expected a positive number of seconds";
     return NULL;
 }

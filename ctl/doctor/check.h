@@ -1,0 +1,55 @@
+#pragma once
+/* What the checks share. A check is a pure function of the survey (doctor.h). */
+#include "ctl/doctor/doctor.h"
+
+/* A check's status is the highest of its findings. */
+enum level { LEVEL_SKIPPED, LEVEL_OK, LEVEL_UNKNOWN, LEVEL_WARNING, LEVEL_CRITICAL };
+
+struct check {
+    const json_t *survey;
+    const json_t *members;
+    const json_t *primary; /* NULL unless exactly one member that answers is a running primary */
+    enum level level;
+    json_t *findings;
+    struct text summary; /* shown if there is no finding */
+};
+
+struct finding {
+    enum level level;
+    const char *code;
+    const char *member; /* NULL: the whole cluster */
+    const char *remedy;
+};
+
+void check_add(struct check *check, struct finding finding, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* The check does not apply to this cluster. */
+void check_skip(struct check *check, const char *why);
+/* Each of these adds an "unknown" finding when it returns false or NULL. */
+bool check_answered(struct check *check, const json_t *member);
+bool check_running(struct check *check, const json_t *member);
+const json_t *check_details(struct check *check, const json_t *member);
+const json_t *check_primary_details(struct check *check);
+
+/* A value by its dotted path, such as "status.pgvigil.reason". NULL, "", false or 0 if it is absent. */
+json_t *value_at(const json_t *object, const char *path);
+const char *text_at(const json_t *object, const char *path);
+bool true_at(const json_t *object, const char *path);
+int64_t number_at(const json_t *object, const char *path);
+
+const char *name_of(const json_t *member);
+bool is_running(const json_t *member);
+bool is_primary(const json_t *member);
+
+enum { SIZE_TEXT_MAX = 24 };
+const char *size_text(int64_t bytes, char buffer[SIZE_TEXT_MAX]);
+
+typedef void check_fn(struct check *check);
+check_fn check_members, check_leader, check_pause, check_pending_restart; /* check_members.c */
+check_fn check_quorum;                                                    /* check_quorum.c */
+check_fn check_sync_standby, check_lag;                                   /* check_replication.c */
+check_fn check_disk, check_archive, check_slots;                          /* check_storage.c */
+check_fn check_certificates;                                              /* check_certificates.c */
+check_fn check_other_alarms;                                              /* check_alarms.c */
+/* Adds the active alarms that belong to the check `id`. */
+void check_add_alarms(struct check *check, const char *id);

@@ -1,0 +1,72 @@
+/* Each alarm is reported by one check. The levels follow the Prometheus rules. */
+#include <string.h>
+
+#include "base/clean.h"
+#include "ctl/doctor/check.h"
+
+static const struct known_alarm {
+    const char *code, *check;
+    enum level level;
+    const char *remedy;
+} known[] = {
+    { "start-failed", "alarms", LEVEL_CRITICAL, "Correct the cause in the PostgreSQL log" },
+    { "config-rejected", "alarms", LEVEL_WARNING,
+      "Correct the setting with \"pgvigilctl edit-config\"" },
+    { "hba-rejected", "alarms", LEVEL_WARNING, "Correct postgresql.pg_hba or postgresql.pg_ident" },
+    { "probe-failing", "alarms", LEVEL_CRITICAL, "Correct the cause in the PostgreSQL log" },
+    { "bootstrap-failed", "alarms", LEVEL_WARNING, "Correct the post_bootstrap script" },
+    { "reinit-required", "alarms", LEVEL_CRITICAL,
+      "Replace the member's data with \"pgvigilctl reinit MEMBER\"" },
+    { "sync-stalled", "sync-standby", LEVEL_CRITICAL,
+      "Repair or stop the standby that commits wait for" },
+    { "disk-low", "disk", LEVEL_CRITICAL, "Enlarge the volume or free space" },
+    { "slot-retention", "slots", LEVEL_WARNING, "Start the slot's consumer or drop the slot" },
+    { "archive-gap", "archive", LEVEL_CRITICAL,
+      "Start the former primary, or take a new base backup" },
+    { "archive-failing", "archive", LEVEL_WARNING, "Repair archive_command or its destination" },
+};
+
+static const struct known_alarm *find_alarm(const char *code)
+{
+    static const struct known_alarm other = { NULL, "alarms", LEVEL_WARNING,
+                                              "Read the member's sidecar log" };
+    for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++)
+        if (strcmp(known[i].code, code) == 0)
+            return &known[i];
+    return &other;
+}
+
+void check_add_alarms(struct check *check, const char *id)
+{
+    size_t i, j;
+    json_t *member, *alarm;
+    json_array_foreach (check->members, i, member) {
+        json_array_foreach (value_at(member, "status.pgvigil.alarms"), j, alarm) {
+            const char *code = text_at(alarm, "code");
+            const struct known_alarm *kind = find_alarm(code);
+            if (strcmp(kind->check, id) != 0)
+                continue;
+            auto_text struct text remedy = text_new(LIMIT_FILE);
+            text_addf(&remedy, "%s; see docs/runbook.md#%s.", kind->remedy, code);
+            check_add(check,
+                      (struct finding){ kind->level, code, name_of(member), text_str(&remedy) },
+                      "%s: %s", name_of(member), text_at(alarm, "message"));
+        }
+    }
+}
+
+void check_other_alarms(struct check *check)
+{
+    size_t i;
+    json_t *member;
+    json_array_foreach (check->members, i, member) {
+        const char *uncoded = text_at(member, "status.pgvigil.alarm"); /* from an older version */
+        if (check_answered(check, member) && uncoded[0] != '\0' &&
+            value_at(member, "status.pgvigil.alarms") == NULL)
+            check_add(check,
+                      (struct finding){ LEVEL_WARNING, "alarm", name_of(member),
+                                        "Read the member's sidecar log." },
+                      "%s: %s", name_of(member), uncoded);
+    }
+    text_add(&check->summary, "no other alarm is active");
+}

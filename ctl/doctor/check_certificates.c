@@ -1,0 +1,87 @@
+#include <inttypes.h>
+
+#include "base/clean.h"
+#include "base/clock.h"
+#include "ctl/doctor/check.h"
+
+enum { DAY_S = 86400, NOTICE_S = 30 * DAY_S };
+
+/* Issuers such as cert-manager renew with a third of the lifetime left. A sixth means that renewal is
+ * overdue, also for a certificate that never had 30 days. */
+static int64_t notice_period(const json_t *certificate)
+{
+    int64_t sixth =
+        (number_at(certificate, "not_after") - number_at(certificate, "not_before")) / 6;
+    return sixth < NOTICE_S ? sixth : NOTICE_S;
+}
+
+static const char *date_text(int64_t seconds, char buffer[CLOCK_ISO_MAX])
+{
+    clock_iso((struct wall){ seconds * 1000 }, buffer);
+    text_copy(buffer + 16, CLOCK_ISO_MAX - 16, " UTC");
+    buffer[10] = ' ';
+    return buffer;
+}
+
+static void check_certificate(struct check *check, const json_t *certificate)
+{
+    static const char renew[] =
+        "Renew it. The sidecar loads changed REST and etcd certificates by itself; run "
+        "\"pgvigilctl reload\" for PostgreSQL.";
+    char date[CLOCK_ISO_MAX];
+    const char *member = json_string_value(value_at(certificate, "member"));
+    int64_t now = number_at(check->survey, "now"), from = number_at(certificate, "not_before"),
+            until = number_at(certificate, "not_after");
+    auto_text struct text what = text_new(LIMIT_LOG_LINE);
+    text_addf(&what, "the %s certificate %s%s%s(%s)", text_at(certificate, "kind"),
+              member != NULL ? "of " : "", member != NULL ? member : "", member != NULL ? " " : "",
+              text_at(certificate, "where"));
+    if (value_at(certificate, "error") != NULL)
+        check_add(
+            check,
+            (struct finding){ LEVEL_UNKNOWN, "not-checked", member,
+                              "Run doctor where it can reach that server or read that file." },
+            "could not read %s: %s", text_str(&what), text_at(certificate, "error"));
+    else if (until < now)
+        check_add(check, (struct finding){ LEVEL_CRITICAL, "certificate-expired", member, renew },
+                  "%s expired on %s", text_str(&what), date_text(until, date));
+    else if (from > now)
+        check_add(check,
+                  (struct finding){ LEVEL_CRITICAL, "certificate-not-yet-valid", member,
+                                    "Check the clocks of this machine and of the issuer." },
+                  "%s is not valid before %s", text_str(&what), date_text(from, date));
+    else if (until - now < notice_period(certificate))
+        check_add(check, (struct finding){ LEVEL_WARNING, "certificate-expiring", member, renew },
+                  "%s expires on %s", text_str(&what), date_text(until, date));
+}
+
+void check_certificates(struct check *check)
+{
+    char date[CLOCK_ISO_MAX];
+    int64_t first = INT64_MAX;
+    bool external_tls = false;
+    size_t i, n = 0;
+    json_t *item;
+    json_array_foreach (check->members, i, item) {
+        (void)check_answered(check, item);
+        external_tls |= true_at(item, "status.details.etcd.external") &&
+                        true_at(item, "status.details.etcd.tls");
+    }
+    if (external_tls && value_at(check->survey, "etcd") == NULL)
+        check_add(check,
+                  (struct finding){ LEVEL_UNKNOWN, "not-checked", NULL,
+                                    "Run doctor with -c or -e so that it can ask etcd." },
+                  "-d does not reach the certificates of an external etcd");
+    json_array_foreach (value_at(check->survey, "certificates"), i, item) {
+        if (true_at(item, "plaintext"))
+            continue;
+        check_certificate(check, item);
+        n++;
+        first = number_at(item, "not_after") < first ? number_at(item, "not_after") : first;
+    }
+    if (n == 0)
+        check_skip(check, "TLS is not in use");
+    else
+        text_addf(&check->summary, "%zu checked; the first expires on %s", n,
+                  date_text(first, date));
+}

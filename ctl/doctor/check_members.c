@@ -1,0 +1,222 @@
+/* Which members are up, which one leads, and what they wait for an administrator to do. */
+#include <string.h>
+
+#include "base/clean.h"
+#include "cluster/roster_json.h"
+#include "ctl/doctor/check.h"
+
+static void check_data_member(struct check *check, const json_t *member)
+{
+    const char *name = name_of(member);
+    const char *collations = text_at(member, "status.pgvigil.other_collations");
+    if (json_is_false(value_at(member, "status.details.guard_connected")))
+        check_add(check,
+                  (struct finding){ LEVEL_WARNING, "guard-disconnected", name,
+                                    "Check that the guard (on Kubernetes, the postgres container) "
+                                    "is running." },
+                  "the sidecar of %s is not connected to its guard", name);
+    if (!is_running(member))
+        check_add(check,
+                  (struct finding){ LEVEL_WARNING, "postgres-down", name,
+                                    "Wait if it is starting or cloning; otherwise see the member's "
+                                    "alarms and its PostgreSQL log." },
+                  "PostgreSQL on %s is not ready (state: %s): %s", name,
+                  text_at(member, "status.state"), text_at(member, "status.pgvigil.reason"));
+    if (collations[0] != '\0')
+        check_add(check,
+                  (struct finding){ LEVEL_WARNING, "collation-version", name,
+                                    "Use the same image for all members, or run REINDEX and ALTER "
+                                    "DATABASE ... REFRESH COLLATION VERSION." },
+                  "collation versions on %s differ from those of the databases (%s)", name,
+                  collations);
+}
+
+static size_t count_answers(const json_t *members)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < json_array_size(members); i++)
+        n += value_at(json_array_get(members, i), "status") != NULL;
+    return n;
+}
+
+void check_members(struct check *check)
+{
+    size_t i, answered = count_answers(check->members);
+    json_t *member;
+    if (json_array_size(check->members) == 0)
+        check_add(check,
+                  (struct finding){ LEVEL_CRITICAL, "no-members", NULL,
+                                    "Check the cluster's name and the etcd endpoints, or use "
+                                    "-d http://HOST:8008." },
+                  "no member of the cluster was found");
+    json_array_foreach (check->members, i, member) {
+        if (value_at(member, "status") == NULL)
+            check_add(check,
+                      (struct finding){ answered > 0 ? LEVEL_WARNING : LEVEL_CRITICAL,
+                                        "unreachable", name_of(member),
+                                        "Check the member's node, network and sidecar log, and "
+                                        "start it if it is stopped." },
+                      "%s does not answer: %s", name_of(member), text_at(member, "error"));
+        else if (!true_at(member, "witness"))
+            check_data_member(check, member);
+    }
+    text_addf(&check->summary, "%zu of %zu members are up", answered,
+              json_array_size(check->members));
+}
+
+/* ---- leader ----------------------------------------------------------------------------------- */
+
+/* The holder of the leader key; "" if there is none, NULL if nobody could read it. */
+static const char *leader_key(const struct check *check)
+{
+    const json_t *etcd = value_at(check->survey, "etcd");
+    if (etcd != NULL && value_at(etcd, "error") == NULL)
+        return text_at(etcd, "leader");
+    size_t i;
+    json_t *member;
+    json_array_foreach (check->members, i, member)
+        if (true_at(member, "status.details.etcd.reachable"))
+            return text_at(member, "status.details.leader");
+    return NULL;
+}
+
+static void report_no_primary(struct check *check)
+{
+    const char *leader = leader_key(check);
+    const json_t *holder = leader != NULL ? roster_find(check->members, leader) : NULL;
+    if (holder != NULL && value_at(holder, "status") == NULL) {
+        check_add(
+            check,
+            (struct finding){ LEVEL_CRITICAL, "leader-unreachable", leader,
+                              "A failover can start when its lease expires (ttl). If it "
+                              "keeps the lease, check the network from here to its REST API." },
+            "the leader %s does not answer", leader);
+        return;
+    }
+    auto_text struct text reasons = text_new(LIMIT_FILE);
+    size_t i;
+    json_t *member;
+    json_array_foreach (check->members, i, member)
+        if (value_at(member, "status") != NULL && !true_at(member, "witness"))
+            text_addf(&reasons, "; %s reports: %s", name_of(member),
+                      text_at(member, "status.pgvigil.reason"));
+    check_add(
+        check,
+        (struct finding){ LEVEL_CRITICAL, "no-primary", NULL,
+                          "Restore the etcd quorum if it is lost, then start the former "
+                          "primary or its synchronous standby. \"pgvigilctl failover "
+                          "--candidate NAME\" promotes another standby and can lose commits." },
+        "no member that answers is running as primary%s", text_str(&reasons));
+}
+
+static bool may_fail_over_to(const json_t *member)
+{
+    const json_t *priority = value_at(member, "status.tags.failover_priority");
+    return !true_at(member, "witness") && !true_at(member, "status.tags.nofailover") &&
+           !(json_is_integer(priority) && json_integer_value(priority) <= 0);
+}
+
+static void check_primary(struct check *check)
+{
+    const char *name = name_of(check->primary);
+    size_t i, candidates = 0;
+    json_t *member;
+    json_array_foreach (check->members, i, member)
+        candidates += member != check->primary && may_fail_over_to(member);
+    if (number_at(check->primary, "status.pgvigil.lease_left_ms") <= 0)
+        check_add(check,
+                  (struct finding){ LEVEL_WARNING, "no-lease", name,
+                                    "Restore its connection to etcd. It stays primary only in "
+                                    "failsafe mode or while the cluster is paused." },
+                  "the primary %s does not hold the leader lease", name);
+    if (candidates == 0)
+        check_add(check,
+                  (struct finding){ LEVEL_WARNING, "no-candidate", NULL,
+                                    "Add a standby, or remove the nofailover tag from one." },
+                  "no standby is eligible for failover");
+    text_addf(&check->summary, "%s is the primary and holds the leader lease", name);
+}
+
+void check_leader(struct check *check)
+{
+    if (check->primary != NULL) {
+        check_primary(check);
+        return;
+    }
+    auto_text struct text primaries = text_new(LIMIT_FILE);
+    size_t i;
+    json_t *member;
+    json_array_foreach (check->members, i, member)
+        if (is_primary(member))
+            text_addf(&primaries, "%s%s", primaries.len > 0 ? ", " : "", name_of(member));
+    if (count_answers(check->members) == 0)
+        check_add(check,
+                  (struct finding){ LEVEL_UNKNOWN, "blocked", NULL,
+                                    "Run doctor again when a member answers." },
+                  "no member answers");
+    else if (primaries.len == 0)
+        report_no_primary(check);
+    else
+        check_add(check,
+                  (struct finding){ LEVEL_CRITICAL, "multiple-primaries", NULL,
+                                    "Run doctor again to rule out a switchover in progress. If it "
+                                    "persists, stop PostgreSQL on every member but the leader." },
+                  "more than one member is running as primary: %s", text_str(&primaries));
+}
+
+/* ---- pause and restarts ----------------------------------------------------------------------- */
+
+void check_pause(struct check *check)
+{
+    const json_t *stored = value_at(check->survey, "etcd.pause");
+    bool known = stored != NULL, paused = json_is_true(stored);
+    size_t i;
+    json_t *member;
+    json_array_foreach (check->members, i, member) {
+        paused |= true_at(member, "status.pause");
+        known |= value_at(member, "status.details.settings") != NULL;
+    }
+    if (paused)
+        check_add(check,
+                  (struct finding){ LEVEL_WARNING, "paused", NULL,
+                                    "Run \"pgvigilctl resume\" when maintenance is finished." },
+                  "the cluster is paused, so automatic failover is disabled");
+    else if (!known)
+        check_add(check,
+                  (struct finding){ LEVEL_UNKNOWN, "blocked", NULL,
+                                    "Run doctor again when etcd is available." },
+                  "the cluster's settings could not be read");
+    text_add(&check->summary, "the cluster is not paused");
+}
+
+static void report_restart(struct check *check, const json_t *member)
+{
+    auto_text struct text names = text_new(LIMIT_FILE);
+    auto_text struct text remedy = text_new(LIMIT_FILE);
+    const char *parameter;
+    json_t *change;
+    json_object_foreach (value_at(member, "status.pending_restart_reason"), parameter, change)
+        text_addf(&names, "%s%s", names.len > 0 ? ", " : "", parameter);
+    text_addf(&remedy, "Run \"pgvigilctl restart %s\"%s.", name_of(member),
+              is_primary(member) ? " after the standbys; it interrupts writes" : "");
+    check_add(
+        check,
+        (struct finding){ LEVEL_WARNING, "restart-required", name_of(member), text_str(&remedy) },
+        "PostgreSQL on %s must be restarted to apply %s", name_of(member),
+        names.len > 0 ? text_str(&names) : "new settings");
+}
+
+void check_pending_restart(struct check *check)
+{
+    size_t i;
+    json_t *member;
+    json_array_foreach (check->members, i, member) {
+        if (true_at(member, "witness") || !check_answered(check, member))
+            continue;
+        if (true_at(member, "status.pending_restart"))
+            report_restart(check, member);
+        else
+            (void)check_running(check, member);
+    }
+    text_add(&check->summary, "no member needs a restart");
+}

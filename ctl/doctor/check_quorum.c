@@ -1,0 +1,169 @@
+/* etcd, from our own requests where we have its endpoints, and from what the members report. */
+#include <string.h>
+
+#include "ctl/doctor/check.h"
+
+static const struct finding no_quorum = {
+    LEVEL_CRITICAL, "no-quorum", NULL,
+    "Start the stopped members or repair the network. Only if a majority is permanently lost, run "
+    "\"pgvigilctl recover-quorum\" (external etcd: follow its disaster recovery procedure)."
+};
+
+struct tally {
+    size_t reach, miss; /* members that report etcd as reachable, and as not */
+    size_t voters;
+    bool external;
+};
+
+static struct tally tally_members(const json_t *members)
+{
+    struct tally tally = { 0 };
+    size_t i;
+    json_t *member;
+    json_array_foreach (members, i, member) {
+        const json_t *reachable = value_at(member, "status.details.etcd.reachable");
+        tally.reach += json_is_true(reachable);
+        tally.miss += json_is_false(reachable);
+        tally.voters += value_at(member, "etcd_url") != NULL;
+        tally.external |= true_at(member, "status.details.etcd.external");
+    }
+    return tally;
+}
+
+/* The name of the member that runs the endpoint, or NULL. */
+static const char *owner_of(const struct check *check, const json_t *endpoint)
+{
+    size_t i;
+    json_t *member;
+    json_array_foreach (check->members, i, member)
+        if (strcmp(text_at(member, "etcd_url"), text_at(endpoint, "url")) == 0)
+            return name_of(member);
+    return NULL;
+}
+
+static void check_endpoint(struct check *check, const json_t *endpoint, bool quorum)
+{
+    const char *url = text_at(endpoint, "url"), *owner = owner_of(check, endpoint);
+    const char *alarms = text_at(endpoint, "alarms");
+    const struct finding down = { LEVEL_WARNING, "etcd-member-down", owner,
+                                  "Start it or repair its network. Do not stop another etcd member "
+                                  "until it is back." };
+    if (value_at(endpoint, "error") != NULL)
+        check_add(check, down, "etcd%s%s does not answer: %s", owner != NULL ? " on " : "",
+                  owner != NULL ? owner : "", text_at(endpoint, "error"));
+    else if (quorum && !true_at(endpoint, "has_leader"))
+        check_add(check, down, "etcd at %s is cut off from the quorum", url);
+    else if (true_at(endpoint, "learner") && owner == NULL)
+        check_add(check,
+                  (struct finding){ LEVEL_WARNING, "etcd-not-voting", NULL,
+                                    "Promote it with \"etcdctl member promote\"." },
+                  "etcd at %s is a learner and does not vote", url);
+    if (strstr(alarms, "alarm:") != NULL)
+        check_add(check,
+                  (struct finding){ LEVEL_CRITICAL, "etcd-alarm", owner,
+                                    "For NOSPACE, run \"etcdctl compact REVISION\", \"etcdctl "
+                                    "defrag\" and \"etcdctl alarm disarm\". For CORRUPT, replace "
+                                    "that etcd member." },
+                  "etcd at %s reports %s", url, alarms);
+}
+
+static void check_one_cluster(struct check *check, const json_t *endpoints)
+{
+    const json_t *first = NULL;
+    size_t i;
+    json_t *endpoint;
+    json_array_foreach (endpoints, i, endpoint) {
+        if (value_at(endpoint, "cluster") == NULL)
+            continue;
+        first = first != NULL ? first : endpoint;
+        if (strcmp(text_at(first, "cluster"), text_at(endpoint, "cluster")) != 0)
+            check_add(check,
+                      (struct finding){ LEVEL_CRITICAL, "etcd-split", owner_of(check, endpoint),
+                                        "Check the endpoint list. If it is right, stop the members "
+                                        "that use the outdated etcd cluster." },
+                      "%s and %s belong to different etcd clusters", text_at(first, "url"),
+                      text_at(endpoint, "url"));
+    }
+}
+
+/* True if there is a quorum. */
+static bool check_directly(struct check *check, const json_t *etcd, struct tally tally)
+{
+    const json_t *endpoints = value_at(etcd, "endpoints");
+    bool read = value_at(etcd, "error") == NULL;
+    size_t i, answered = 0;
+    json_t *endpoint;
+    json_array_foreach (endpoints, i, endpoint)
+        answered += value_at(endpoint, "error") == NULL;
+    if (!read && (true_at(etcd, "denied") || (answered == 0 && tally.reach > 0))) {
+        check_add(check,
+                  (struct finding){ LEVEL_UNKNOWN, "not-checked", NULL,
+                                    "Check the endpoints, credentials and certificates that "
+                                    "pgvigilctl uses for etcd." },
+                  "pgvigilctl cannot read from etcd: %s", text_at(etcd, "error"));
+        return tally.reach > 0;
+    }
+    if (!read)
+        check_add(check, no_quorum,
+                  "etcd has no quorum (%zu of %zu endpoints answer), so failover is not possible",
+                  answered, json_array_size(endpoints));
+    json_array_foreach (endpoints, i, endpoint)
+        check_endpoint(check, endpoint, read);
+    check_one_cluster(check, endpoints);
+    text_addf(&check->summary, "etcd has a quorum; %zu of %zu endpoints answer", answered,
+              json_array_size(endpoints));
+    return read;
+}
+
+static bool check_through_members(struct check *check, struct tally tally)
+{
+    const struct finding unknown = { LEVEL_UNKNOWN, "not-checked", NULL,
+                                     "Run doctor with -c or -e so that it can ask etcd." };
+    if (tally.reach == 0 && tally.miss > 0)
+        check_add(check, no_quorum,
+                  "no member that answers can reach etcd, so failover is not possible");
+    else if (tally.reach == 0)
+        check_add(check, unknown, "no member reports the state of etcd");
+    else if (tally.external)
+        check_add(check, unknown, "-d does not reach the members of an external etcd");
+    size_t i;
+    json_t *member;
+    json_array_foreach (check->members, i, member)
+        if (value_at(member, "etcd_url") != NULL)
+            (void)check_answered(check, member);
+    text_addf(&check->summary, "etcd has a quorum with %zu voters", tally.voters);
+    return tally.reach > 0;
+}
+
+static void check_member(struct check *check, const json_t *member, bool quorum)
+{
+    const char *name = name_of(member), *trouble = text_at(member, "status.pgvigil.etcd");
+    if (trouble[0] != '\0')
+        check_add(check,
+                  (struct finding){ LEVEL_CRITICAL, "etcd-trouble", name,
+                                    "Follow the message, and see the member's sidecar log." },
+                  "%s reports: %s", name, trouble);
+    else if (quorum && json_is_false(value_at(member, "status.pgvigil.etcd_voter")))
+        check_add(check,
+                  (struct finding){ LEVEL_WARNING, "etcd-not-voting", name,
+                                    "It joins by itself within a minute; otherwise see its sidecar "
+                                    "log. Do not stop another member until then." },
+                  "the etcd member of %s is not voting", name);
+    else if (quorum && json_is_false(value_at(member, "status.details.etcd.reachable")))
+        check_add(check,
+                  (struct finding){ LEVEL_WARNING, "etcd-unreachable", name,
+                                    "Check the member's network and its etcd settings." },
+                  "%s cannot reach etcd", name);
+}
+
+void check_quorum(struct check *check)
+{
+    const json_t *etcd = value_at(check->survey, "etcd");
+    struct tally tally = tally_members(check->members);
+    bool quorum =
+        etcd != NULL ? check_directly(check, etcd, tally) : check_through_members(check, tally);
+    size_t i;
+    json_t *member;
+    json_array_foreach (check->members, i, member)
+        check_member(check, member, quorum);
+}

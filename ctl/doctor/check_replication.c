@@ -1,0 +1,115 @@
+/* Replication as the primary sees it in pg_stat_replication. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "cluster/roster_json.h"
+#include "ctl/doctor/check.h"
+
+/* One WAL segment of the default size. A busy standby is often a few megabytes behind. */
+enum { LAG_BYTES = 16 << 20 };
+
+static const char add_sync_standby[] =
+    "Start a standby or repair its replication; it becomes synchronous when it has caught up, "
+    "unless it is tagged nosync or nofailover.";
+
+void check_sync_standby(struct check *check)
+{
+    const json_t *details = check_primary_details(check);
+    if (details == NULL)
+        return;
+    if (!true_at(details, "settings.synchronous_mode")) {
+        check_skip(check, "synchronous_mode is off; a failover can lose commits");
+        return;
+    }
+    int64_t n = 0, wanted = number_at(details, "settings.synchronous_node_count");
+    size_t i;
+    json_t *link;
+    json_array_foreach (value_at(details, "replication"), i, link)
+        if (true_at(link, "sync"))
+            text_addf(&check->summary, "%s%s", n++ > 0 ? ", " : "", name_of(link));
+    text_add(&check->summary, n == 1 ? " is synchronous" : " are synchronous");
+    bool strict = true_at(details, "settings.synchronous_mode_strict");
+    if (n == 0)
+        check_add(check,
+                  (struct finding){ strict ? LEVEL_CRITICAL : LEVEL_WARNING, "no-sync-standby",
+                                    NULL, add_sync_standby },
+                  "there is no synchronous standby, so %s",
+                  strict ? "commits are blocked" : "new commits can be lost with the primary");
+    else if (n < wanted)
+        check_add(
+            check,
+            (struct finding){ LEVEL_WARNING, "too-few-sync-standbys", NULL, add_sync_standby },
+            "only %" PRId64 " of %" PRId64 " standbys are synchronous", n, wanted);
+}
+
+static void report_not_streaming(struct check *check, const json_t *standby)
+{
+    auto_text struct text remedy = text_new(LIMIT_FILE);
+    if (value_at(standby, "status") == NULL)
+        text_add(&remedy, "Start the member or repair its network.");
+    else
+        text_addf(&remedy,
+                  "See its PostgreSQL log. If it cannot catch up, run \"pgvigilctl reinit %s\".",
+                  name_of(standby));
+    check_add(
+        check,
+        (struct finding){ LEVEL_WARNING, "not-streaming", name_of(standby), text_str(&remedy) },
+        "%s is not streaming from %s", name_of(standby), name_of(check->primary));
+}
+
+/* Returns the standby's replay lag. */
+static int64_t check_standby(struct check *check, const json_t *standby, const json_t *details)
+{
+    char size[SIZE_TEXT_MAX];
+    const char *name = name_of(standby);
+    const json_t *link = roster_find(value_at(details, "replication"), name);
+    int64_t replay = number_at(link, "replay_lag"), flush = number_at(link, "flush_lag");
+    int64_t failover_limit = number_at(details, "settings.maximum_lag_on_failover");
+    const struct finding lagging = { LEVEL_WARNING, "lagging", name,
+                                     "If the lag does not shrink, check the standby's disk and "
+                                     "network, and queries that block replay." };
+    if (true_at(standby, "status.xlog.paused"))
+        check_add(check,
+                  (struct finding){ LEVEL_WARNING, "replay-paused", name,
+                                    "Run SELECT pg_wal_replay_resume() on it." },
+                  "WAL replay is paused on %s", name);
+    else if (value_at(link, "replay_lag") == NULL && !true_at(link, "streaming"))
+        report_not_streaming(check, standby);
+    else if (value_at(link, "replay_lag") == NULL)
+        check_add(check,
+                  (struct finding){ LEVEL_UNKNOWN, "not-checked", name, "Run doctor again." },
+                  "%s has not reported its position yet", name);
+    else if (!true_at(details, "settings.synchronous_mode") && failover_limit > 0 &&
+             flush > failover_limit)
+        check_add(
+            check, lagging,
+            "%s is %s behind, which exceeds maximum_lag_on_failover and prevents its promotion",
+            name, size_text(flush, size));
+    else if (replay > LAG_BYTES || !true_at(link, "streaming"))
+        check_add(check, lagging, "replay on %s is %s behind the primary", name,
+                  size_text(replay, size));
+    return replay;
+}
+
+void check_lag(struct check *check)
+{
+    const json_t *details = check_primary_details(check);
+    if (details == NULL)
+        return;
+    char size[SIZE_TEXT_MAX];
+    int64_t most = -1;
+    size_t i;
+    json_t *member;
+    json_array_foreach (check->members, i, member) {
+        if (member == check->primary || true_at(member, "witness"))
+            continue;
+        int64_t lag = check_standby(check, member, details);
+        most = lag > most ? lag : most;
+    }
+    if (most < 0)
+        check_skip(check, "there is no standby");
+    else
+        text_addf(&check->summary, "all standbys are streaming; the largest replay lag is %s",
+                  size_text(most, size));
+}

@@ -1,0 +1,115 @@
+/* Volumes, the WAL archive and replication slots. The members raise alarms for most of these problems, and
+ * check_add_alarms reports them. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "ctl/doctor/check.h"
+
+enum { LOW_PERCENT = 10, SLOT_BYTES = 1 << 30 };
+
+static int64_t percent_free(const json_t *volume)
+{
+    return (int64_t)(100.0 * (double)number_at(volume, "free") / (double)number_at(volume, "size"));
+}
+
+/* Returns the lowest percentage of free space. */
+static int64_t check_volumes(struct check *check, const json_t *member, const json_t *details)
+{
+    const char *name = name_of(member);
+    const struct {
+        const char *name;
+        bool expected;
+    } volumes[] = { { "data", !true_at(member, "witness") },
+                    { "wal", false },
+                    { "etcd", value_at(member, "etcd_url") != NULL } };
+    int64_t lowest = 100;
+    for (size_t i = 0; i < sizeof(volumes) / sizeof(volumes[0]); i++) {
+        const json_t *volume = value_at(value_at(details, "volumes"), volumes[i].name);
+        bool measured = number_at(volume, "size") > 0;
+        int64_t percent = measured ? percent_free(volume) : 100;
+        lowest = percent < lowest ? percent : lowest;
+        if (!measured && volumes[i].expected)
+            check_add(check,
+                      (struct finding){ LEVEL_UNKNOWN, "not-checked", name,
+                                        "Check that the volume is mounted and responds." },
+                      "%s has not measured its %s volume", name, volumes[i].name);
+        else if (percent < LOW_PERCENT && strcmp(volumes[i].name, "etcd") == 0)
+            check_add(check,
+                      (struct finding){ LEVEL_CRITICAL, "etcd-disk-low", name,
+                                        "Enlarge the volume or free space; etcd stops when it is "
+                                        "full." },
+                      "the etcd volume of %s has %" PRId64 "%% free", name, percent);
+    }
+    return lowest;
+}
+
+void check_disk(struct check *check)
+{
+    int64_t lowest = 100;
+    size_t i;
+    json_t *member;
+    json_array_foreach (check->members, i, member) {
+        const json_t *details = check_details(check, member);
+        int64_t percent = details != NULL ? check_volumes(check, member, details) : 100;
+        lowest = percent < lowest ? percent : lowest;
+        if (number_at(details, "old_data_directories") > 0)
+            check_add(check,
+                      (struct finding){ LEVEL_WARNING, "old-data", name_of(member),
+                                        "Delete them, beside PGDATA, once you no longer need their "
+                                        "data." },
+                      "%s keeps old data directories from an automatic reclone", name_of(member));
+    }
+    text_addf(&check->summary, "every volume has at least %" PRId64 "%% free", lowest);
+}
+
+void check_archive(struct check *check)
+{
+    const json_t *details = check_primary_details(check);
+    if (details != NULL && !true_at(details, "archiving")) {
+        check_skip(check, "WAL archiving is off");
+        return;
+    }
+    int64_t pending = 0;
+    size_t i;
+    json_t *member;
+    json_array_foreach (check->members, i, member)
+        if (details != NULL && !true_at(member, "witness"))
+            pending += number_at(check_details(check, member), "archive_pending");
+    text_addf(&check->summary, "no archiving alarm; files waiting: %" PRId64, pending);
+}
+
+/* Returns the most WAL that one slot retains. */
+static int64_t check_member_slots(struct check *check, const json_t *member, const json_t *details)
+{
+    char size[SIZE_TEXT_MAX];
+    int64_t most = 0;
+    size_t i;
+    json_t *slot;
+    json_array_foreach (value_at(details, "slots"), i, slot) {
+        int64_t retained = number_at(slot, "retained");
+        most = retained > most ? retained : most;
+        if (retained > SLOT_BYTES)
+            check_add(check,
+                      (struct finding){ LEVEL_WARNING, "slot-behind", name_of(member),
+                                        "Start the slot's consumer, or drop the slot with "
+                                        "pg_drop_replication_slot() if it is no longer needed." },
+                      "replication slot %s on %s retains %s of WAL", name_of(slot), name_of(member),
+                      size_text(retained, size));
+    }
+    return most;
+}
+
+void check_slots(struct check *check)
+{
+    char size[SIZE_TEXT_MAX];
+    int64_t most = 0;
+    size_t i;
+    json_t *member;
+    json_array_foreach (check->members, i, member) {
+        if (true_at(member, "witness") || !check_running(check, member))
+            continue;
+        int64_t retained = check_member_slots(check, member, check_details(check, member));
+        most = retained > most ? retained : most;
+    }
+    text_addf(&check->summary, "no slot retains more than %s of WAL", size_text(most, size));
+}

@@ -1,0 +1,316 @@
+/* Asks etcd and every member. No request depends on a leader or a quorum. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/clock.h"
+#include "base/mem.h"
+#include "cluster/cluster_json.h"
+#include "cluster/roster_json.h"
+#include "ctl/doctor/doctor.h"
+#include "etcd/kv.h"
+#include "etcd/members.h"
+#include "settings/config.h"
+
+struct request {
+    struct collector *collector;
+    json_t *target; /* the part of the survey that receives the answer */
+    struct http_call *http;
+    struct etcd_call *etcd;
+    struct request *next;
+};
+
+struct collector {
+    struct ctl *ctl;
+    int64_t timeout_ms;
+    json_t *members;
+    struct request *requests;
+    size_t n_open;
+};
+
+static struct request *request_new(struct collector *collector, json_t *target)
+{
+    struct request *request = mem_struct(struct request);
+    *request =
+        (struct request){ .collector = collector, .target = target, .next = collector->requests };
+    collector->requests = request;
+    collector->n_open++;
+    return request;
+}
+
+static void request_done(const struct request *request)
+{
+    if (--request->collector->n_open == 0)
+        loop_stop(request->collector->ctl->loop);
+}
+
+static void await_requests(struct collector *collector)
+{
+    if (collector->n_open > 0)
+        loop_run(collector->ctl->loop);
+    while (collector->requests != NULL) {
+        struct request *request = collector->requests;
+        collector->requests = request->next;
+        http_call_free(request->http);
+        etcd_call_free(request->etcd);
+        free(request);
+    }
+}
+
+/* ---- members ---------------------------------------------------------------------------------- */
+
+static void on_member(void *arg, const struct http_result *result)
+{
+    const struct request *request = arg;
+    if (result->code == ERR_OK)
+        roster_take_reply(request->target, request->collector->ctl->scope, result->status,
+                          result->body != NULL ? result->body : "");
+    else
+        roster_set_error(request->target, result->error);
+    request_done(request);
+}
+
+static void get(struct collector *collector, json_t *target, const char *url, http_done_fn *done)
+{
+    const struct http_request http = { .url = url,
+                                       .timeout_ms = collector->timeout_ms,
+                                       .tls = collector->ctl->tls };
+    struct request *request = request_new(collector, target);
+    request->http = http_start(collector->ctl->http, &http, done, request);
+}
+
+static void ask_new_members(struct collector *collector)
+{
+    size_t i;
+    json_t *member;
+    json_array_foreach (collector->members, i, member) {
+        if (json_object_get(member, "status") != NULL || json_object_get(member, "error") != NULL)
+            continue;
+        auto_json json_t *url = roster_url(member);
+        if (url != NULL)
+            get(collector, member, json_string_value(url), on_member);
+    }
+}
+
+static void merge_new(json_t *members, json_t *entry)
+{
+    roster_merge(members, entry);
+    json_decref(entry);
+}
+
+static void learn_members(json_t *members, const json_t *from)
+{
+    const json_t *details = json_object_get(json_object_get(from, "status"), "details");
+    size_t i;
+    json_t *entry;
+    json_array_foreach (json_object_get(details, "members"), i, entry)
+        roster_merge(members, entry);
+}
+
+static void add_configured(json_t *members, const struct config *config)
+{
+    for (size_t i = 0; config != NULL && i < config->managed.n; i++) {
+        const struct config_member *member = &config->managed.members[i];
+        merge_new(members, json_pack("{s:s,s:s*,s:s*}", "name", member->name, "api_url",
+                                     member->api_url, "etcd_url", member->client_url));
+    }
+}
+
+/* ---- the member that -d names ----------------------------------------------------------------- */
+
+/* GET /cluster, for a member that predates `details`. */
+static void on_cluster(void *arg, const struct http_result *result)
+{
+    const struct request *request = arg;
+    auto_json json_t *cluster = NULL;
+    size_t i;
+    json_t *entry;
+    if (result->code == ERR_OK && result->status == 200 && result->body != NULL)
+        (void)json_parse(result->body, result->body_len, "cluster", &cluster, NULL);
+    json_array_foreach (json_object_get(cluster, "members"), i, entry)
+        roster_merge(request->target, entry);
+    json_array_foreach (json_object_get(cluster, "witness"), i, entry)
+        roster_merge_key(request->target, ctl_text(entry, "name"), entry, true);
+    request_done(request);
+}
+
+static void ask_named(struct collector *collector, json_t *named, json_t *listed)
+{
+    auto_free char *status = ctl_url(collector->ctl->args.rest, ROSTER_PATH);
+    auto_free char *cluster = ctl_url(collector->ctl->args.rest, "/cluster");
+    get(collector, named, status, on_member);
+    get(collector, listed, cluster, on_cluster);
+}
+
+/* Its reply is used as it is: the member's own address may not be reachable from here. */
+static void take_named(struct collector *collector, json_t *named, const json_t *listed)
+{
+    struct ctl *ctl = collector->ctl;
+    const json_t *identity = json_object_get(json_object_get(named, "status"), "patroni");
+    learn_members(collector->members, named);
+    for (size_t i = 0; identity != NULL && i < json_array_size(listed); i++)
+        roster_merge(collector->members, json_array_get(listed, i));
+    if (identity != NULL && ctl->scope == NULL)
+        ctl->scope = mem_strdup(ctl_text(identity, "scope"));
+    auto_free char *url = ctl_url(ctl->args.rest, "");
+    const char *name = identity != NULL ? ctl_text(identity, "name") : url;
+    json_object_set_new(named, "name", json_string(name));
+    json_object_set_new(named, "api_url", json_string(url));
+    json_t *member = roster_find(collector->members, name);
+    if (member != NULL)
+        json_object_update_missing(member, named);
+    else
+        json_array_append(collector->members, named);
+}
+
+/* ---- etcd ------------------------------------------------------------------------------------- */
+
+/* The rest of `text` if it starts with `prefix`, else NULL. */
+static const char *after(const char *text, const char *prefix)
+{
+    return text_starts_with(text, prefix) ? text + strlen(prefix) : NULL;
+}
+
+static void read_key(const struct request *request, const char *key, const struct etcd_kv *kv)
+{
+    json_t *members = request->collector->members;
+    const char *member = after(key, "members/"), *witness = after(key, "pgvigil/witness/");
+    const char *has_data = after(key, "pgvigil/data/"); /* outlives the member's lease */
+    auto_json json_t *value = NULL;
+    (void)json_parse(kv->value, kv->value_len, key, &value, NULL);
+    if (member != NULL || witness != NULL)
+        roster_merge_key(members, member != NULL ? member : witness, value, member == NULL);
+    else if (has_data != NULL)
+        merge_new(members, json_pack("{s:s}", "name", has_data));
+    else if (strcmp(key, "leader") == 0)
+        json_object_set_new(request->target, "leader", json_string(kv->value));
+    else if (strcmp(key, "config") == 0)
+        json_object_set_new(request->target, "pause",
+                            json_boolean(json_is_true(json_object_get(value, "pause"))));
+}
+
+static void on_keys(void *arg, const struct etcd_range_result *result)
+{
+    const struct request *request = arg;
+    const struct etcd_outcome *outcome = &result->outcome;
+    size_t skip = strlen(request->collector->ctl->prefix);
+    for (size_t i = 0; outcome->code == ERR_OK && i < result->n_kvs; i++)
+        read_key(request, result->kvs[i].key + skip, &result->kvs[i]);
+    if (outcome->code != ERR_OK)
+        roster_set_error(request->target, outcome->error);
+    if (outcome->failure == ETCD_FAIL_LOGIN || outcome->failure == ETCD_FAIL_PERMISSION)
+        json_object_set_new(request->target, "denied", json_true());
+    request_done(request);
+}
+
+static void on_endpoint(void *arg, const struct etcd_status_result *result)
+{
+    const struct request *request = arg;
+    if (result->outcome.code != ERR_OK)
+        roster_set_error(request->target, result->outcome.error);
+    else
+        json_object_update_new(
+            request->target,
+            json_pack("{s:o,s:b,s:b,s:s}", "cluster",
+                      json_sprintf("%" PRIx64, result->outcome.header.cluster_id), "has_leader",
+                      result->leader != 0, "learner", result->learner, "alarms", result->errors));
+    request_done(request);
+}
+
+static void read_keys(struct collector *collector, json_t *target, int endpoint)
+{
+    const struct etcd_range range = { .key = collector->ctl->prefix,
+                                      .prefix = true,
+                                      .serializable = endpoint != ETCD_ANY };
+    const struct etcd_how how = { .timeout_ms = collector->timeout_ms, .endpoint = endpoint };
+    struct request *request = request_new(collector, target);
+    request->etcd = etcd_range(collector->ctl->etcd, &range, how, on_keys, request);
+}
+
+static void ask_endpoints(struct collector *collector, json_t *endpoints)
+{
+    for (int i = 0; i < LIMIT_ENDPOINTS; i++) {
+        const char *url = etcd_endpoint_url(collector->ctl->etcd, i);
+        if (url == NULL)
+            continue;
+        json_t *endpoint = json_pack("{s:s}", "url", url);
+        json_array_append_new(endpoints, endpoint);
+        const struct etcd_how how = { .timeout_ms = collector->timeout_ms, .endpoint = i };
+        struct request *request = request_new(collector, endpoint);
+        request->etcd = etcd_status(collector->ctl->etcd, how, on_endpoint, request);
+    }
+}
+
+/* So that the linearizable read does not spend its time on an endpoint that hangs. */
+static void prefer_working_endpoint(struct etcd *etcd, const json_t *endpoints)
+{
+    for (size_t i = 0; i < json_array_size(endpoints); i++) {
+        const json_t *endpoint = json_array_get(endpoints, i);
+        if (json_is_true(json_object_get(endpoint, "has_leader")) &&
+            !json_is_true(json_object_get(endpoint, "learner")))
+            etcd_endpoint_prefer(etcd, etcd_endpoint_find(etcd, ctl_text(endpoint, "url")));
+    }
+}
+
+/* ---- the rounds ------------------------------------------------------------------------------- */
+
+static void first_round(struct collector *collector, json_t *endpoints)
+{
+    struct ctl *ctl = collector->ctl;
+    auto_json json_t *named = json_object();
+    auto_json json_t *listed = json_array();
+    auto_json json_t *ignored = json_object();
+    if (ctl->etcd == NULL) {
+        ask_named(collector, named, listed);
+        await_requests(collector);
+        take_named(collector, named, listed);
+        return;
+    }
+    if (ctl->args.endpoints == NULL)
+        add_configured(collector->members, ctl->config);
+    ask_new_members(collector);
+    ask_endpoints(collector, endpoints);
+    /* Serializable reads list the members even without a quorum. */
+    for (int i = 0; i < LIMIT_ENDPOINTS; i++)
+        if (etcd_endpoint_url(ctl->etcd, i) != NULL)
+            read_keys(collector, ignored, i);
+    await_requests(collector);
+}
+
+static void learn_from_replies(json_t *members)
+{
+    for (size_t i = 0; i < json_array_size(members); i++)
+        learn_members(members, json_array_get(members, i));
+}
+
+json_t *doctor_collect(struct ctl *ctl, int64_t timeout_ms)
+{
+    json_t *members = json_array();
+    json_t *survey = json_pack("{s:o}", "members", members);
+    struct collector collector = { .ctl = ctl, .timeout_ms = timeout_ms, .members = members };
+    auto_json json_t *endpoints = json_array();
+    first_round(&collector, endpoints);
+
+    learn_from_replies(members);
+    ask_new_members(&collector);
+    if (ctl->etcd != NULL) {
+        json_t *etcd = json_pack("{s:O}", "endpoints", endpoints);
+        json_object_set_new(survey, "etcd", etcd);
+        prefer_working_endpoint(ctl->etcd, endpoints);
+        read_keys(&collector, etcd, ETCD_ANY);
+    }
+    await_requests(&collector);
+    learn_from_replies(members);
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        json_t *member = json_array_get(members, i);
+        if (json_object_get(member, "status") == NULL && json_object_get(member, "error") == NULL)
+            roster_set_error(member, "it is not registered in etcd");
+    }
+    roster_fold_aliases(members);
+    cluster_sort_members(members);
+
+    doctor_collect_certificates(survey, ctl->config, timeout_ms);
+    json_object_set_new(survey, "scope", json_string(ctl->scope != NULL ? ctl->scope : ""));
+    json_object_set_new(survey, "now", json_integer(clock_wall().ms / 1000));
+    return survey;
+}

@@ -1,0 +1,25 @@
+#pragma once
+/* pgvigilctl doctor in three parts: collect a survey, evaluate it (pure), print the report.
+ *
+ * The survey is a JSON object:
+ *   scope, now     the cluster's name; seconds since 1970
+ *   members        a roster (cluster/roster_json.h); every entry has `status` or `error`
+ *   etcd           absent with -d. `error` and `denied` if a linearizable read failed, else `leader` and
+ *                  `pause`; `endpoints`: [{url, error} or {url, cluster, has_leader, learner, alarms}]
+ *   certificates   [{kind, member, where} with {not_before, not_after}, {plaintext} or {error}]
+ *
+ * The report is what `doctor -f json` prints; see docs/cli.md. */
+#include "ctl/ctl.h"
+
+enum { DOCTOR_EXIT_WARNING = 3, DOCTOR_EXIT_UNKNOWN = 4 };
+
+/* Three rounds of parallel requests, each limited to `timeout_ms`. New reference. */
+json_t *doctor_collect(struct ctl *ctl, int64_t timeout_ms);
+/* The last round: adds `certificates`. `config` may be NULL. */
+void doctor_collect_certificates(json_t *survey, const struct config *config, int64_t timeout_ms);
+
+/* New reference. */
+json_t *doctor_evaluate(const json_t *survey);
+int doctor_exit_status(const json_t *report);
+
+void doctor_write(struct text *to, const json_t *report, enum ctl_format format);

@@ -1,0 +1,86 @@
+/* The report in each output format. */
+#include <string.h>
+
+#include "ctl/doctor/check.h"
+#include "settings/yaml.h"
+
+static bool has_status(const json_t *object, const char *status)
+{
+    return strcmp(text_at(object, "status"), status) == 0;
+}
+
+static void write_check(struct text *to, const json_t *check)
+{
+    static const char *const marks[][2] = { { "warning", "WARNING" },
+                                            { "critical", "CRITICAL" },
+                                            { "unknown", "UNKNOWN" } };
+    const char *mark = text_at(check, "status"), *id = text_at(check, "id");
+    for (size_t i = 0; i < sizeof(marks) / sizeof(marks[0]); i++)
+        mark = has_status(check, marks[i][0]) ? marks[i][1] : mark;
+    const json_t *findings = value_at(check, "findings");
+    if (json_array_size(findings) == 0)
+        text_addf(to, "%-9s %-16s %s\n", mark, id, text_at(check, "summary"));
+    for (size_t i = 0; i < json_array_size(findings); i++) {
+        const json_t *finding = json_array_get(findings, i);
+        const char *remedy = text_at(finding, "remedy");
+        bool unknown = has_status(finding, "unknown");
+        text_addf(to, "%-9s %-16s %s%s\n", i == 0 ? mark : "", i == 0 ? id : "",
+                  unknown ? "not checked: " : "", text_at(finding, "message"));
+        if (strcmp(text_at(finding, "code"), "blocked") != 0) /* another check has the remedy */
+            text_addf(to, "%-26s   Remedy: %s\n", "", remedy);
+    }
+}
+
+static void write_pretty(struct text *to, const json_t *report)
+{
+    size_t i, critical = 0, warning = 0, unknown = 0;
+    json_t *check;
+    json_array_foreach (value_at(report, "checks"), i, check) {
+        write_check(to, check);
+        critical += has_status(check, "critical");
+        warning += has_status(check, "warning");
+        unknown += has_status(check, "unknown");
+    }
+    const char *scope = text_at(report, "scope");
+    text_addf(to, "\nCluster%s%s: ", scope[0] != '\0' ? " " : "", scope);
+    if (has_status(report, "ok"))
+        text_add(to, "no problems found\n");
+    else
+        text_addf(to, "%zu critical, %zu warning, %zu unknown\n", critical, warning, unknown);
+}
+
+static void write_tsv(struct text *to, const json_t *report)
+{
+    size_t i, j;
+    json_t *check, *finding;
+    text_add(to, "Check\tStatus\tCode\tMember\tMessage\tRemedy\n");
+    json_array_foreach (value_at(report, "checks"), i, check) {
+        if (json_array_size(value_at(check, "findings")) == 0)
+            text_addf(to, "%s\t%s\t\t\t%s\t\n", text_at(check, "id"), text_at(check, "status"),
+                      text_at(check, "summary"));
+        json_array_foreach (value_at(check, "findings"), j, finding)
+            text_addf(to, "%s\t%s\t%s\t%s\t%s\t%s\n", text_at(check, "id"),
+                      text_at(finding, "status"), text_at(finding, "code"),
+                      text_at(finding, "member"), text_at(finding, "message"),
+                      text_at(finding, "remedy"));
+    }
+}
+
+void doctor_write(struct text *to, const json_t *report, enum ctl_format format)
+{
+    switch (format) {
+    case CTL_PRETTY:
+        write_pretty(to, report);
+        break;
+    case CTL_TSV:
+        write_tsv(to, report);
+        break;
+    case CTL_JSON:
+        json_write_python(to, report);
+        text_add(to, "\n");
+        break;
+    case CTL_YAML:
+        yaml_write(to, report);
+        break;
+    }
+}
