@@ -124,6 +124,8 @@ bool ctl_take_cluster_name(struct ctl *ctl, bool names);
 bool ctl_pick_members(struct ctl *ctl, const struct ctl_cluster *cluster, json_t **ret_members);
 /* restart: leaves of them those that need one, and of these one, by chance for all that is promised. */
 void ctl_narrow_members(json_t *members, bool pending, bool any);
+/* restart: a setting that stops a server from starting should hit a standby first. */
+void ctl_leader_last(json_t *members);
 
 typedef int ctl_verb_fn(struct ctl *ctl);
 ctl_verb_fn ctl_verb_list;

@@ -115,3 +115,13 @@ void ctl_narrow_members(json_t *members, bool pending, bool any)
     while (any && json_array_size(members) > 1)
         json_array_remove(members, json_array_size(members) - 1);
 }
+
+void ctl_leader_last(json_t *members)
+{
+    for (size_t i = 0; i < json_array_size(members); i++)
+        if (role_fits("leader", json_array_get(members, i))) {
+            json_array_append(members, json_array_get(members, i));
+            json_array_remove(members, i);
+            return;
+        }
+}

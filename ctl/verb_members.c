@@ -202,6 +202,8 @@ int ctl_verb_restart(struct ctl *ctl)
     if (later && cluster.pause)
         ctl_fail("Can't schedule restart in the paused state");
     else if (ctl_pick_members(ctl, &cluster, &members)) {
+        if (ctl->args.n_names == 0)
+            ctl_leader_last(members);
         /* Whether one that is for later is still pending is seen when it is due. */
         ctl_narrow_members(members, ctl->args.pending && !later, ctl->args.any);
         if (json_array_size(members) == 0) {

@@ -24,6 +24,7 @@ static const struct {
     { "rollout", NULL, NULL, true },    { "rollout", NULL, "30", true },
     { "rollout", NULL, "30s", true },   { "rollout", NULL, "5m", false },
     { "rollout", NULL, "", false },     { "rollout", NULL, "99999999999", false },
+    { "doctor", NULL, "1", true },      { "doctor", NULL, "0", false },
 };
 
 START_TEST(combinations)
@@ -50,6 +51,23 @@ START_TEST(alarms)
 }
 END_TEST
 
+START_TEST(leader_last)
+{
+    static const char *const expected[] = { "bca", "acb", "abc", "abc" };
+    json_t *members = json_array();
+    char order[4] = "";
+    for (int i = 0; i < 3; i++)
+        json_array_append_new(members, json_pack("{ss#ss}", "name", &"abc"[i], 1, "role",
+                                                 i == _i ? "leader" : "replica"));
+    ctl_leader_last(members);
+    ck_assert_uint_eq(json_array_size(members), 3);
+    for (size_t i = 0; i < 3; i++)
+        order[i] = ctl_text(json_array_get(members, i), "name")[0];
+    ck_assert_str_eq(order, expected[_i]);
+    json_decref(members);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("usage");
@@ -57,6 +75,7 @@ int main(void)
     tcase_add_test(tcase, options);
     tcase_add_loop_test(tcase, combinations, 0, (int)(sizeof(waits) / sizeof(waits[0])));
     tcase_add_test(tcase, alarms);
+    tcase_add_loop_test(tcase, leader_last, 0, 4);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
