@@ -149,8 +149,8 @@ static enum err_code make_context(struct api_server *server, struct err *err)
         .options = LWS_SERVER_OPTION_LIBUV | LWS_SERVER_OPTION_EXPLICIT_VHOSTS,
         .foreign_loops = loops,
         .user = server,
-        .gid = (gid_t)-1,
-        .uid = (uid_t)-1,
+        .gid = (__typeof__(info.gid))-1, /* int in libwebsockets 4.1, gid_t later */
+        .uid = (__typeof__(info.uid))-1,
         .fd_limit_per_thread = LIMIT_API_CONNECTIONS + 32,
         .max_http_header_pool2 = LIMIT_API_CONNECTIONS,
         .max_http_header_data2 = LIMIT_HTTP_HEADER,
