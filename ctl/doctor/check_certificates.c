@@ -26,8 +26,7 @@ static const char *date_text(int64_t seconds, char buffer[CLOCK_ISO_MAX])
 static void check_certificate(struct check *check, const json_t *certificate)
 {
     static const char renew[] =
-        "Renew it. The sidecar loads changed REST and etcd certificates by itself; run "
-        "\"pgvigilctl reload\" for PostgreSQL.";
+        "Renew it, then run \"pgvigilctl reload\" or send SIGHUP to the sidecar.";
     char date[CLOCK_ISO_MAX];
     const char *member = json_string_value(value_at(certificate, "member"));
     int64_t now = number_at(check->survey, "now"), from = number_at(certificate, "not_before"),

@@ -50,12 +50,14 @@ struct tls_result tls_read_file(const char *path, bool ca)
     return result;
 }
 
-/* Called before the server can reject us for having no client certificate. */
+/* Called before the server can reject us for having no client certificate. A root at the end of the
+ * chain does not count, because clients use their own copy. */
 static int on_chain(X509_STORE_CTX *store, void *arg)
 {
     STACK_OF(X509) *chain = X509_STORE_CTX_get0_untrusted(store);
     for (int i = 0; i < sk_X509_num(chain); i++)
-        note_certificate(arg, sk_X509_value(chain, i), false);
+        if (i == 0 || X509_self_signed(sk_X509_value(chain, i), 0) != 1)
+            note_certificate(arg, sk_X509_value(chain, i), false);
     return 1;
 }
 

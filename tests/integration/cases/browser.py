@@ -44,9 +44,9 @@ class Browser:
         return self.call("/execute/sync", {"script": f"return ({expression})", "args": []})
 
     def emulate(self, width, height, scheme):
-        for command, params in (
-                ("setDeviceMetricsOverride", {"width": width, "height": height, "deviceScaleFactor": 1, "mobile": False}),
-                ("setEmulatedMedia", {"features": [{"name": "prefers-color-scheme", "value": scheme}]})):
+        screen = {"width": width, "height": height, "deviceScaleFactor": 1, "mobile": False}
+        media = {"features": [{"name": "prefers-color-scheme", "value": scheme}]}
+        for command, params in (("setDeviceMetricsOverride", screen), ("setEmulatedMedia", media)):
             self.call("/goog/cdp/execute", {"cmd": f"Emulation.{command}", "params": params})
 
     def errors(self):

@@ -62,14 +62,15 @@ def degraded(context):
     context.load()
     primary, standby = roles(cluster)
     witness = cluster.witness
-    by_rest, by_etcd = ("-d", f"http://{witness.ip}:8008"), ("-e", f"http://{witness.ip}:2379", "--scope", "demo")
+    by_rest = ("-d", f"http://{witness.ip}:{witness.rest_port}")
+    by_etcd = ("-e", f"http://{witness.ip}:{witness.etcd_port}", "--scope", "demo")
     for node, options in ((primary, ()), (standby, ()), (witness, ()), (witness, by_rest), (witness, by_etcd)):
         report = wait_healthy(node, *options)
         assert {name for name, status in report.checks.items() if status != "ok"} == {"archive", "certificates"}
     assert all(name in witness.ctl("doctor") for name in CHECKS)
     for options in ("--wait", "--timeout 0", "--timeout soon", "n1"):
         assert witness.exec("sh", "-c", f"pgvigilctl doctor {options} >/dev/null 2>&1; echo $?") == "2", options
-    report = Report(witness, "-e", f"http://{witness.ip}:2379", "--scope", "misspelt")
+    report = Report(witness, "-e", f"http://{witness.ip}:{witness.etcd_port}", "--scope", "misspelt")
     assert report.problems >= {("members", "no-members", None)} and "ok" not in report.checks.values(), report
 
     primary.ctl("edit-config", "--force", "-p", "max_connections=70")
@@ -106,14 +107,15 @@ def no_quorum(context):
     for node in frozen:
         assert node.signal(SIDECAR + r"|^\S*etcd ", signal.SIGSTOP) == 2
     lost = {("quorum", "no-quorum", None), *(("members", "unreachable", node.name) for node in frozen)}
-    for options in ((), ("-d", f"http://{standby.ip}:8008"), ("-e", f"http://{standby.ip}:2379", "--scope", "demo")):
+    for options in ((), ("-d", f"http://{standby.ip}:{standby.rest_port}"),
+                    ("-e", f"http://{standby.ip}:{standby.etcd_port}", "--scope", "demo")):
         report = wait_report(standby, lambda r: r.problems >= lost | {("leader", "no-primary", None)}, *options)
         assert report.status == "critical"
         assert {name for name, status in report.checks.items() if status in ("ok", "skipped")} <= {"pause"}, report
     began = now()
     Report(standby)
     took = now() - began
-    report = Report(standby, "-d", f"http://{primary.ip}:8008", "--timeout", "1")
+    report = Report(standby, "-d", f"http://{primary.ip}:{primary.rest_port}", "--timeout", "1")
     assert report.status == "critical" and not {"ok", "skipped"} & set(report.checks.values()), report
     for node in frozen:
         node.signal(SIDECAR + r"|^\S*etcd ", signal.SIGCONT)
@@ -173,8 +175,8 @@ def certificates(context):
         node.rest = rest_over_tls(node)
     witness = cluster.witness
     cluster.etcd = lambda *argv: witness.exec(
-        "etcdctl", f"--endpoints=https://{witness.ip}:2379", f"--cacert={CERTS}/ca.pem", f"--cert={CERTS}/etcd.pem",
-        f"--key={CERTS}/etcd.key", *argv)
+        "etcdctl", f"--endpoints=https://{witness.ip}:{witness.etcd_port}", f"--cacert={CERTS}/ca.pem",
+        f"--cert={CERTS}/etcd.pem", f"--key={CERTS}/etcd.key", *argv)
     cluster.start()
     cluster.wait_healthy()
     context.load()

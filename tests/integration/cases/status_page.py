@@ -52,7 +52,7 @@ def failover(context):
     cluster.wait_healthy()
     context.load()
     old, new = roles(cluster)
-    origin = f"http://{cluster.witness.ip}:8008"
+    origin = f"http://{cluster.witness.ip}:{cluster.witness.rest_port}"
     browser.emulate(1100, 790, "light")
     browser.open(f"{origin}/ui")
     browser.evaluate("window.loadedOnce = true")
@@ -104,15 +104,16 @@ def markup(context):
     standby.configure(config)
     assert standby.rest("/reload", "POST")[0] == 202
     browser.emulate(360, 1500, "dark")
-    browser.open(f"http://{primary.ip}:8008/ui/")
+    browser.open(f"http://{primary.ip}:{primary.rest_port}/ui/")
     page = wait_page(browser, "the standby's alarm", lambda page: any(
         row[:2] == ["hba-rejected", standby.name] and word in row[2] for row in page["problems"]))
     assert page["roles"] == {primary.name: "Primary", standby.name: "Sync standby", name: "Witness"}
-    assert browser.evaluate("[window.ran, document.querySelectorAll('main img, main script, main b').length]") == [None, 0]
+    assert browser.evaluate("window.ran") is None
+    assert browser.evaluate("document.querySelectorAll('main img, main script, main b').length") == 0
     assert not browser.evaluate(OVERFLOWS)
     shot(context, browser, "narrow")
     assert browser.errors() == []
-    assert browser.evaluate("(() => { try { document.body.innerHTML = '<b>'; } catch { return 'refused'; } })()") == "refused"
+    assert browser.evaluate("(() => { try { document.body.innerHTML = '<b>'; } catch { return true; } })()")
     context.settle()
 
 
@@ -121,18 +122,20 @@ def data(context):
     """The page's data hold no secret, reach many clients while a member hangs, and are not logged per request."""
     cluster = context.up(dcs={"postgresql": {"parameters": {"archive_command": "true archive-secret"}}})
     context.load()
-    primary, standby = roles(cluster)
+    primary = cluster.wait_leader()
     for node in cluster.nodes:
         replies = [node.rest(path) for path in ("/ui", "/pgvigil/overview", "/patroni?details=1")]
         assert [status for status, _ in replies] == [200] * 3
-        assert not [word for word in (*PASSWORDS.values(), "demo-rest", "archive-secret") if word in json.dumps(replies)]
+        for secret in (*PASSWORDS.values(), "demo-rest", "archive-secret"):
+            assert secret not in json.dumps(replies)
     cluster.witness.signal(r"^\S*pgvigil-sidecar ", signal.SIGSTOP)
-    wait_for("the silent witness", lambda: "error" in primary.rest("/pgvigil/overview", timeout=5)[1]["members"][-1], 10)
+    wait_for("the silent witness",
+             lambda: "error" in primary.rest("/pgvigil/overview", timeout=5)[1]["members"][-1], 10)
     with concurrent.futures.ThreadPoolExecutor(40) as pool:
         replies = list(pool.map(lambda _: primary.rest("/pgvigil/overview", timeout=5), range(120)))
     cluster.witness.signal(r"^\S*pgvigil-sidecar ", signal.SIGCONT)
     for status, body in replies:
         assert status == 200
-        assert {m["name"]: "status" in m for m in body["members"]} == {primary.name: True, standby.name: True, "w": False}
+        assert {m["name"]: "status" in m for m in body["members"]} == {"n1": True, "n2": True, "w": False}
     assert "overview" not in primary.logs()
     assert context.settle() is primary
