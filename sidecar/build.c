@@ -8,21 +8,27 @@
 #include "base/mem.h"
 #include "cluster/tags_json.h"
 #include "http/http.h"
+#include "sidecar/act/history_key.h"
 #include "sidecar/etcd_member/etcd_argv.h"
-#include "sidecar/sidecar_failsafe.h"
 #include "sidecar/sidecar_internal.h"
 
 enum { DEAD_PEER_MS = 5000 };
 
+static void settings_changed(void *arg, const struct settings *settings)
+{
+    struct sidecar *sidecar = arg;
+    if (sidecar->postgres != NULL)
+        postgres_settings_changed(sidecar->postgres, settings);
+    lease_keeper_set_ttl(sidecar->keeper, settings->ttl_s * 1000);
+    cluster_set_ttl(sidecar->cluster, settings->ttl_s * 1000);
+}
+
 static enum err_code build_settings(struct sidecar *sidecar, struct err *err)
 {
-    json_t *first = settings_default_config(sidecar->config);
-    struct text warnings = text_new(LIMIT_LOG_LINE);
-    enum err_code code = settings_new(first, sidecar->config, &sidecar->settings, &warnings, err);
-    if (code == ERR_OK)
-        log_warn_lines("settings", text_str(&warnings));
-    text_done(&warnings);
-    json_decref(first);
+    const struct live_settings_spec spec = { .cpu_limited = sidecar->options.cpu_limited,
+                                             .changed = settings_changed,
+                                             .arg = sidecar };
+    enum err_code code = live_settings_new(&spec, sidecar->config, &sidecar->settings, err);
     if (code == ERR_OK)
         code = tags_from_json(sidecar->config->tags, &sidecar->tags, err);
     return code;
@@ -102,6 +108,52 @@ static void guard_says(void *arg)
     sidecar_urgent(sidecar);
 }
 
+static enum err_code build_guard(struct sidecar *sidecar, struct err *err)
+{
+    const struct supervisor_spec spec = { .loop = sidecar->loop,
+                                          .program = sidecar->options.guard_path,
+                                          .heard = guard_says,
+                                          .stale = sidecar_stale,
+                                          .arg = sidecar };
+    enum err_code code = supervisor_new(&spec, sidecar->config, &sidecar->supervisor, err);
+    if (code == ERR_OK)
+        sidecar->guard = supervisor_client(sidecar->supervisor);
+    return code;
+}
+
+static void build_recorder(struct sidecar *sidecar)
+{
+    sidecar->recorder = recorder_new(&(struct recorder_spec){
+        .loop = sidecar->loop,
+        .state_dir = sidecar->config->state_dir,
+        .record = &sidecar->machine.record,
+        .send = sidecar_send,
+        .arg = sidecar,
+    });
+}
+
+static bool confirmed_value(void *arg, struct text *value, int64_t *ret_sync_revision)
+{
+    const struct sidecar *sidecar = arg;
+    return confirmed_key_value(sidecar->confirmed, &sidecar->view, value, ret_sync_revision);
+}
+
+static bool config_value(void *arg, struct text *to)
+{
+    const struct sidecar *sidecar = arg;
+    bool new_cluster = run_action(&sidecar->machine.run) == ACT_BOOTSTRAP;
+    live_settings_write(sidecar->settings, sidecar->config, new_cluster, to);
+    return true;
+}
+
+static bool history_value(void *arg, struct text *to)
+{
+    const struct sidecar *sidecar = arg;
+    size_t max = (size_t)live_settings_get(sidecar->settings)->max_timelines_history;
+    history_key_value(sidecar->cluster, &sidecar->view, max, to);
+    return true;
+}
+
 /* Each renewal that counts moves the guard's deadline (L3). */
 static void deadline_to_guard(void *arg, struct mono deadline, int64_t lease_id,
                               int64_t create_revision)
@@ -116,7 +168,7 @@ static void build_store(struct sidecar *sidecar)
 {
     const struct config *config = sidecar->config;
     bool witness = sidecar->options.witness;
-    int64_t ttl_ms = sidecar->settings->ttl_s * 1000;
+    int64_t ttl_ms = live_settings_get(sidecar->settings)->ttl_s * 1000;
     sidecar->cluster = cluster_new(&(struct cluster_spec){
         .loop = sidecar->loop,
         .etcd = sidecar->etcd,
@@ -131,9 +183,9 @@ static void build_store(struct sidecar *sidecar)
         .etcd = sidecar->etcd,
         .cluster = sidecar->cluster,
         .ttl_ms = ttl_ms,
-        .cpu_limited = sidecar_policy(sidecar).cpu_limited,
+        .cpu_limited = live_settings_policy(sidecar->settings, config).cpu_limited,
         .deadline = witness ? NULL : deadline_to_guard,
-        .confirmed = witness ? NULL : sidecar_confirmed,
+        .confirmed = witness ? NULL : confirmed_value,
         .changed = sidecar_urgent,
         .arg = sidecar,
     });
@@ -151,18 +203,20 @@ static void build_postgres(struct sidecar *sidecar)
         .loop = sidecar->loop,
         .guard = sidecar->guard,
         .config = sidecar->config,
-        .settings = sidecar->settings,
+        .settings = live_settings_get(sidecar->settings),
         .stale = sidecar_urgent,
         .arg = sidecar,
     });
+    sidecar->confirmed = confirmed_key_new();
+    sidecar->announcer = announcer_new(&sidecar->machine, sidecar->postgres, sidecar->publish);
     sidecar->steps_store = steps_store_new(&(struct steps_store_spec){
         .loop = sidecar->loop,
         .etcd = sidecar->etcd,
         .cluster = sidecar->cluster,
         .keeper = sidecar->keeper,
         .publish = sidecar->publish,
-        .config = sidecar_first_config,
-        .history = sidecar_history,
+        .config = config_value,
+        .history = history_value,
         .arg = sidecar,
     });
     sidecar->steps_postgres = steps_postgres_new(sidecar->postgres);
@@ -209,7 +263,20 @@ static void build_etcd_member(struct sidecar *sidecar)
         .etcd_tls = sidecar->etcd_tls,
         .peer_tls = sidecar->peer_tls,
         .guard_path = sidecar->options.guard_path,
-        .ttl_ms = sidecar->settings->ttl_s * 1000,
+        .ttl_ms = live_settings_get(sidecar->settings)->ttl_s * 1000,
+        .changed = sidecar_stale,
+        .arg = sidecar,
+    });
+}
+
+static void build_etcd_health(struct sidecar *sidecar)
+{
+    if (sidecar->etcd_member != NULL || !sidecar->config->etcd.external)
+        return;
+    sidecar->etcd_health = etcd_health_new(&(struct etcd_health_spec){
+        .loop = sidecar->loop,
+        .etcd = sidecar->etcd,
+        .n_endpoints = sidecar->config->etcd.endpoints.n,
         .changed = sidecar_stale,
         .arg = sidecar,
     });
@@ -224,8 +291,8 @@ static enum err_code build(struct sidecar *sidecar, struct err *err)
         return code;
     build_etcd_client(sidecar);
     if (!sidecar->options.witness) {
-        sidecar_read_memory(sidecar);
-        code = sidecar_guard_new(sidecar, guard_says, err);
+        build_recorder(sidecar);
+        code = build_guard(sidecar, err);
         if (code != ERR_OK)
             return code;
     }
@@ -235,7 +302,10 @@ static enum err_code build(struct sidecar *sidecar, struct err *err)
         build_failsafe(sidecar);
     }
     build_etcd_member(sidecar);
-    return sidecar_api_new(sidecar, err);
+    build_etcd_health(sidecar);
+    sidecar->decisions = decision_log_new();
+    sidecar->views = view_ring_new();
+    return sidecar_rest_new(sidecar, err);
 }
 
 enum err_code sidecar_new(struct loop *loop, const struct sidecar_options *options,
@@ -245,9 +315,8 @@ enum err_code sidecar_new(struct loop *loop, const struct sidecar_options *optio
     sidecar->loop = loop;
     sidecar->options = *options;
     sidecar->config = config;
-    sidecar->view = mem_struct(struct view);
     struct mono now = clock_mono();
-    machine_init(&sidecar->machine, sidecar->view, now, clock_wall().ms - now.ms);
+    machine_init(&sidecar->machine, &sidecar->view, now, clock_wall().ms - now.ms);
     sidecar->pace = loop_timer(loop, sidecar_cycle, sidecar);
     sidecar->urgent = loop_defer(loop, sidecar_cycle, sidecar);
     enum err_code code = build(sidecar, err);
@@ -255,7 +324,6 @@ enum err_code sidecar_new(struct loop *loop, const struct sidecar_options *optio
         sidecar_free(sidecar);
         return code;
     }
-    sidecar_etcd_health_begin(sidecar);
     sidecar_watch_certificates(sidecar);
     sidecar_urgent(sidecar);
     *ret_sidecar = sidecar;
@@ -267,9 +335,11 @@ struct sidecar *sidecar_free(struct sidecar *sidecar)
     if (sidecar == NULL)
         return NULL;
     file_watch_free(sidecar->certificates);
-    source_free(sidecar->guard_care.job);
-    sidecar_etcd_health_end(sidecar);
-    sidecar_api_free(sidecar); /* runs the loop, which may ask for a cycle */
+    sidecar_rest_free(sidecar); /* runs the loop, which may ask for a cycle */
+    etcd_health_free(sidecar->etcd_health);
+    view_ring_free(sidecar->views);
+    decision_log_free(sidecar->decisions);
+    announcer_free(sidecar->announcer);
     source_free(sidecar->pace);
     source_free(sidecar->urgent);
     etcd_member_free(sidecar->etcd_member);
@@ -279,19 +349,19 @@ struct sidecar *sidecar_free(struct sidecar *sidecar)
     peers_free(sidecar->peers);
     failsafe_round_free(sidecar->failsafe);
     postgres_free(sidecar->postgres);
-    guard_client_free(sidecar->guard);
+    supervisor_free(sidecar->supervisor);
     publish_free(sidecar->publish);
     lease_keeper_free(sidecar->keeper);
+    confirmed_key_free(sidecar->confirmed);
     cluster_free(sidecar->cluster);
     etcd_free(sidecar->etcd);
     http_free(sidecar->http);
     http_tls_free(sidecar->etcd_tls);
     http_tls_free(sidecar->peer_tls);
-    state_file_free(sidecar->state_file);
-    settings_free(sidecar->settings);
+    recorder_free(sidecar->recorder);
+    live_settings_free(sidecar->settings);
     config_free(sidecar->config);
     config_free(sidecar->former_config);
-    free(sidecar->view);
     free(sidecar);
     return NULL;
 }

@@ -12,6 +12,7 @@
 #include "sidecar/arguments.h"
 #include "sidecar/config/cpu_limit.h"
 #include "sidecar/core/decide.h"
+#include "sidecar/replay/replay.h"
 #include "sidecar/sidecar.h"
 #include "sidecar/state/state_dir.h"
 #include "json/json.h"
@@ -147,7 +148,7 @@ int main(int argc, char **argv)
         settings_print_reference(stdout);
         return EXIT_SUCCESS;
     case ARG_REPLAY:
-        return sidecar_replay(args.file);
+        return replay_file(args.file);
     case ARG_VERSION:
         puts("pgvigil-sidecar " PGVIGIL_VERSION);
         return EXIT_SUCCESS;

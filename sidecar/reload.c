@@ -1,15 +1,9 @@
 /* SIGHUP and POST /reload: the local configuration is read again, certificates with it. */
-#include <jansson.h>
-#include <stdio.h>
-#include <stdlib.h>
-
 #include "base/clean.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "cluster/tags_json.h"
 #include "sidecar/sidecar_internal.h"
 #include "sidecar/state/state_dir.h"
-#include "json/json.h"
 
 enum { CERTIFICATES_MS = 60000 };
 
@@ -29,9 +23,9 @@ static void use_config(struct sidecar *sidecar, struct config *config)
     if (sidecar->postgres != NULL)
         postgres_config_changed(sidecar->postgres, config);
     control_store_set_config(sidecar->control_store, config, sidecar->peer_tls);
-    if (sidecar_api_reload(sidecar, &err) != ERR_OK)
+    if (sidecar_rest_reload(sidecar, &err) != ERR_OK)
         log_error("reload: %s; keeping the previous REST API settings", err.text);
-    sidecar->settings_revision = 0; /* merged anew with the local file */
+    live_settings_invalidate(sidecar->settings);
     if (sidecar->former_config == NULL)
         sidecar->former_config = former; /* parts that were built with it borrow from it */
     else
@@ -98,30 +92,4 @@ void sidecar_watch_certificates(struct sidecar *sidecar)
                                           .arg = sidecar };
     if (n > 0)
         sidecar->certificates = file_watch_new(&spec);
-}
-
-int sidecar_replay(const char *path)
-{
-    json_error_t where;
-    auto_json json_t *json = json_load_file(path, 0, &where);
-    if (json == NULL) {
-        fprintf(stderr,
-                where.line > 0 ? "pgvigil-sidecar: %s: %s (line %d)\n"
-                               : "pgvigil-sidecar: %s: %s\n",
-                path, where.text, where.line);
-        return EXIT_FAILURE;
-    }
-    struct view *view = mem_struct(struct view);
-    struct err err;
-    int status = EXIT_FAILURE;
-    if (view_from_json(json, view, &err) != ERR_OK) {
-        fprintf(stderr, "pgvigil-sidecar: %s: %s\n", path, err.text);
-    } else {
-        struct decision decision = decide(view);
-        printf("%s (action: %s)\n%s\n", decision.rule, action_name(decision.action),
-               decision.reason);
-        status = EXIT_SUCCESS;
-    }
-    free(view);
-    return status;
 }

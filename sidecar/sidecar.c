@@ -2,12 +2,14 @@
 #include "sidecar/sidecar.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "sidecar/sidecar_failsafe.h"
+#include "cluster/keys.h"
+#include "sidecar/act/archive_keys.h"
+#include "sidecar/act/failsafe_key.h"
+#include "sidecar/report/member_key.h"
 #include "sidecar/sidecar_internal.h"
 
 void sidecar_stale(void *arg)
@@ -35,92 +37,82 @@ static void fill_survey(const struct sidecar *sidecar, struct store_view *store)
     (void)text_copy(store->unsaid, LIMIT_NAME, status->unsaid);
 }
 
-static void fill_guard(const struct sidecar *sidecar, struct guard_view *guard)
+static void observe_settings(struct sidecar *sidecar)
 {
-    const struct guard_status *status = guard_client_status(sidecar->guard);
-    *guard = (struct guard_view){
-        .connected = status->connected,
-        .dead = status->dead,
-        .tree_alive = status->child != GUARD_CHILD_NONE,
-        .gone = status->gone,
-        .has_deadline = status->has_deadline,
-        .deadline = status->deadline,
-        .lifted = status->lifted && !status->dead,
-        .lease_id = status->cookie.lease_id,
-        .create_revision = status->cookie.create_revision,
-        .stop_requested = status->stop_requested || sidecar->stopping,
+    struct cluster_key key;
+    const struct settings_sources sources = {
+        .key = cluster_get(sidecar->cluster, KEY_CONFIG, &key) ? &key : NULL,
+        .kept = sidecar->postgres != NULL ? postgres_kept_config(sidecar->postgres) : NULL,
+        .store = &sidecar->view.store,
     };
+    live_settings_update(sidecar->settings, sidecar->config, &sources);
+}
+
+/* What a witness sees, too. */
+static void observe_cluster(struct sidecar *sidecar)
+{
+    struct view *view = &sidecar->view;
+    observe_settings(sidecar);
+    view->now = loop_now(sidecar->loop);
+    (void)text_copy(view->self, LIMIT_NAME, sidecar->config->name);
+    view->policy = live_settings_policy(sidecar->settings, sidecar->config);
+    cluster_fill(sidecar->cluster, view->now, &view->store);
 }
 
 static void observe(struct sidecar *sidecar)
 {
-    struct view *view = sidecar->view;
-    view->now = loop_now(sidecar->loop);
-    (void)text_copy(view->self, LIMIT_NAME, sidecar->config->name);
+    struct view *view = &sidecar->view;
+    observe_cluster(sidecar);
     view->tags = sidecar->tags;
-    if (sidecar_follows_elsewhere(sidecar->settings))
+    if (live_settings_forbid_leading(sidecar->settings))
         tags_forbid_failover(&view->tags);
-    view->policy = sidecar_policy(sidecar);
-    cluster_fill(sidecar->cluster, view->now, &view->store);
     fill_survey(sidecar, &view->store);
     view->store.failsafe_committed = publish_failsafe_committed(sidecar->publish);
-    sidecar_follow_lift(sidecar);
-    view->lease = *lease_keeper_lease(sidecar->keeper);
     peers_fill(sidecar->peers, view->now, &view->store);
-    fill_guard(sidecar, &view->guard);
+    supervisor_observe(sidecar->supervisor, &view->guard);
+    view->guard.stop_requested |= sidecar->stopping;
+    /* L8: before the lease is looked at, since it holds while the deadline is lifted. */
+    lease_keeper_set_lift(sidecar->keeper, view->guard.lifted,
+                          view->guard.lifted && view->policy.pause);
+    view->lease = *lease_keeper_lease(sidecar->keeper);
     postgres_fill(sidecar->postgres, view);
 }
 
 /* --- decide --- */
 
-static void note_decision(struct sidecar *sidecar)
-{
-    const struct decision *decision = &sidecar->machine.decision;
-    for (size_t i = 0; decide_rule_name(i) != NULL; i++)
-        if (decide_rule_name(i) == decision->rule)
-            sidecar->rule_counts[i]++;
-    bool same_rule = strcmp(sidecar->last_rule, decision->rule) == 0;
-    /* What must wait for the plan that runs is no news before that has ended. */
-    bool waits = machine_defers_decision(&sidecar->machine);
-    bool due = !sidecar->last_said && !waits;
-    if (same_rule && strcmp(sidecar->last_reason, decision->reason) == 0 && !due)
-        return;
-    bool same_words =
-        same_rule && !due && text_equal_ignoring_numbers(sidecar->last_reason, decision->reason);
-    (void)text_copy(sidecar->last_reason, sizeof(sidecar->last_reason), decision->reason);
-    sidecar->last_said = !waits;
-    bool quiet = waits || (same_words && decision->action == ACT_WAIT);
-    const struct log_fields fields = { .rule = decision->rule,
-                                       .action = action_name(decision->action) };
-    log_with(quiet ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO, fields, "%s: %s (action: %s)", fields.rule,
-             decision->reason, fields.action);
-    (void)text_copy(sidecar->last_rule, sizeof(sidecar->last_rule), decision->rule);
-}
-
 static void decide_on_view(struct sidecar *sidecar)
 {
     const struct machine_event event = {
         MACHINE_OBSERVED,
-        .observed = { .wall_offset_ms = clock_wall().ms - sidecar->view->now.ms,
+        .observed = { .wall_offset_ms = clock_wall().ms - sidecar->view.now.ms,
                       .store = cluster_identity(sidecar->cluster),
-                      .guard = sidecar_guard_facts(sidecar) },
+                      .guard = supervisor_facts(sidecar->supervisor) },
     };
     sidecar_send(sidecar, &event);
     lease_keeper_suspend(sidecar->keeper, sidecar->machine.guard.suspended);
-    note_decision(sidecar);
-    view_ring_add(sidecar->views, sidecar->view, &sidecar->machine.decision);
+    decision_log_add(sidecar->decisions, &sidecar->machine);
+    view_ring_add(sidecar->views, &sidecar->view, &sidecar->machine.decision);
 }
 
-/* --- effects --- */
+/* --- publish --- */
 
-static void announce_plan(struct sidecar *sidecar)
+static void publish(struct sidecar *sidecar, const struct member *self)
 {
-    const struct decision *decision = &sidecar->machine.decision;
-    if (decision->accepts_loss)
-        publish_event(sidecar->publish, "accepted-loss", decision->reason);
-    if (decision->action == ACT_BYPASS_ARCHIVE)
-        log_warn("%s; restarting PostgreSQL without it. Check the archive", decision->reason);
+    struct view *view = &sidecar->view;
+    const struct pg_facts *facts = postgres_facts(sidecar->postgres);
+    member_key_publish(sidecar->publish, sidecar->config, &sidecar->machine, facts,
+                       control_local_scheduled(sidecar->control_local));
+    if (view_is_primary(view) && view_self_leads(view)) {
+        confirmed_key_note_boundary(sidecar->confirmed, facts->boundary);
+        publish_status(sidecar->publish, view->pg.position);
+        failsafe_key_publish(sidecar->publish, sidecar->cluster, self, view);
+    }
+    archive_keys_exchange(postgres_archiver(sidecar->postgres), sidecar->cluster, view,
+                          sidecar->publish);
+    announcer_update(sidecar->announcer);
 }
+
+/* --- the machine's effects --- */
 
 void sidecar_send(void *arg, const struct machine_event *event)
 {
@@ -131,21 +123,23 @@ void sidecar_send(void *arg, const struct machine_event *event)
                  "stalled or suspended",
                  (long long)effects.stalled_ms);
     if (effects.guard_silent)
-        sidecar_guard_warn_silent(sidecar);
+        supervisor_warn_silent(sidecar->supervisor);
     if (effects.replace_guard)
-        sidecar_guard_replace(sidecar);
+        supervisor_replace(sidecar->supervisor);
     if (effects.write_record)
-        sidecar_write_memory(sidecar);
+        recorder_write(sidecar->recorder);
     if (effects.reinit_canceled)
         log_warn("reinit: request canceled because this member is now the leader");
-    runner_end_step(sidecar->runner, &effects);
+    if (effects.ended.step != OUTCOME_NONE)
+        runner_end_step(sidecar->runner, &effects.ended);
     if (effects.withdraw_nosync)
         publish_ask_out(sidecar->publish, false);
     if (effects.plan_began)
-        announce_plan(sidecar);
-    runner_start_step(sidecar->runner, &effects);
+        announcer_plan_began(sidecar->announcer);
+    if (effects.start_step)
+        runner_start_step(sidecar->runner, effects.plan_began);
     if (effects.ask_peers_ms != 0)
-        peers_ask(sidecar->peers, &sidecar->view->store, effects.ask_peers_ms);
+        peers_ask(sidecar->peers, &sidecar->view.store, effects.ask_peers_ms);
     if (effects.cycle_now)
         sidecar_urgent(sidecar);
 }
@@ -156,7 +150,7 @@ void sidecar_send(void *arg, const struct machine_event *event)
  * moment, so it waits until no plan (a promotion) is under way. */
 static void tell_etcd_member(const struct sidecar *sidecar)
 {
-    const struct view *view = sidecar->view;
+    const struct view *view = &sidecar->view;
     if (sidecar->etcd_member == NULL)
         return;
     bool fresh = lease_left_ms(&view->lease, view->now) > view->policy.ttl_ms / 2;
@@ -185,24 +179,36 @@ static bool fenced(struct sidecar *sidecar)
 
 static void end_when_stopped(struct sidecar *sidecar)
 {
-    if (!sidecar->view->memory.handed_over || !sidecar->stopping)
+    if (!sidecar->view.memory.handed_over || !sidecar->stopping)
         return;
     if (sidecar->etcd_member == NULL || etcd_member_stop(sidecar->etcd_member))
         loop_stop(sidecar->loop);
 }
 
+static void cycle_of_member(struct sidecar *sidecar)
+{
+    const struct member self = member_key_self(sidecar->config);
+    observe(sidecar);
+    decide_on_view(sidecar);
+    publish(sidecar, &self);
+    sidecar_send(sidecar, &(struct machine_event){ .kind = MACHINE_PLAN });
+    sidecar_send(sidecar, &(struct machine_event){ .kind = MACHINE_ACT });
+
+    failsafe_key_set_round(sidecar->failsafe, sidecar->cluster, &self, &sidecar->view);
+    snapshot_update(sidecar->snapshot);
+    tell_etcd_member(sidecar);
+    arm_next_cycle(sidecar);
+    end_when_stopped(sidecar);
+}
+
 static void cycle_of_witness(struct sidecar *sidecar)
 {
-    struct view *view = sidecar->view;
-    view->now = loop_now(sidecar->loop);
-    (void)text_copy(view->self, LIMIT_NAME, sidecar->config->name);
-    view->policy = sidecar_policy(sidecar);
-    cluster_fill(sidecar->cluster, view->now, &view->store);
-    view->lease = *lease_keeper_lease(sidecar->keeper);
+    observe_cluster(sidecar);
+    sidecar->view.lease = *lease_keeper_lease(sidecar->keeper);
     sidecar_send(sidecar, &(struct machine_event){ .kind = MACHINE_WITNESSED });
-    view_ring_add(sidecar->views, view, &sidecar->machine.decision);
-    sidecar_publish(sidecar);
-    sidecar_api_fill(sidecar);
+    view_ring_add(sidecar->views, &sidecar->view, &sidecar->machine.decision);
+    member_key_publish_witness(sidecar->publish, sidecar->config);
+    snapshot_update(sidecar->snapshot);
     if (sidecar->stopping &&
         (sidecar->etcd_member == NULL || etcd_member_stop(sidecar->etcd_member)))
         loop_stop(sidecar->loop);
@@ -215,24 +221,12 @@ void sidecar_cycle(void *arg)
     struct sidecar *sidecar = arg;
     struct mono began = loop_now(sidecar->loop);
     source_disarm(sidecar->pace);
-    sidecar_read_settings(sidecar);
-    if (!sidecar->options.witness && fenced(sidecar))
-        return;
-    if (sidecar->options.witness) {
+    if (sidecar->options.witness)
         cycle_of_witness(sidecar);
-    } else {
-        sidecar_guard_look(sidecar);
-        observe(sidecar);
-        decide_on_view(sidecar);
-        sidecar_publish(sidecar);
-        sidecar_send(sidecar, &(struct machine_event){ .kind = MACHINE_PLAN });
-        sidecar_send(sidecar, &(struct machine_event){ .kind = MACHINE_ACT });
-        sidecar_failsafe_cycle(sidecar);
-        sidecar_api_fill(sidecar);
-        tell_etcd_member(sidecar);
-        arm_next_cycle(sidecar);
-        end_when_stopped(sidecar);
-    }
+    else if (fenced(sidecar))
+        return;
+    else
+        cycle_of_member(sidecar);
     sidecar->cycled_at = began;
     lease_keeper_alive(sidecar->keeper, began);
 }

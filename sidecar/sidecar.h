@@ -31,6 +31,3 @@ void sidecar_stop(struct sidecar *sidecar);
 int sidecar_exit_status(const struct sidecar *sidecar);
 /* SIGHUP: configuration and certificates are read again; Postgres is reloaded. */
 void sidecar_reload(struct sidecar *sidecar);
-
-/* --replay VIEW.json: prints rule, action and reason for a recorded view. Returns the exit status. */
-int sidecar_replay(const char *path);

@@ -62,11 +62,8 @@ static void log_plan_end(const struct ended *end)
              (int)end->plan_ms, end->failure.text);
 }
 
-void runner_end_step(struct runner *runner, const struct effects *effects)
+void runner_end_step(struct runner *runner, const struct ended *end)
 {
-    const struct ended *end = &effects->ended;
-    if (end->step == OUTCOME_NONE)
-        return;
     if (end->step != OUTCOME_INTERRUPTED)
         log_step_end(end);
     runner->op = step_op_free(runner->op);
@@ -91,16 +88,14 @@ static void op_done(void *arg, enum err_code code, const struct err *err)
     runner->spec.send(runner->spec.arg, &event);
 }
 
-void runner_start_step(struct runner *runner, const struct effects *effects)
+void runner_start_step(struct runner *runner, bool first)
 {
     const struct runner_spec *spec = &runner->spec;
     struct run *run = &spec->machine->run;
-    if (effects->plan_began) {
+    if (first) {
         log_plan_start(&run->plan);
         steps_store_begin(spec->store, spec->machine->view);
     }
-    if (!effects->start_step)
-        return;
     const struct step *step = run_step(run);
     const struct step_call call = { step,         spec->machine->view,
                                     &run->memory, run->deadline,

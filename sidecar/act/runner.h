@@ -19,7 +19,7 @@ struct runner *runner_new(const struct runner_spec *spec);
 /* Cancels the operation under way. */
 struct runner *runner_free(struct runner *runner);
 
-/* effects->ended. */
-void runner_end_step(struct runner *runner, const struct effects *effects);
-/* effects->plan_began and effects->start_step. */
-void runner_start_step(struct runner *runner, const struct effects *effects);
+/* effects.ended. */
+void runner_end_step(struct runner *runner, const struct ended *end);
+/* effects.start_step; `first`: effects.plan_began. */
+void runner_start_step(struct runner *runner, bool first);

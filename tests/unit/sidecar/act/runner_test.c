@@ -93,8 +93,10 @@ static void send_event(void *arg, const struct machine_event *event)
 {
     (void)arg;
     const struct effects effects = machine_step(&test.machine, event);
-    runner_end_step(test.runner, &effects);
-    runner_start_step(test.runner, &effects);
+    if (effects.ended.step != OUTCOME_NONE)
+        runner_end_step(test.runner, &effects.ended);
+    if (effects.start_step)
+        runner_start_step(test.runner, effects.plan_began);
     test.cycles_due += effects.cycle_now;
 }
 

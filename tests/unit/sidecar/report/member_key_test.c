@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/clean.h"
-#include "sidecar/sidecar_internal.h"
+#include "sidecar/report/member_key.h"
 #include "tests/unit/support/suite.h"
 #include "json/json.h"
 
@@ -17,7 +17,7 @@ static struct member shown(enum member_state state, bool queryable)
                               .received = 500,
                               .replayed = 400 };
     struct member member = { .state = state };
-    sidecar_positions(&facts, &member);
+    member_key_positions(&facts, &member);
     return member;
 }
 
@@ -54,7 +54,7 @@ static struct config config = { .postgresql.database = database };
 
 static void expect_extras(const struct pg_facts *facts, const char *scheduled, const char *want)
 {
-    auto_json json_t *extras = sidecar_member_extras(&config, facts, scheduled);
+    auto_json json_t *extras = member_key_extras(&config, facts, scheduled);
     auto_text struct text text = text_new(LIMIT_HTTP_BODY);
     json_write(&text, extras);
     ck_assert_str_eq(text_str(&text), want);
@@ -110,18 +110,6 @@ START_TEST(archive_recovery_in_the_key)
 }
 END_TEST
 
-START_TEST(a_standby_cluster_is_recognized)
-{
-    struct settings settings = { .config = NULL };
-    ck_assert(!sidecar_follows_elsewhere(&settings));
-    settings.config = json_pack("{s:{s:s}}", "standby_cluster", "host", "elsewhere");
-    ck_assert(sidecar_follows_elsewhere(&settings));
-    json_object_set_new(settings.config, "standby_cluster", json_null());
-    ck_assert(!sidecar_follows_elsewhere(&settings));
-    json_decref(settings.config);
-}
-END_TEST
-
 int main(void)
 {
     json_setup();
@@ -134,7 +122,6 @@ int main(void)
     tcase_add_test(tcase, pending_restart_in_the_key);
     tcase_add_test(tcase, proxy_in_the_key);
     tcase_add_test(tcase, archive_recovery_in_the_key);
-    tcase_add_test(tcase, a_standby_cluster_is_recognized);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

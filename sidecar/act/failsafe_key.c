@@ -1,0 +1,83 @@
+#include "sidecar/act/failsafe_key.h"
+
+#include <string.h>
+
+#include "base/clean.h"
+#include "cluster/keys.h"
+#include "sidecar/core/failsafe.h"
+#include "json/json.h"
+
+/* Object of names and URLs as it is in the store; NULL: none. New reference. */
+static json_t *present_failsafe(const struct cluster *cluster)
+{
+    const char *value = cluster_value(cluster, KEY_FAILSAFE);
+    json_t *json = NULL;
+    if (value == NULL || json_parse(value, strlen(value), KEY_FAILSAFE, &json, NULL) != ERR_OK)
+        return NULL;
+    return json;
+}
+
+static const char *url_of(const struct view *view, const json_t *present, const char *name,
+                          const struct member *self)
+{
+    if (strcmp(name, self->name) == 0)
+        return self->api_url;
+    const struct peer *peer = view_peer(view, name);
+    if (peer != NULL && peer->has_key && peer->member.api_url[0] != '\0')
+        return peer->member.api_url;
+    const char *url = json_string_value(json_object_get(present, name));
+    return url != NULL ? url : "";
+}
+
+/* Patroni's form: name -> api_url. True: one there should be, in `ret_json`. */
+static bool wanted_failsafe(const struct cluster *cluster, const struct member *self,
+                            const struct view *view, struct text *ret_json)
+{
+    struct names names = failsafe_members(view);
+    auto_json json_t *present = present_failsafe(cluster);
+    if (names.n == 0 && json_object_size(present) == 0)
+        return false;
+    auto_json json_t *wanted = json_object();
+    for (size_t i = 0; i < names.n; i++)
+        json_object_set_new(wanted, names.name[i],
+                            json_string(url_of(view, present, names.name[i], self)));
+    json_write(ret_json, wanted);
+    return true;
+}
+
+void failsafe_key_publish(struct publish *publish, const struct cluster *cluster,
+                          const struct member *self, struct view *view)
+{
+    auto_text struct text wanted = text_new(LIMIT_FILE);
+    bool some = wanted_failsafe(cluster, self, view, &wanted);
+    publish_failsafe(publish, some ? text_str(&wanted) : NULL);
+    view->store.failsafe_committed = publish_failsafe_committed(publish);
+}
+
+/* --- the round --- */
+
+static void fill_list(const struct cluster *cluster, const struct member *self,
+                      const struct names *others, struct failsafe_list *list)
+{
+    auto_json json_t *present = present_failsafe(cluster);
+    list->usable = true;
+    (void)text_copy(list->name, sizeof(list->name), self->name);
+    (void)text_copy(list->conn_url, sizeof(list->conn_url), self->conn_url);
+    (void)text_copy(list->api_url, sizeof(list->api_url), self->api_url);
+    for (size_t i = 0; i < others->n; i++) {
+        struct failsafe_member *member = &list->members[list->n++];
+        const char *url = json_string_value(json_object_get(present, others->name[i]));
+        (void)text_copy(member->name, sizeof(member->name), others->name[i]);
+        (void)text_copy(member->api_url, sizeof(member->api_url), url != NULL ? url : "");
+    }
+}
+
+void failsafe_key_set_round(struct failsafe_round *round, const struct cluster *cluster,
+                            const struct member *self, const struct view *view)
+{
+    struct failsafe_list list = { .usable = false };
+    struct names others;
+    if (view_is_primary(view) && failsafe_others(view, &others))
+        fill_list(cluster, self, &others, &list);
+    failsafe_round_set(round, &list);
+}

@@ -1,0 +1,33 @@
+#include "sidecar/act/history_key.h"
+
+#include <stdlib.h>
+
+#include "base/clean.h"
+#include "base/clock.h"
+#include "cluster/history.h"
+#include "cluster/keys.h"
+#include "json/json.h"
+
+void history_key_value(const struct cluster *cluster, const struct view *view, size_t max,
+                       struct text *to)
+{
+    const struct timeline *timeline = &view->pg.timeline;
+    struct history *history = calloc(2, sizeof(*history));
+    if (history == NULL)
+        abort();
+    struct history *old = history + 1;
+    for (uint32_t i = 0; i < timeline->n; i++) {
+        struct history_entry *entry = &history->entries[history->n++];
+        entry->tli = timeline->entries[i].tli;
+        entry->lsn = timeline->entries[i].switch_at;
+        (void)text_copy(entry->reason, sizeof(entry->reason), "no recovery target specified");
+    }
+    struct cluster_key key;
+    if (cluster_get(cluster, KEY_HISTORY, &key))
+        (void)history_from_json(key.value, key.len, old, NULL);
+    char at[CLOCK_ISO_MAX];
+    history_merge(history, old, clock_iso(clock_wall(), at), view->self);
+    auto_json json_t *json = history_to_json(history, max);
+    json_write(to, json);
+    free(history);
+}

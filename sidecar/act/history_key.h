@@ -1,0 +1,11 @@
+#pragma once
+/* The value of /history: the timelines of the running primary, with the times and leaders that are known. */
+#include <stddef.h>
+
+#include "base/text.h"
+#include "sidecar/core/view.h"
+#include "sidecar/observe/cluster.h"
+
+/* `max`: max_timelines_history. */
+void history_key_value(const struct cluster *cluster, const struct view *view, size_t max,
+                       struct text *to);

@@ -1,0 +1,9 @@
+#pragma once
+/* Whom POST /pgvigil/accept asks (api/control_accept.h): every other data member that is known. */
+#include "settings/config.h"
+#include "sidecar/core/machine.h"
+#include "sidecar/observe/cluster.h"
+
+/* Fills an empty list from etcd, the state file and the configuration. `own_url`: our api_url. */
+void accept_members(const struct machine *machine, const struct cluster *cluster,
+                    const struct config *config, const char *own_url, struct known_members *list);

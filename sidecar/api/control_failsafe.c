@@ -1,0 +1,53 @@
+#include "sidecar/api/control_failsafe.h"
+
+#include <stdio.h>
+
+#include "base/log.h"
+#include "base/text.h"
+
+static void read_ask(const json_t *body, struct failsafe_ask *ask)
+{
+    const char *name = json_string_value(json_object_get(body, "name"));
+    const json_t *ours = json_object_get(body, "pgvigil");
+    (void)text_copy(ask->name, sizeof(ask->name), name != NULL ? name : "");
+    ask->create_revision = json_integer_value(json_object_get(ours, "create_revision"));
+    const char *member = json_string_value(json_object_get(ours, "member"));
+    (void)text_copy(ask->member, sizeof(ask->member), member != NULL ? member : "");
+    ask->ttl_ms = json_integer_value(json_object_get(ours, "ttl_ms"));
+}
+
+static void reply_accepted(const struct view *view, struct api_pending *pending)
+{
+    char lsn[32];
+    (void)snprintf(lsn, sizeof(lsn), "%llu", (unsigned long long)view->pg.position);
+    if (view->pg.position == LSN_NONE)
+        api_pending_reply(pending, 200, "Accepted");
+    else
+        api_pending_reply_header(pending, 200, "Accepted", "lsn", lsn);
+}
+
+void control_failsafe_answer(const struct machine *machine, machine_send_fn *send, void *arg,
+                             const struct api_order *order, struct api_pending *pending)
+{
+    const struct view *view = machine->view;
+    struct failsafe_ask ask;
+    char why[LIMIT_REASON];
+    read_ask(order->body, &ask);
+    switch (failsafe_judge(view, run_action(&machine->run), &ask, why)) {
+    case FAILSAFE_ACCEPTED:
+        if (!mono_before(view->now, view->memory.promised_until))
+            log_warn("failsafe: acknowledged %s as primary without etcd; not joining the leader "
+                     "race for one ttl",
+                     ask.name);
+        send(arg, &(struct machine_event){ MACHINE_PROMISED, .promised = { view->now, &ask } });
+        reply_accepted(view, pending);
+        return;
+    case FAILSAFE_OFF:
+        api_pending_reply(pending, 502, why);
+        return;
+    case FAILSAFE_LEADING:
+    case FAILSAFE_REFUSED:
+        api_pending_reply(pending, 500, why);
+        return;
+    }
+}

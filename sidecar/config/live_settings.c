@@ -1,0 +1,199 @@
+#include "sidecar/config/live_settings.h"
+
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "cluster/keys.h"
+#include "sidecar/postgres/place.h"
+#include "json/json.h"
+
+enum {
+    SETTINGS_KEPT = -1, /* for a revision: of a store that is lost */
+    LIMITED_TTL_S =
+        4, /* below it the margins of L2 and L3 under a CPU limit leave 250 ms for a late renewal */
+};
+
+struct live_settings {
+    struct live_settings_spec spec;
+    struct settings *settings;
+    int64_t revision; /* mod_revision of the /config that they were made from; 0: defaults */
+};
+
+enum err_code live_settings_new(const struct live_settings_spec *spec, const struct config *local,
+                                struct live_settings **ret_live, struct err *err)
+{
+    auto_json json_t *first = settings_default_config(local);
+    auto_text struct text warnings = text_new(LIMIT_LOG_LINE);
+    struct settings *settings;
+    enum err_code code = settings_new(first, local, &settings, &warnings, err);
+    if (code != ERR_OK)
+        return code;
+    log_warn_lines("settings", text_str(&warnings));
+    *ret_live = mem_struct(struct live_settings);
+    **ret_live = (struct live_settings){ .spec = *spec, .settings = settings };
+    return ERR_OK;
+}
+
+struct live_settings *live_settings_free(struct live_settings *live)
+{
+    if (live == NULL)
+        return NULL;
+    settings_free(live->settings);
+    free(live);
+    return NULL;
+}
+
+const struct settings *live_settings_get(const struct live_settings *live)
+{
+    return live->settings;
+}
+
+void live_settings_invalidate(struct live_settings *live)
+{
+    live->revision = 0;
+}
+
+static bool follows_elsewhere(const struct settings *settings)
+{
+    return json_object_size(json_object_get(settings->config, "standby_cluster")) > 0;
+}
+
+bool live_settings_forbid_leading(const struct live_settings *live)
+{
+    return follows_elsewhere(live->settings);
+}
+
+static void use_settings(struct live_settings *live, struct settings *settings)
+{
+    struct settings *former = live->settings;
+    live->settings = settings;
+    live->spec.changed(live->spec.arg, settings);
+    settings_free(former);
+}
+
+/* NULL: it is no JSON, which is said. */
+static json_t *parse_config(const char *text, const char *what)
+{
+    json_t *config = NULL;
+    struct err err;
+    if (json_parse(text, strlen(text), what, &config, &err) != ERR_OK)
+        log_error("settings: %s; keeping the previous settings", err.text);
+    return config;
+}
+
+/* What Patroni has left: that one word must not cost all the other settings. New reference. */
+static json_t *without_quorum(json_t *config)
+{
+    const char *mode = json_string_value(json_object_get(config, "synchronous_mode"));
+    if (mode == NULL || strcasecmp(mode, "quorum") != 0)
+        return json_incref(config);
+    log_warn("settings: synchronous_mode \"quorum\" is not implemented; using \"on\"");
+    json_t *copy = json_copy(config);
+    json_object_set_new(copy, "synchronous_mode", json_true());
+    return copy;
+}
+
+static bool is_cpu_limited(const struct live_settings *live, const struct config *local)
+{
+    return local->cpu_limited || live->spec.cpu_limited;
+}
+
+/* A bad one leaves the former settings in force, and says so once for each version of it. */
+static void use_config(struct live_settings *live, const struct config *local, json_t *config,
+                       const char *what)
+{
+    auto_text struct text warnings = text_new(LIMIT_LOG_LINE);
+    auto_json json_t *built = without_quorum(config);
+    struct settings *settings;
+    struct err err;
+    if (settings_new(built, local, &settings, &warnings, &err) != ERR_OK) {
+        log_error("settings: %s; keeping the previous settings", err.text);
+        return;
+    }
+    settings->config = json_incref(config);
+    log_warn_lines("settings", text_str(&warnings));
+    log_info("settings: applied %s: ttl %d s, synchronous_mode %s%s, pause %s", what,
+             (int)settings->ttl_s, settings->synchronous_mode == SYNC_ON ? "on" : "off",
+             settings->synchronous_mode_strict ? " (strict)" : "", settings->pause ? "on" : "off");
+    if (follows_elsewhere(settings))
+        log_error("settings: standby_cluster is not implemented; no member becomes leader while "
+                  "it is set. Remove it with \"pgvigilctl edit-config\"");
+    if (settings->ttl_s < LIMITED_TTL_S && is_cpu_limited(live, local))
+        log_warn("settings: ttl is %d s and the container has a CPU limit; a delayed lease "
+                 "renewal can demote the primary. Set ttl to at least 5 s or remove the limit",
+                 (int)settings->ttl_s);
+    use_settings(live, settings);
+}
+
+/* etcd was made anew under a running process. */
+static bool store_is_lost(const struct live_settings *live, const struct store_view *store)
+{
+    return live->revision > 0 && live->settings->config != NULL && store->loaded &&
+           store->initialize == 0 && !store->config_exists;
+}
+
+/* patroni-compat 1.1: the data directory's copy is "used when DCS has no /config", from the first start on: without
+ * what it had (wal_level, for its logical slots) the server may not start. */
+void live_settings_update(struct live_settings *live, const struct config *local,
+                          const struct settings_sources *sources)
+{
+    const struct cluster_key *key = sources->key;
+    const char *kept = sources->kept;
+    const char *what = KEY_CONFIG;
+    auto_json json_t *config = NULL;
+    if (key != NULL) {
+        if (key->mod_revision == live->revision)
+            return;
+        live->revision = key->mod_revision;
+        config = parse_config(key->value, what);
+    } else if (kept != NULL && live->revision == 0) {
+        live->revision = SETTINGS_KEPT;
+        what = DATADIR_DYNAMIC;
+        config = parse_config(kept, what);
+    } else if (store_is_lost(live, sources->store)) {
+        live->revision = SETTINGS_KEPT;
+        what = "the previous config without pause (etcd lost its data)";
+        config = json_copy(live->settings->config);
+    }
+    if (config == NULL)
+        return;
+    if (live->revision == SETTINGS_KEPT) /* a pause went with its store */
+        (void)json_object_del(config, "pause");
+    use_config(live, local, config, what);
+}
+
+struct policy live_settings_policy(const struct live_settings *live, const struct config *local)
+{
+    const struct settings *settings = live->settings;
+    return (struct policy){
+        .ttl_ms = settings->ttl_s * 1000,
+        .cpu_limited = is_cpu_limited(live, local),
+        .sync_on = settings->synchronous_mode == SYNC_ON,
+        .sync_strict = settings->synchronous_mode_strict,
+        .sync_count = (int)settings->synchronous_node_count,
+        .max_lag_on_failover = settings->maximum_lag_on_failover,
+        .max_lag_on_syncnode = settings->maximum_lag_on_syncnode,
+        .pause = settings->pause,
+        .failsafe = settings->failsafe_mode,
+        .use_rewind = settings->use_pg_rewind,
+        .clone_on_divergence = settings->clone_on_divergence,
+        .clone_on_rewind_failure = settings->clone_on_rewind_failure,
+        .auto_reclone = settings->auto_reclone,
+        .primary_start_timeout_ms = settings->primary_start_timeout_s * 1000,
+        .may_bootstrap = true,
+    };
+}
+
+void live_settings_write(const struct live_settings *live, const struct config *local,
+                         bool new_cluster, struct text *to)
+{
+    auto_json json_t *config = new_cluster ? NULL : json_incref(live->settings->config);
+    if (config == NULL)
+        config = settings_default_config(local);
+    json_write(to, config);
+}

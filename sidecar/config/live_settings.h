@@ -1,0 +1,47 @@
+#pragma once
+/* The settings in force: etcd's /config merged with the local configuration. */
+#include <stdbool.h>
+
+#include "base/err.h"
+#include "base/text.h"
+#include "settings/config.h"
+#include "settings/settings.h"
+#include "sidecar/core/view.h"
+#include "sidecar/observe/cluster.h"
+
+struct live_settings;
+
+struct live_settings_spec {
+    bool cpu_limited; /* by our cgroup, whatever the configuration says */
+    /* The former settings are freed after this call. */
+    void (*changed)(void *arg, const struct settings *settings);
+    void *arg;
+};
+
+/* Where settings may come from, in this order. */
+struct settings_sources {
+    const struct cluster_key *key;  /* /config; NULL: absent */
+    const char *kept;               /* its copy in the data directory; NULL: none */
+    const struct store_view *store; /* where etcd has lost its data, the settings in force go on */
+};
+
+/* Begins with the defaults of `local`. */
+enum err_code live_settings_new(const struct live_settings_spec *spec, const struct config *local,
+                                struct live_settings **ret_live, struct err *err);
+struct live_settings *live_settings_free(struct live_settings *live);
+/* Borrowed until the next update. */
+const struct settings *live_settings_get(const struct live_settings *live);
+
+/* In every cycle. Invalid settings are logged once and leave the former ones in force. */
+void live_settings_update(struct live_settings *live, const struct config *local,
+                          const struct settings_sources *sources);
+/* The local configuration was reloaded: the next update merges anew. */
+void live_settings_invalidate(struct live_settings *live);
+
+struct policy live_settings_policy(const struct live_settings *live, const struct config *local);
+/* standby_cluster is set, which is not implemented: no member may lead. */
+bool live_settings_forbid_leading(const struct live_settings *live);
+/* The value for a missing /config. patroni-compat 1.1: "a leader that finds no /config writes the cached
+ * one back"; a new cluster has none. */
+void live_settings_write(const struct live_settings *live, const struct config *local,
+                         bool new_cluster, struct text *to);

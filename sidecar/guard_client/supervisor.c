@@ -1,0 +1,208 @@
+#include "sidecar/guard_client/supervisor.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "sidecar/guard/guard_client_identity.h"
+#include "sidecar/guard/guard_client_spawn.h"
+
+enum {
+    TREE_GONE_MS = 30000,
+    SEEK_MS = 500,
+    SEEK_PAUSE_MS = 5,
+};
+
+struct supervisor {
+    struct supervisor_spec spec;
+    struct guard_client *client;
+    bool ours;
+    char socket[LIMIT_PATH];
+    char lock[LIMIT_PATH]; /* beside PGDATA, as the guard has it */
+    struct source *job;    /* its tree is being killed, or looked for; NULL: neither */
+    enum err_code code;    /* of the job */
+    struct err err;
+    unsigned losses; /* of the guard's status, when the job began */
+    bool locks;      /* seen: the lock is held while the guard says that it holds it */
+};
+
+/* Where nobody listens: what a former one left behind ends first (G1). It blocks. */
+static enum err_code ensure_guard(const struct supervisor *supervisor, struct err *err)
+{
+    const struct guard_spawn guard = { .program = supervisor->spec.program,
+                                       .socket_path = supervisor->socket,
+                                       .lock_path = supervisor->lock };
+    return guard_client_ensure(&guard, mono_add(clock_mono(), TREE_GONE_MS), err);
+}
+
+static enum err_code make_folder(const char *path, struct err *err)
+{
+    char part[LIMIT_PATH];
+    if (!text_copy(part, sizeof(part), path))
+        return err_set(err, ERR_LIMIT, "state_dir: path is too long: %s", path);
+    for (char *slash = strchr(part + 1, '/');; slash = strchr(slash + 1, '/')) {
+        if (slash != NULL)
+            *slash = '\0';
+        if (mkdir(part, 0700) != 0 && errno != EEXIST)
+            return err_errno(err, errno, "state_dir: could not create directory %s", part);
+        if (slash == NULL)
+            return ERR_OK;
+        *slash = '/';
+    }
+}
+
+static enum err_code own_guard(const struct supervisor *supervisor, const char *state_dir,
+                               struct err *err)
+{
+    enum err_code code = make_folder(state_dir, err);
+    if (code != ERR_OK)
+        return code;
+    if (guard_client_listens(supervisor->socket))
+        log_info("guard: reconnecting to the running guard at %s", supervisor->socket);
+    return ensure_guard(supervisor, err);
+}
+
+enum err_code supervisor_new(const struct supervisor_spec *spec, const struct config *config,
+                             struct supervisor **ret_supervisor, struct err *err)
+{
+    struct supervisor *supervisor = mem_struct(struct supervisor);
+    supervisor->spec = *spec;
+    supervisor->ours = config->postgres_socket == NULL;
+    (void)snprintf(supervisor->lock, LIMIT_PATH, "%s/lock", config->state_dir);
+    if (!supervisor->ours) {
+        (void)text_copy(supervisor->socket, LIMIT_PATH, config->postgres_socket);
+    } else {
+        (void)snprintf(supervisor->socket, LIMIT_PATH, "%s/guard.sock", config->state_dir);
+        enum err_code code = own_guard(supervisor, config->state_dir, err);
+        if (code != ERR_OK) {
+            free(supervisor);
+            return code;
+        }
+    }
+    supervisor->client = guard_client_new(spec->loop, supervisor->socket, spec->heard, spec->arg);
+    guard_client_identify(supervisor->client, config->postgresql.data_dir, config->prefix);
+    *ret_supervisor = supervisor;
+    return ERR_OK;
+}
+
+struct supervisor *supervisor_free(struct supervisor *supervisor)
+{
+    if (supervisor == NULL)
+        return NULL;
+    source_free(supervisor->job);
+    guard_client_free(supervisor->client);
+    free(supervisor);
+    return NULL;
+}
+
+struct guard_client *supervisor_client(const struct supervisor *supervisor)
+{
+    return supervisor->client;
+}
+
+static void mend(void *arg)
+{
+    struct supervisor *supervisor = arg;
+    supervisor->code = ensure_guard(supervisor, &supervisor->err);
+}
+
+static void mend_done(void *arg)
+{
+    struct supervisor *supervisor = arg;
+    supervisor->job = source_free(supervisor->job);
+    if (supervisor->code == ERR_OK)
+        log_info("guard: all processes of the previous guard have exited; started a new guard");
+    else
+        log_error("guard: could not replace the guard: %s; retrying", supervisor->err.text);
+    supervisor->spec.stale(supervisor->spec.arg);
+}
+
+/* ---- a guard in another container --------------------------------------------------------------- */
+
+/* In the pool. What the guard started ends with its container, in a moment. */
+static void seek_tree(void *arg)
+{
+    struct supervisor *supervisor = arg;
+    struct mono give_up = mono_add(clock_mono(), supervisor->locks ? SEEK_MS : 0);
+    while ((supervisor->code = guard_client_tree_gone(supervisor->lock, &supervisor->err)) ==
+               ERR_CONFLICT &&
+           mono_before(clock_mono(), give_up))
+        (void)poll(NULL, 0, SEEK_PAUSE_MS);
+}
+
+static void seek_done(void *arg)
+{
+    struct supervisor *supervisor = arg;
+    supervisor->job = source_free(supervisor->job);
+    if (supervisor->code == ERR_OK && supervisor->locks) {
+        log_info("guard: the guard has exited and no process holds %s; PostgreSQL is down",
+                 supervisor->lock);
+        guard_client_gone(supervisor->client, supervisor->losses);
+    } else if (supervisor->code == ERR_CONFLICT) {
+        supervisor->locks = true;
+        supervisor->spec.stale(supervisor->spec.arg);
+    }
+}
+
+/* It cannot be killed or started from here. But it keeps the lock until it ends, and everything that it ever
+ * started holds it as well (G3): where it had the lock when it was last heard, a free one is the word that
+ * is missing (G1). Only once the lock was seen held: that tells that it is the same file. */
+static void look_for_tree(struct supervisor *supervisor, const struct guard_status *status)
+{
+    if (!status->lock_held || status->connected == supervisor->locks || supervisor->job != NULL)
+        return;
+    supervisor->losses = status->losses;
+    supervisor->job = loop_work(supervisor->spec.loop, seek_tree, seek_done, NULL, supervisor);
+}
+
+void supervisor_observe(struct supervisor *supervisor, struct guard_view *ret_view)
+{
+    const struct guard_status *status = guard_client_status(supervisor->client);
+    if (!supervisor->ours)
+        look_for_tree(supervisor, status);
+    *ret_view = (struct guard_view){
+        .connected = status->connected,
+        .dead = status->dead,
+        .tree_alive = status->child != GUARD_CHILD_NONE,
+        .gone = status->gone,
+        .has_deadline = status->has_deadline,
+        .deadline = status->deadline,
+        .lifted = status->lifted && !status->dead,
+        .lease_id = status->cookie.lease_id,
+        .create_revision = status->cookie.create_revision,
+        .stop_requested = status->stop_requested,
+    };
+}
+
+struct guard_facts supervisor_facts(const struct supervisor *supervisor)
+{
+    return (struct guard_facts){
+        .ours = supervisor->ours,
+        .dying = guard_client_status(supervisor->client)->child == GUARD_CHILD_DYING,
+    };
+}
+
+void supervisor_warn_silent(const struct supervisor *supervisor)
+{
+    log_warn("guard: %s; suspending lease renewal until the guard confirms that PostgreSQL "
+             "has exited",
+             guard_client_status(supervisor->client)->connected
+                 ? "PostgreSQL processes have not exited after SIGKILL"
+                 : "the guard is not responding");
+}
+
+void supervisor_replace(struct supervisor *supervisor)
+{
+    if (supervisor->job != NULL)
+        return;
+    log_error("guard: the guard exited unexpectedly; killing its child processes and "
+              "starting a new guard");
+    supervisor->job = loop_work(supervisor->spec.loop, mend, mend_done, NULL, supervisor);
+}

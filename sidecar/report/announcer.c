@@ -1,0 +1,196 @@
+#include "sidecar/report/announcer.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "sidecar/core/alarm_conditions.h"
+#include "sidecar/core/alarm_news.h"
+
+enum { REFUSED_MS = 2000 };
+
+struct announcer {
+    const struct machine *machine;
+    struct postgres *postgres;
+    struct publish *publish;
+    struct mono refuses_since; /* this member must not lead though nobody else does; 0: no */
+    bool primary_said, one_copy_said, refused_said; /* as the log has it */
+    char former_leader[LIMIT_NAME]; /* the last other member seen to lead since we did; "": none */
+    char collations_said[LIMIT_REASON];
+    struct alarms alarms;
+    struct alarm_history alarm_history;
+};
+
+struct announcer *announcer_new(const struct machine *machine, struct postgres *postgres,
+                                struct publish *publish)
+{
+    struct announcer *announcer = mem_struct(struct announcer);
+    announcer->machine = machine;
+    announcer->postgres = postgres;
+    announcer->publish = publish;
+    return announcer;
+}
+
+struct announcer *announcer_free(struct announcer *announcer)
+{
+    free(announcer);
+    return NULL;
+}
+
+const struct alarms *announcer_alarms(const struct announcer *announcer)
+{
+    return &announcer->alarms;
+}
+
+/* The request is cleared only after the promotion that it asked for. */
+static void say_takeover(struct announcer *announcer)
+{
+    if (announcer->former_leader[0] == '\0')
+        return;
+    auto_text struct text text = text_new(LIMIT_LOG_LINE);
+    text_addf(&text, "%s is now the primary, replacing %s", announcer->machine->view->self,
+              announcer->former_leader);
+    publish_event(announcer->publish,
+                  view_failover_due(announcer->machine->view) ? "switchover" : "failover",
+                  text_str(&text));
+    announcer->former_leader[0] = '\0';
+}
+
+/* The one line that a person looks for first: which node is the primary, and from when on. */
+static void say_role(struct announcer *announcer, bool leads)
+{
+    const struct view *view = announcer->machine->view;
+    if (view_other_leads(view))
+        (void)text_copy(announcer->former_leader, LIMIT_NAME, view->store.leader);
+    if (leads == announcer->primary_said)
+        return;
+    announcer->primary_said = leads;
+    if (!leads) {
+        log_info("role: no longer primary");
+        return;
+    }
+    log_info("role: primary on timeline %u, accepting writes", (unsigned)view->pg.timeline.tli);
+    say_takeover(announcer);
+}
+
+/* S5: "'Acknowledging with one copy' is visible at once in REST, metrics and log." */
+static void say_one_copy(struct announcer *announcer, bool leads)
+{
+    const struct view *view = announcer->machine->view;
+    if (!leads) {
+        announcer->one_copy_said = false;
+        return;
+    }
+    if (!view->policy.sync_on || view->pg.ssn == SSN_NOBODY)
+        return;
+    bool one_copy = view->pg.ssn == SSN_EMPTY;
+    if (one_copy == announcer->one_copy_said)
+        return;
+    announcer->one_copy_said = one_copy;
+    if (one_copy) {
+        log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "one-copy" },
+                 "sync: no synchronous standby; new commits can be lost if this primary is lost");
+        publish_event(announcer->publish, "one-copy",
+                      "no synchronous standby; new commits can be lost if this primary is lost");
+    } else {
+        log_with(LOG_LEVEL_INFO, (struct log_fields){ .event = "two-copies" },
+                 "sync: synchronous replication is active again");
+        publish_event(announcer->publish, "two-copies", "synchronous replication is active again");
+    }
+}
+
+/* Another member may take over in a moment: then it is nothing that a person should hear of. */
+static void say_refused(struct announcer *announcer)
+{
+    const struct decision *decision = &announcer->machine->decision;
+    const struct mono now = announcer->machine->view->now;
+    if (!decision->refuses) {
+        announcer->refuses_since = (struct mono){ 0 };
+        announcer->refused_said = false;
+        return;
+    }
+    if (announcer->refuses_since.ms == 0)
+        announcer->refuses_since = now;
+    if (announcer->refused_said || mono_diff(now, announcer->refuses_since) < REFUSED_MS)
+        return;
+    announcer->refused_said = true;
+    log_with(LOG_LEVEL_WARN,
+             (struct log_fields){ .rule = decision->rule, .event = "promotion-refused" },
+             "promotion refused, manual intervention may be required: %s", decision->reason);
+    publish_event(announcer->publish, "promotion-refused", decision->reason);
+}
+
+/* Once for each start: an index on text that was sorted elsewhere may miss rows here. */
+static void say_collations(struct announcer *announcer)
+{
+    const struct pg_facts *facts = postgres_facts(announcer->postgres);
+    if (!facts->queryable || strcmp(announcer->collations_said, facts->collations) == 0)
+        return;
+    memcpy(announcer->collations_said, facts->collations, sizeof(facts->collations));
+    if (facts->collations[0] == '\0')
+        return;
+    auto_text struct text text = text_new(LIMIT_LOG_LINE);
+    text_addf(&text,
+              "collation version mismatch: this member's C library or ICU differs from the "
+              "one that the databases were created with (%s); indexes on text may miss rows "
+              "here",
+              facts->collations);
+    log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "collation-version" },
+             "collations: %s. Use the same image for all members, or run REINDEX and ALTER "
+             "DATABASE ... REFRESH COLLATION VERSION",
+             text_str(&text));
+    publish_event(announcer->publish, "collation-version", text_str(&text));
+}
+
+static void collect_alarms(struct announcer *announcer)
+{
+    const char *trouble = postgres_facts(announcer->postgres)->trouble;
+    announcer->alarms = *postgres_alarms(announcer->postgres);
+    alarm_raise(&announcer->alarms, ALARM_OPERATION_FAILED, "%s", trouble);
+    alarms_from_view(&announcer->alarms, announcer->machine->view, &announcer->machine->decision);
+}
+
+static void announce_alarms(struct announcer *announcer)
+{
+    for (enum alarm_code code = 0; code < ALARM_MAX; code++) {
+        enum alarm_news news = alarm_news(&announcer->alarm_history, &announcer->alarms, code,
+                                          announcer->machine->view->now);
+        if (news == ALARM_NEWS_CLEARED)
+            log_with(LOG_LEVEL_INFO,
+                     (struct log_fields){ .alarm = alarm_name(code), .outcome = "cleared" },
+                     "alarm %s: cleared", alarm_name(code));
+        if (news != ALARM_NEWS_RAISED)
+            continue;
+        auto_text struct text text = text_new(LIMIT_LOG_LINE);
+        text_addf(&text, "%s: %s", alarm_name(code), announcer->alarms.message[code]);
+        log_with(LOG_LEVEL_WARN,
+                 (struct log_fields){ .alarm = alarm_name(code), .outcome = "raised" }, "alarm %s",
+                 text_str(&text));
+        publish_event(announcer->publish, "alarm", text_str(&text));
+    }
+}
+
+void announcer_update(struct announcer *announcer)
+{
+    const struct view *view = announcer->machine->view;
+    /* A key that is taken anew (L6, L8) is no change of roles. */
+    bool leads = view_is_primary(view) && view->pg.state == PG_UP &&
+                 (view_self_leads(view) || view_may_retake(view));
+    say_role(announcer, leads);
+    say_one_copy(announcer, leads);
+    say_refused(announcer);
+    say_collations(announcer);
+    collect_alarms(announcer);
+    announce_alarms(announcer);
+}
+
+void announcer_plan_began(struct announcer *announcer)
+{
+    const struct decision *decision = &announcer->machine->decision;
+    if (decision->accepts_loss)
+        publish_event(announcer->publish, "accepted-loss", decision->reason);
+    if (decision->action == ACT_BYPASS_ARCHIVE)
+        log_warn("%s; restarting PostgreSQL without it. Check the archive", decision->reason);
+}

@@ -1,0 +1,21 @@
+#pragma once
+/* Announces changes once, in the log and as cluster events: role, synchronous replication, refused
+ * promotions and alarms. */
+#include "cluster/alarm.h"
+#include "sidecar/act/publish.h"
+#include "sidecar/core/machine.h"
+#include "sidecar/postgres/postgres.h"
+
+struct announcer;
+
+/* All three are borrowed. */
+struct announcer *announcer_new(const struct machine *machine, struct postgres *postgres,
+                                struct publish *publish);
+struct announcer *announcer_free(struct announcer *announcer);
+
+/* In every cycle, after the decision. */
+void announcer_update(struct announcer *announcer);
+/* effects.plan_began. */
+void announcer_plan_began(struct announcer *announcer);
+/* As of the last update. */
+const struct alarms *announcer_alarms(const struct announcer *announcer);

@@ -1,0 +1,55 @@
+#include "sidecar/report/decision_log.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+
+struct decision_log {
+    char last_rule[LIMIT_NAME];
+    char last_reason[LIMIT_REASON];
+    bool last_said; /* false: it had to wait for the plan that ran */
+    uint64_t rule_counts[DECIDE_RULES_MAX];
+};
+
+struct decision_log *decision_log_new(void)
+{
+    return mem_struct(struct decision_log);
+}
+
+struct decision_log *decision_log_free(struct decision_log *log)
+{
+    free(log);
+    return NULL;
+}
+
+const uint64_t *decision_log_counts(const struct decision_log *log)
+{
+    return log->rule_counts;
+}
+
+void decision_log_add(struct decision_log *log, const struct machine *machine)
+{
+    const struct decision *decision = &machine->decision;
+    for (size_t i = 0; decide_rule_name(i) != NULL; i++)
+        if (decide_rule_name(i) == decision->rule)
+            log->rule_counts[i]++;
+    bool same_rule = strcmp(log->last_rule, decision->rule) == 0;
+    /* What must wait for the plan that runs is no news before that has ended. */
+    bool waits = machine_defers_decision(machine);
+    bool due = !log->last_said && !waits;
+    if (same_rule && strcmp(log->last_reason, decision->reason) == 0 && !due)
+        return;
+    bool same_words =
+        same_rule && !due && text_equal_ignoring_numbers(log->last_reason, decision->reason);
+    (void)text_copy(log->last_reason, sizeof(log->last_reason), decision->reason);
+    log->last_said = !waits;
+    bool quiet = waits || (same_words && decision->action == ACT_WAIT);
+    const struct log_fields fields = { .rule = decision->rule,
+                                       .action = action_name(decision->action) };
+    log_with(quiet ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO, fields, "%s: %s (action: %s)", fields.rule,
+             decision->reason, fields.action);
+    (void)text_copy(log->last_rule, sizeof(log->last_rule), decision->rule);
+}

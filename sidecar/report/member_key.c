@@ -1,0 +1,108 @@
+#include "sidecar/report/member_key.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "cluster/member_json.h"
+#include "cluster/rest.h"
+#include "settings/parameters.h"
+#include "sidecar/api/patroni.h"
+#include "json/json.h"
+
+static void set_api_url(const struct config *config, char ret_url[LIMIT_URL])
+{
+    (void)snprintf(ret_url, LIMIT_URL, "%s://%s" REST_PATRONI,
+                   config->restapi.certfile != NULL ? "https" : "http",
+                   config->restapi.connect_address);
+}
+
+struct member member_key_self(const struct config *config)
+{
+    struct member self = { .pause = false };
+    (void)text_copy(self.name, sizeof(self.name), config->name);
+    (void)snprintf(self.conn_url, sizeof(self.conn_url), "postgres://%s/%s",
+                   config->postgresql.connect_address, config->postgresql.database);
+    set_api_url(config, self.api_url);
+    return self;
+}
+
+/* While it stops it is on the timeline that it was on: who reads /cluster expects one (check_patroni). Where
+ * it goes on after that is not known. */
+void member_key_positions(const struct pg_facts *facts, struct member *member)
+{
+    if (facts->queryable || facts->state == MEMBER_STOPPING)
+        member->timeline = facts->timeline;
+    if (!facts->queryable)
+        return;
+    member->pending_restart = facts->n_pending > 0;
+    if (!facts->in_recovery) {
+        member->xlog_location = facts->location;
+        return;
+    }
+    member->streaming = facts->shown_streaming;
+    member->has_receive_lsn = facts->received != LSN_NONE;
+    member->receive_lsn = facts->received;
+    member->replay_lsn = facts->replayed;
+    member->xlog_location = facts->received > facts->replayed ? facts->received : facts->replayed;
+}
+
+json_t *member_key_pending_restart(const struct pg_facts *facts)
+{
+    json_t *reason = json_object();
+    for (size_t i = 0; i < facts->n_pending; i++) {
+        const struct pg_pending *pending = &facts->pending[i];
+        auto_free char *wanted = parameters_shown(pending->name, pending->new_value);
+        json_object_set_new(
+            reason, pending->name,
+            json_pack("{s:s,s:s}", "old_value", pending->old_value, "new_value", wanted));
+    }
+    return reason;
+}
+
+json_t *member_key_extras(const struct config *config, const struct pg_facts *facts,
+                          const char *scheduled)
+{
+    const struct config_postgresql *postgresql = &config->postgresql;
+    json_t *extras = json_object();
+    json_t *restart;
+    if (postgresql->proxy_address != NULL)
+        json_object_set_new(
+            extras, "proxy_url",
+            json_sprintf("postgres://%s/%s", postgresql->proxy_address, postgresql->database));
+    if (facts->n_pending > 0)
+        json_object_set_new(extras, "pending_restart_reason", member_key_pending_restart(facts));
+    if (facts->queryable && facts->in_recovery && facts->archive_recovery)
+        json_object_set_new(extras, "replication_state", json_string("in archive recovery"));
+    if (scheduled != NULL &&
+        json_parse(scheduled, strlen(scheduled), "scheduled restart", &restart, NULL) == ERR_OK)
+        json_object_set_new(extras, "scheduled_restart", restart);
+    return extras;
+}
+
+void member_key_publish(struct publish *publish, const struct config *config,
+                        const struct machine *machine, const struct pg_facts *facts,
+                        const char *scheduled)
+{
+    struct member member = member_key_self(config);
+    member.state = facts->state;
+    member.role = facts->role;
+    (void)text_copy(member.version, sizeof(member.version), PATRONI_VERSION);
+    member_key_positions(facts, &member);
+    machine_show(machine, &member);
+    auto_json json_t *extras = member_key_extras(config, facts, scheduled);
+    auto_json json_t *json = member_to_json(&member, extras);
+    auto_text struct text text = text_new(LIMIT_HTTP_BODY);
+    json_write(&text, json);
+    publish_member(publish, text_str(&text));
+}
+
+void member_key_publish_witness(struct publish *publish, const struct config *config)
+{
+    char url[LIMIT_URL];
+    set_api_url(config, url);
+    auto_json json_t *json = json_pack("{s:s,s:s}", "api_url", url, "version", PATRONI_VERSION);
+    auto_text struct text text = text_new(LIMIT_HTTP_BODY);
+    json_write(&text, json);
+    publish_witness(publish, text_str(&text));
+}

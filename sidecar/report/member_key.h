@@ -1,0 +1,22 @@
+#pragma once
+/* The value of members/<name>, and of a witness's key. */
+#include <jansson.h>
+
+#include "cluster/member.h"
+#include "settings/config.h"
+#include "sidecar/act/publish.h"
+#include "sidecar/core/machine.h"
+#include "sidecar/postgres/postgres.h"
+
+/* Our name, conn_url and api_url; the rest is zero. */
+struct member member_key_self(const struct config *config);
+/* `scheduled`: the JSON of a scheduled restart; NULL: none. */
+void member_key_publish(struct publish *publish, const struct config *config,
+                        const struct machine *machine, const struct pg_facts *facts,
+                        const char *scheduled);
+void member_key_publish_witness(struct publish *publish, const struct config *config);
+
+void member_key_positions(const struct pg_facts *facts, struct member *member);
+json_t *member_key_pending_restart(const struct pg_facts *facts); /* new reference */
+json_t *member_key_extras(const struct config *config, const struct pg_facts *facts,
+                          const char *scheduled); /* the same: for member_to_json */

@@ -1,0 +1,236 @@
+#include "sidecar/report/snapshot.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "cluster/keys.h"
+#include "sidecar/report/member_key.h"
+#include "json/json.h"
+
+enum { WITNESS_MAX = LIMIT_MEMBERS };
+
+struct snapshot {
+    struct snapshot_spec spec;
+    struct api_state state;
+    struct api_walsender walsenders[PG_SENDERS_MAX];
+    struct api_key members[LIMIT_MEMBERS];
+    struct api_key witnesses[WITNESS_MAX];
+    char pending[LIMIT_SSN * 2];
+    lsn_t noted_optime; /* settled SETTLED_MS after it was noted */
+    struct mono noted_at;
+};
+
+enum {
+    FRESH_MS = 30,
+    SETTLED_MS = 2000, /* a look at Postgres, and a cycle, each second */
+    SILENT_MS = 5000,  /* one look at the server came to nothing, and the next has not ended */
+};
+
+struct snapshot *snapshot_new(const struct snapshot_spec *spec)
+{
+    struct snapshot *shot = mem_struct(struct snapshot);
+    shot->spec = *spec;
+    struct api_state *state = &shot->state;
+    state->scope = spec->scope;
+    state->name = spec->name;
+    state->witness = spec->postgres == NULL;
+    state->rule_counts = spec->rule_counts;
+    state->views = spec->views;
+    state->lease = lease_keeper_lease(spec->keeper);
+    while (decide_rule_name(state->n_rules) != NULL)
+        state->n_rules++;
+    return shot;
+}
+
+struct snapshot *snapshot_free(struct snapshot *shot)
+{
+    free(shot);
+    return NULL;
+}
+
+static size_t fill_keys(const struct snapshot *shot, const char *prefix, struct api_key *keys,
+                        size_t max)
+{
+    struct cluster_key key;
+    size_t n = 0;
+    const char *after = "";
+    while (n < max && cluster_next(shot->spec.cluster, prefix, after, &key)) {
+        after = key.name;
+        keys[n++] = (struct api_key){ .name = key.name + strlen(prefix), .json = key.value };
+    }
+    return n;
+}
+
+static void fill_store(struct snapshot *shot)
+{
+    struct api_store *store = &shot->state.store;
+    const struct cluster *cluster = shot->spec.cluster;
+    store->config = cluster_value(cluster, KEY_CONFIG);
+    store->history = cluster_value(cluster, KEY_HISTORY);
+    store->failsafe = cluster_value(cluster, KEY_FAILSAFE);
+    store->failover = cluster_value(cluster, KEY_FAILOVER);
+    store->optime = shot->spec.machine->view->store.optime;
+    store->members = shot->members;
+    store->n_members = fill_keys(shot, KEY_MEMBERS, shot->members, LIMIT_MEMBERS);
+    store->witnesses = shot->witnesses;
+    store->n_witnesses = fill_keys(shot, KEY_WITNESS, shot->witnesses, WITNESS_MAX);
+    store->last_seen_us = cluster_last_seen(cluster).ms * 1000;
+}
+
+static void settle_optime(struct snapshot *shot)
+{
+    if (mono_diff(shot->spec.machine->view->now, shot->noted_at) < SETTLED_MS)
+        return;
+    shot->state.store.settled_optime = shot->noted_optime;
+    shot->noted_optime = shot->spec.machine->view->store.optime;
+    shot->noted_at = shot->spec.machine->view->now;
+}
+
+static const char *known(const char *text)
+{
+    return text[0] != '\0' ? text : NULL;
+}
+
+static void fill_walsenders(const struct pg_facts *facts, struct snapshot *shot)
+{
+    for (size_t i = 0; i < facts->n_walsenders; i++) {
+        const struct pg_walsender_fact *fact = &facts->walsenders[i];
+        shot->walsenders[i] = (struct api_walsender){
+            .usename = fact->usename,
+            .application_name = fact->application_name,
+            .client_addr = known(fact->client_addr),
+            .state = fact->state,
+            .sync_state = fact->sync_state,
+            .sync_priority = fact->sync_priority,
+        };
+    }
+}
+
+static void fill_pending(const struct pg_facts *facts, struct snapshot *shot)
+{
+    shot->state.pending_restart = facts->n_pending > 0;
+    shot->state.pending_restart_reason = NULL;
+    if (facts->n_pending == 0)
+        return;
+    auto_json json_t *reason = member_key_pending_restart(facts);
+    auto_text struct text text = text_new(sizeof(shot->pending) - 1);
+    json_write(&text, reason);
+    (void)text_copy(shot->pending, sizeof(shot->pending), text_str(&text));
+    if (!text.overflow)
+        shot->state.pending_restart_reason = shot->pending;
+}
+
+/* A load balancer must not go on with a server that stands still. The rules wait longer: who answers slowly
+ * is not gone. */
+static bool answers(const struct snapshot *shot, const struct pg_facts *facts)
+{
+    return facts->queryable &&
+           mono_diff(shot->spec.machine->view->now, facts->answered_at) < SILENT_MS;
+}
+
+static void fill_postgres(struct snapshot *shot)
+{
+    const struct pg_facts *facts = postgres_facts(shot->spec.postgres);
+    fill_walsenders(facts, shot);
+    fill_pending(facts, shot);
+    shot->state.postgres = (struct api_postgres){
+        .state = facts->state,
+        .role = facts->role,
+        .queryable = answers(shot, facts),
+        .unmonitored = facts->unmonitored,
+        .server_version = facts->server_version,
+        .postmaster_start_us = facts->postmaster_start_us,
+        .flushed = facts->location,
+        .received = facts->received,
+        .replayed = facts->replayed,
+        .latest_end = facts->latest_end,
+        .replayed_timestamp_us = facts->replayed_timestamp_us,
+        .replay_paused = facts->paused,
+        .archive_recovery = facts->archive_recovery,
+        .progress = known(facts->progress),
+        .collations = known(facts->collations),
+        .n_walsenders = facts->n_walsenders,
+        .walsenders = shot->walsenders,
+    };
+    postgres_storage(shot->spec.postgres, &shot->state.storage);
+    shot->state.alarms = *shot->spec.alarms;
+}
+
+/* What a running server needs now and then and ends in moments: a person's order waits for it, unseen. */
+static bool is_upkeep(enum action action)
+{
+    return action == ACT_SYNC_GROW || action == ACT_SYNC_SHRINK || action == ACT_SYNC_OFF ||
+           action == ACT_SYNC_WAKE || action == ACT_SETTLE || action == ACT_RELOAD ||
+           action == ACT_FOLLOW || action == ACT_FINISH_BOOTSTRAP || action == ACT_CLEAR_FAILOVER;
+}
+
+static void fill_plan(const struct snapshot *shot, struct api_state *state)
+{
+    const struct plan *plan = run_plan(&shot->spec.machine->run);
+    state->running = plan != NULL && !is_upkeep(plan->action) ? action_name(plan->action) : NULL;
+    state->running_step = plan != NULL ? step_name(run_step(&shot->spec.machine->run)->kind) : NULL;
+}
+
+/* Texts that are borrowed until the loop goes on: the watch may have freed them since the last cycle. */
+static void fill_borrowed(struct snapshot *shot)
+{
+    struct api_state *state = &shot->state;
+    if (state->view == NULL)
+        return;
+    fill_store(shot);
+    state->log_lines_lost = log_dropped();
+    if (shot->spec.control_local != NULL)
+        state->scheduled_restart = control_local_scheduled(shot->spec.control_local);
+    if (shot->spec.etcd_member == NULL) {
+        state->etcd = (struct api_etcd){ .trouble = etcd_health_trouble(shot->spec.etcd_health) };
+        return;
+    }
+    const struct etcd_member_status *member = etcd_member_status(shot->spec.etcd_member);
+    state->etcd = (struct api_etcd){ .managed = true,
+                                     .voter = member->voter,
+                                     .formation = member->formation,
+                                     .trouble = member->trouble };
+}
+
+/* Held by promises, or bound by one (L6). */
+static bool failsafe_is_active(const struct snapshot *shot)
+{
+    const struct lease *lease = lease_keeper_lease(shot->spec.keeper);
+    struct mono now = loop_now(shot->spec.loop);
+    if (mono_before(now, shot->spec.machine->view->memory.promised_until))
+        return true;
+    return lease->held_once && lease_by_promise(lease) && lease_holds(lease, now);
+}
+
+void snapshot_update(struct snapshot *shot)
+{
+    struct api_state *state = &shot->state;
+    state->view = shot->spec.machine->view;
+    state->decision = &shot->spec.machine->decision;
+    state->lease = lease_keeper_lease(shot->spec.keeper);
+    if (shot->spec.postgres != NULL)
+        fill_postgres(shot);
+    state->failsafe_active = !state->witness && failsafe_is_active(shot);
+    fill_plan(shot, state);
+    settle_optime(shot);
+    fill_borrowed(shot);
+}
+
+const struct api_state *snapshot_known(struct snapshot *shot)
+{
+    fill_borrowed(shot);
+    return &shot->state;
+}
+
+const struct api_state *snapshot_newest(struct snapshot *shot)
+{
+    struct postgres *postgres = shot->spec.postgres;
+    if (postgres != NULL &&
+        mono_diff(clock_mono(), postgres_facts(postgres)->answered_at) > FRESH_MS)
+        postgres_look(postgres);
+    return snapshot_known(shot);
+}
