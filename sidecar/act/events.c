@@ -10,10 +10,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cluster/keys.h"
 #include "sidecar/act/store_txn.h"
 #include "json/json.h"
-
-#define FOLDER "pgvigil/events/"
 
 enum {
     AFTER_MS = 500, /* what a takeover waits for goes first */
@@ -88,7 +87,7 @@ static int64_t last_number(const struct events *events)
 {
     int64_t last = 0;
     struct cluster_key key = { .name = "" };
-    while (cluster_next(events->cluster, FOLDER, key.name, &key)) {
+    while (cluster_next(events->cluster, KEY_EVENTS, key.name, &key)) {
         int64_t number = number_of(&key);
         if (number > last)
             last = number;
@@ -134,8 +133,8 @@ static void write_next(struct events *events)
         return;
     }
     int64_t number = last_number(events) + 1;
-    char name[sizeof(FOLDER) + 8];
-    (void)snprintf(name, sizeof(name), FOLDER "%02d", (int)(number % LIMIT_EVENTS));
+    char name[sizeof(KEY_EVENTS) + 8];
+    (void)snprintf(name, sizeof(name), KEY_EVENTS "%02d", (int)(number % LIMIT_EVENTS));
     auto_text struct text value = text_new(LIMIT_FILE);
     event_write(&value, &events->queue[0], number, cluster_self(events->cluster));
     struct cluster_key present;

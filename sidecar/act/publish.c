@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/archive_json.h"
+#include "cluster/keys.h"
 #include "cluster/status.h"
 #include "sidecar/act/events.h"
 #include "sidecar/act/store_txn.h"
@@ -322,10 +323,10 @@ struct publish *publish_new(const struct publish_spec *spec)
 {
     struct publish *publish = mem_struct(struct publish);
     publish->spec = *spec;
-    notice_init_self(publish, TOPIC_MEMBER, "members/");
-    notice_init_self(publish, TOPIC_WITNESS, "pgvigil/witness/");
-    notice_init(publish, TOPIC_FAILSAFE, "failsafe");
-    notice_init(publish, TOPIC_STATUS, "status");
+    notice_init_self(publish, TOPIC_MEMBER, KEY_MEMBERS);
+    notice_init_self(publish, TOPIC_WITNESS, KEY_WITNESS);
+    notice_init(publish, TOPIC_FAILSAFE, KEY_FAILSAFE);
+    notice_init(publish, TOPIC_STATUS, KEY_STATUS);
     notice_init(publish, TOPIC_LEDGER, ARCHIVE_LEDGER_KEY);
     notice_init_self(publish, TOPIC_REPORT, ARCHIVE_REPORT_PREFIX);
     publish->events = events_new(spec->loop, spec->etcd, spec->cluster);

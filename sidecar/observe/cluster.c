@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "cluster/keys.h"
 #include "etcd/feed.h"
 #include "etcd/lease.h"
 #include "sidecar/observe/cluster_view.h"
@@ -84,7 +85,7 @@ void cluster_resync(struct cluster *cluster)
  * a wish counts as written after the loss only if it surely was (design part 4). */
 static int64_t vanished_at(struct cluster *cluster)
 {
-    int64_t revision = etcd_table_revision(&cluster->state->table, "leader");
+    int64_t revision = etcd_table_revision(&cluster->state->table, KEY_LEADER);
     if (revision == 0 && cluster->words.view.holder.released)
         revision = cluster->words.view.holder.mod_revision;
     return revision != 0 ? revision : cluster->state->revision;
@@ -100,7 +101,7 @@ static void note_leader(struct cluster *cluster)
 
 static void note_sync(struct cluster *cluster)
 {
-    int64_t buried = etcd_table_revision(&cluster->state->table, "sync");
+    int64_t buried = etcd_table_revision(&cluster->state->table, KEY_SYNC);
     if (cluster->words.view.sync.exists)
         cluster->sync_absent_revision = 0;
     else if (cluster->sync_absent_revision == 0)
@@ -119,16 +120,16 @@ static void note_failover(struct cluster *cluster)
 /* A trace of a renewal (pgvigil/renewed). What is older than we are counts as new: nobody knows. */
 static void note_renewed(struct cluster *cluster)
 {
-    int64_t revision = etcd_table_revision(&cluster->state->table, "pgvigil/renewed");
+    int64_t revision = etcd_table_revision(&cluster->state->table, KEY_RENEWED);
     if (revision == 0 || revision == cluster->renewed_revision)
         return;
     cluster->renewed_revision = revision;
     cluster->renewed_at = clock_mono();
-    const char *value = cluster_value(cluster, "pgvigil/renewed");
+    const char *value = cluster_value(cluster, KEY_RENEWED);
     auto_json json_t *json = NULL;
     int64_t ttl_s = 0;
-    if (value != NULL && json_parse(value, strlen(value), "pgvigil/renewed", &json, NULL) == ERR_OK)
-        (void)json_get_int((struct json_reader){ .object = json, .name = "pgvigil/renewed" }, "ttl",
+    if (value != NULL && json_parse(value, strlen(value), KEY_RENEWED, &json, NULL) == ERR_OK)
+        (void)json_get_int((struct json_reader){ .object = json, .name = KEY_RENEWED }, "ttl",
                            &ttl_s, NULL);
     cluster->renewed_ttl_ms = ttl_s * 1000;
 }
@@ -267,7 +268,7 @@ void cluster_fill(struct cluster *cluster, struct mono now, struct store_view *r
     ret_view->same_cluster = ret_view->loaded; /* until record_judge says otherwise */
     ret_view->age_ms = mono_diff(now, cluster->state->word_at);
     ret_view->renewed_ttl_ms = cluster->renewed_ttl_ms;
-    if (cluster_value(cluster, "pgvigil/renewed") != NULL)
+    if (cluster_value(cluster, KEY_RENEWED) != NULL)
         ret_view->renewed_mod_revision = cluster->renewed_revision;
     fill_failover(cluster, now, &ret_view->failover);
     ret_view->holder.lease_gone = holder_is_gone(cluster, now);

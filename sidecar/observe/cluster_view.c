@@ -11,13 +11,11 @@
 #include "base/text.h"
 #include "cluster/claims_json.h"
 #include "cluster/history.h"
+#include "cluster/keys.h"
 #include "cluster/member_json.h"
 #include "cluster/status.h"
 #include "cluster/sync_state_json.h"
 #include "json/json.h"
-
-#define KEY_MEMBERS "members/"
-#define KEY_DATA "pgvigil/data/"
 
 static void complain(struct etcd_entry *entry, const struct err *err)
 {
@@ -30,7 +28,7 @@ static void complain(struct etcd_entry *entry, const struct err *err)
 
 static void read_leader(const struct etcd_table *table, struct store_view *view)
 {
-    const struct etcd_entry *entry = etcd_table_find(table, "leader");
+    const struct etcd_entry *entry = etcd_table_find(table, KEY_LEADER);
     if (entry == NULL)
         return;
     view->leader_exists = true;
@@ -42,7 +40,7 @@ static void read_leader(const struct etcd_table *table, struct store_view *view)
 
 static void read_holder(const struct etcd_table *table, struct store_view *view)
 {
-    struct etcd_entry *entry = etcd_table_find(table, "pgvigil/release");
+    struct etcd_entry *entry = etcd_table_find(table, KEY_RELEASE);
     if (entry == NULL)
         return;
     struct err err;
@@ -55,7 +53,7 @@ static void read_holder(const struct etcd_table *table, struct store_view *view)
 
 static void read_sync(const struct etcd_table *table, struct store_view *view)
 {
-    struct etcd_entry *entry = etcd_table_find(table, "sync");
+    struct etcd_entry *entry = etcd_table_find(table, KEY_SYNC);
     if (entry == NULL)
         return;
     struct err err;
@@ -70,7 +68,7 @@ static void read_sync(const struct etcd_table *table, struct store_view *view)
 
 static void read_initialize(const struct etcd_table *table, struct store_view *view)
 {
-    const struct etcd_entry *entry = etcd_table_find(table, "initialize");
+    const struct etcd_entry *entry = etcd_table_find(table, KEY_INITIALIZE);
     if (entry == NULL)
         return;
     view->initialize_exists = true;
@@ -81,7 +79,7 @@ static void read_initialize(const struct etcd_table *table, struct store_view *v
 
 static void read_confirmed(const struct etcd_table *table, struct store_view *view)
 {
-    struct etcd_entry *entry = etcd_table_find(table, "pgvigil/confirmed");
+    struct etcd_entry *entry = etcd_table_find(table, KEY_CONFIRMED);
     if (entry == NULL)
         return;
     view->confirmed_exists = true;
@@ -96,7 +94,7 @@ static void read_confirmed(const struct etcd_table *table, struct store_view *vi
 
 static void read_failover(const struct etcd_table *table, struct cluster_words *words)
 {
-    struct etcd_entry *entry = etcd_table_find(table, "failover");
+    struct etcd_entry *entry = etcd_table_find(table, KEY_FAILOVER);
     if (entry == NULL)
         return;
     struct err err;
@@ -133,13 +131,13 @@ static struct peer *peer_named(struct store_view *view, const char *name)
  * nobody that could race. */
 static void read_failsafe(const struct etcd_table *table, struct store_view *view)
 {
-    struct etcd_entry *entry = etcd_table_find(table, "failsafe");
+    struct etcd_entry *entry = etcd_table_find(table, KEY_FAILSAFE);
     if (entry == NULL)
         return;
     view->failsafe_mod_revision = entry->mod_revision;
     auto_json json_t *json = NULL;
     struct err err;
-    if (json_parse(entry->value, entry->len, "failsafe", &json, &err) != ERR_OK) {
+    if (json_parse(entry->value, entry->len, KEY_FAILSAFE, &json, &err) != ERR_OK) {
         complain(entry, &err);
         names_add(&view->failsafe, "/unreadable");
         return;
@@ -191,7 +189,7 @@ static void read_peers(struct etcd_table *table, const char *self, struct store_
 
 static void read_status(const struct etcd_table *table, struct store_view *view)
 {
-    struct etcd_entry *entry = etcd_table_find(table, "status");
+    struct etcd_entry *entry = etcd_table_find(table, KEY_STATUS);
     if (entry == NULL)
         return;
     struct status status;
@@ -223,7 +221,7 @@ static void give_history(const struct history *history, struct store_view *view)
 
 static void read_history(const struct etcd_table *table, struct store_view *view)
 {
-    struct etcd_entry *entry = etcd_table_find(table, "history");
+    struct etcd_entry *entry = etcd_table_find(table, KEY_HISTORY);
     if (entry == NULL)
         return;
     auto_free struct history *history = mem_struct(struct history);
@@ -250,7 +248,7 @@ void cluster_view_read(struct etcd_table *table, const char *self, struct cluste
     read_failsafe(table, view);
     read_history(table, view);
 
-    const struct etcd_entry *config = etcd_table_find(table, "config");
+    const struct etcd_entry *config = etcd_table_find(table, KEY_CONFIG);
     view->config_exists = config != NULL;
     view->config_mod_revision = config != NULL ? config->mod_revision : 0;
 }
