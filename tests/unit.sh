@@ -2,6 +2,8 @@
 # unit.sh BUILD PROGRAM…: runs Check programs, as many at a time as there are cores.
 # Prints what failed, how long it took, and one closing line: N passed, N failed, N skipped.
 set -u
+# The programs warn about unknown PGVIGIL_ variables, and some tests expect no warning.
+unset PGVIGIL_NATIVE PGVIGIL_DEBIAN_MIRROR PGVIGIL_STAGE
 
 build=$1
 shift

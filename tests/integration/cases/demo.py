@@ -10,9 +10,9 @@ from . import case
 DEMO = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "deploy", "demo", "demo.sh")
 
 
-def run_demo(context, native):
-    """Runs the demo with ttl 3, then removes it."""
-    environment = {**os.environ, "DEMO_NAME": context.name, "DEMO_LANE": str(context.lane), "DEMO_TTL": "3",
+def run_demo(context, native, ttl):
+    """Runs the demo, then removes it."""
+    environment = {**os.environ, "DEMO_NAME": context.name, "DEMO_LANE": str(context.lane), "DEMO_TTL": ttl,
                    "PGVIGIL_NATIVE": native}
     try:
         done = subprocess.run([DEMO], env=environment, capture_output=True, text=True, timeout=300)
@@ -27,7 +27,7 @@ def run_demo(context, native):
 @case("demo-short", demo=True)
 def demo_short(context):
     """`make demo` with ttl 3 from the first line to the last, then down: nothing is left."""
-    run_demo(context, "0")
+    run_demo(context, native="0", ttl="3")
     left = [subprocess.run(["docker", *what, "--filter", f"label=pgvigil={context.name}"], capture_output=True,
                            text=True).stdout.strip() for what in (["ps", "-aq"], ["volume", "ls", "-q"],
                                                                   ["network", "ls", "-q"])]
@@ -36,8 +36,8 @@ def demo_short(context):
 
 @case("demo-processes", demo=True)
 def demo_processes(context):
-    """The same without containers: no process and no file is left."""
-    run_demo(context, "1")
+    """The same without containers, at the default ttl: no process and no file is left."""
+    run_demo(context, native="1", ttl="10")
     cluster = ProcessCluster(context.name, context.lane)
     assert not cluster.directory.exists()
     assert not [process for node in cluster.nodes for process in node.processes()]
