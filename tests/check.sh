@@ -29,11 +29,11 @@ check=(
 	"unit-sanitized||make $jobs unit $sanitized"
 	"simulation|one|make $jobs sim SEEDS=10000"
 	"guard||make $jobs guard && tests/integration/guard/run"
+	"plugin||tests/plugin/run"
 	"chart||tests/kube/build helm && tests/kube/render"
 	"demo||$nodes && tests/integration/run demo-short demo-processes"
 	"failover||$nodes && tests/integration/run --main"
 )
-[ ! -e tests/plugin/run ] || check+=("plugin||tests/plugin/run")
 # Never on a cluster that happens to be in KUBECONFIG.
 kubernetes="tests/kube/build && make $jobs images && env -u KUBECONFIG tests/kube/run"
 rest=(
