@@ -301,7 +301,9 @@ START_TEST(does_not_wait_for_the_answer)
         snprintf(requests, sizeof(requests), "%sGET /liveness HTTP/1.1\r\nHost: a\r\n\r\n",
                  firsts[i][0]);
         say(fd, requests);
-        while (first == NULL || strstr(first, firsts[i][2]) == NULL) {
+        /* libwebsockets 4.1 answers the second request after a body, too. */
+        while (first == NULL ||
+               (strstr(first, firsts[i][2]) == NULL && strstr(first, "HTTP/1.1 200 ") == NULL)) {
             ssize_t got = recv(fd, answers + len, sizeof(answers) - 1 - len, 0);
             ck_assert_msg(got > 0, "%s -> %s", requests, answers);
             len += (size_t)got;
