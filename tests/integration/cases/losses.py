@@ -84,7 +84,7 @@ def etcd_data_spoilt(context):
     began = now()
     wait_for("three voters again", lambda: len(cluster.voters_started()) == 3, 180, 0.5)
     took = now() - began
-    assert "are healthy; action: move the etcd data aside" in victim.logs(), "it did not come by the way that was meant"
+    assert "are healthy (action: move the etcd data aside)" in victim.logs(), "it did not come by the way that was meant"
     writer.wait_writes(30)
     assert primary.postmaster() == postmaster, "the primary was restarted"
     cluster.wait_sync(120, standby=victim)

@@ -75,7 +75,7 @@ def restarted(context):
     context.settle()
     one_cluster(cluster)
     since_restart = n1.logs().split("start: pgvigil-sidecar")[-1]
-    assert evidence.message("action: bootstrap a new cluster") not in since_restart, "etcd was founded twice"
+    assert evidence.message("bootstrap a new cluster") not in since_restart, "etcd was founded twice"
     return "founder killed and back"
 
 
