@@ -86,7 +86,7 @@ def failover(context):
 @case("status-page-markup")
 def markup(context):
     """Markup in a member's name and in another member's alarm stays text, also on a narrow screen."""
-    name, word = "<img src=x onerror=window.ran=1>", "<script>window.ran=1</script><b>" + "long" * 20
+    name, word = "<b>w<img>&amp;", "<script>window.ran=1</script><b>" + "long" * 20
 
     def edit(node, config):
         if node.witness:
@@ -100,13 +100,14 @@ def markup(context):
     context.load()
     primary, standby = roles(cluster)
     config = cluster.config_of(standby)
-    config["postgresql"]["pg_hba"].append(f"host all all 0.0.0.0/0 {word}")
+    config["postgresql"]["parameters"]["shared_preload_libraries"] = word
+    standby.stop()
     standby.configure(config)
-    assert standby.rest("/reload", "POST")[0] == 202
+    standby.start()
     browser.emulate(360, 1500, "dark")
     browser.open(f"http://{primary.ip}:{primary.rest_port}/ui/")
-    page = wait_page(browser, "the standby's alarm", lambda page: any(
-        row[:2] == ["hba-rejected", standby.name] and word in row[2] for row in page["problems"]))
+    page = wait_page(browser, "the alarm", lambda page: page["roles"].get(standby.name) == "Sync standby" and any(
+        row[:2] == ["config-rejected", standby.name] and word in row[2] for row in page["problems"]))
     assert page["roles"] == {primary.name: "Primary", standby.name: "Sync standby", name: "Witness"}
     assert browser.evaluate("window.ran") is None
     assert browser.evaluate("document.querySelectorAll('main img, main script, main b').length") == 0
