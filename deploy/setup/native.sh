@@ -23,7 +23,7 @@ packages="gcc make pkg-config musl-tools libc6-dev libuv1-dev libcurl4-openssl-d
 	postgresql-$pg python3 python3-psycopg2 python3-yaml"
 if [ "$target" != demo ]; then
 	packages="$packages check clang-$clang clang-format-$clang clang-tidy-$clang libclang-rt-$clang-dev ccache
-		gdb shellcheck mypy python3-pip systemd haproxy patroni python3-etcd curl file openssl procps git"
+		gdb shellcheck mypy python3-pip systemd haproxy patroni python3-etcd curl file openssl procps git tini"
 	[ "$debian" = 12 ] || packages="$packages promtool"
 fi
 
@@ -70,4 +70,6 @@ export CCACHE_DIR="${CCACHE_DIR:-$PGVIGIL_CACHE/debian-$debian/ccache}" CCACHE_M
 export PATH="$bin:$etcd:/usr/lib/postgresql/$pg/bin:$PATH:/usr/sbin"
 export PGVIGIL_DEV=1 PGVIGIL_NATIVE=1 PG="$pg" LANG=C.UTF-8
 unset LC_ALL
-exec "$@"
+[ "$target" != demo ] || exec "$@"
+# Tests wait for orphaned processes to disappear, and PID 1 of a CI container may not reap them.
+exec tini -s -g -- "$@"
