@@ -56,7 +56,7 @@ for program; do
 	else
 		if [ "$failures" != 0 ]; then
 			echo "FAIL $name"
-			grep -E '^[^:]+:[0-9]+:[FE]:' "$log.out" | sed 's/^/    /'
+			grep -E '^[^:]+:[0-9]+:[FES]:' "$log.out" | sed 's/^/    /'
 		fi
 		passed=$((passed + checks - failures))
 		failed=$((failed + failures))
