@@ -2,6 +2,8 @@
 # unit.sh BUILD PROGRAM…: runs Check programs, as many at a time as there are cores.
 # Prints what failed, how long it took, and one closing line: N passed, N failed, N skipped.
 set -u
+# The programs warn about unknown PGVIGIL_ variables, and some tests expect no warning.
+unset PGVIGIL_NATIVE PGVIGIL_DEBIAN_MIRROR PGVIGIL_STAGE
 
 build=$1
 shift
@@ -54,7 +56,7 @@ for program; do
 	else
 		if [ "$failures" != 0 ]; then
 			echo "FAIL $name"
-			grep -E '^[^:]+:[0-9]+:[FE]:' "$log.out" | sed 's/^/    /'
+			grep -E '^[^:]+:[0-9]+:[FES]:' "$log.out" | sed 's/^/    /'
 		fi
 		passed=$((passed + checks - failures))
 		failed=$((failed + failures))
