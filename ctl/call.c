@@ -5,6 +5,7 @@
 
 #include "base/clean.h"
 #include "base/mem.h"
+#include "base/url.h"
 #include "ctl/ctl.h"
 
 enum { ORDER_TIMEOUT_MS = 10000 };
@@ -92,14 +93,8 @@ void ctl_answer_done(struct ctl_answer *answer)
 
 char *ctl_url(const char *api_url, const char *path)
 {
-    const char *host = strstr(api_url, "://");
-    size_t len = host == NULL ? strcspn(api_url, "/")
-                              : (size_t)(host - api_url) + 3 + strcspn(host + 3, "/");
     struct text url = text_new(LIMIT_PATH);
-    if (host == NULL)
-        text_add(&url, "http://");
-    text_add_bytes(&url, api_url, len);
-    text_add(&url, path);
+    (void)url_with_path(&url, api_url, path);
     return text_take(&url);
 }
 

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/url.h"
 #include "json/json.h"
 
 /* An address as 16 bytes; IPv4 in its mapped form. */
@@ -64,32 +65,14 @@ bool access_is_address(const char *pattern)
     return parse_address(pattern, strcspn(pattern, "/"), bytes, &v4);
 }
 
-/* "http://10.0.0.7:8008/patroni", "https://[::1]:8008/…" */
-static bool url_host(const char *url, char ret_host[LIMIT_URL])
-{
-    const char *host = strstr(url, "://");
-    if (host == NULL)
-        return false;
-    host += 3;
-    size_t len = strcspn(host, ":/");
-    if (*host == '[') {
-        host++;
-        len = strcspn(host, "]");
-    }
-    if (len >= LIMIT_URL)
-        return false;
-    memcpy(ret_host, host, len);
-    ret_host[len] = '\0';
-    return true;
-}
-
 bool access_member_host(const struct api_key *member, char ret_host[LIMIT_URL])
 {
     auto_json json_t *json = NULL;
     if (json_parse(member->json, strlen(member->json), "member", &json, NULL) != ERR_OK)
         return false;
     const char *url = json_string_value(json_object_get(json, "api_url"));
-    return url != NULL && url_host(url, ret_host);
+    struct url parts;
+    return url != NULL && url_parse(url, &parts) && text_copy(ret_host, LIMIT_URL, parts.host);
 }
 
 static bool comes_from(const struct origin *origin, const char *host)

@@ -7,6 +7,7 @@
 #include "base/clean.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/url.h"
 #include "cluster/member.h"
 #include "sidecar/postgres/session_settings.h"
 #include "json/json.h"
@@ -122,18 +123,11 @@ void conf_conninfo(const struct place *place, const struct conf_target *target,
 
 bool conf_parse_url(const char *url, char ret_host[LIMIT_URL], int *ret_port)
 {
-    char address[LIMIT_URL];
-    const char *from = strstr(url, "://");
-    if (from == NULL)
+    struct url parts;
+    if (!url_parse(url, &parts))
         return false;
-    from += 3;
-    size_t len = strcspn(from, "/?");
-    if (len >= sizeof(address))
-        return false;
-    memcpy(address, from, len);
-    address[len] = '\0';
-    const char *at = strrchr(address, '@');
-    return config_split_address(at == NULL ? address : at + 1, 5432, ret_host, ret_port);
+    *ret_port = parts.port != 0 ? parts.port : 5432;
+    return text_copy(ret_host, LIMIT_URL, parts.host);
 }
 
 /* ---- postgresql.conf ---- */
