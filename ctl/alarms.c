@@ -5,6 +5,7 @@
 
 #include "base/clean.h"
 #include "base/mem.h"
+#include "cluster/rest.h"
 
 enum { FETCH_MS = 1000 };
 
@@ -51,7 +52,7 @@ void ctl_alarms_fetch(struct ctl *ctl, json_t *members)
         *fetch = (struct fetch){ .loop = ctl->loop,
                                  .pending = &pending,
                                  .member = json_array_get(members, i) };
-        auto_free char *url = ctl_url(ctl_text(fetch->member, "api_url"), "/patroni");
+        auto_free char *url = ctl_url(ctl_text(fetch->member, "api_url"), REST_PATRONI);
         const struct http_request request = { .method = "GET",
                                               .url = url,
                                               .timeout_ms = FETCH_MS,

@@ -6,6 +6,8 @@
 #include "base/clean.h"
 #include "base/mem.h"
 #include "cluster/cluster_json.h"
+#include "cluster/keys.h"
+#include "cluster/rest.h"
 #include "cluster/sync_state_json.h"
 #include "ctl/ctl.h"
 #include "etcd/kv.h"
@@ -35,18 +37,18 @@ struct keys {
 
 static void read_key(struct keys *keys, const char *name, const struct etcd_kv *kv)
 {
-    static const char member[] = "members/", witness[] = "pgvigil/witness/";
+    static const char member[] = KEY_MEMBERS, witness[] = KEY_WITNESS;
     struct ctl_cluster *cluster = keys->cluster;
-    if (strcmp(name, "leader") == 0) {
+    if (strcmp(name, KEY_LEADER) == 0) {
         text_copy(keys->leader, sizeof(keys->leader), kv->value);
         return;
     }
-    if (strcmp(name, "initialize") == 0) {
+    if (strcmp(name, KEY_INITIALIZE) == 0) {
         cluster->initialized = true;
         text_copy(cluster->initialize, sizeof(cluster->initialize), kv->value);
         return;
     }
-    if (strcmp(name, "sync") == 0) {
+    if (strcmp(name, KEY_SYNC) == 0) {
         (void)sync_state_from_json(kv->value, kv->value_len, kv->mod_revision, &keys->sync, NULL);
         return;
     }
@@ -57,13 +59,13 @@ static void read_key(struct keys *keys, const char *name, const struct etcd_kv *
         json_object_set(keys->members, name + sizeof(member) - 1, value);
     else if (text_starts_with(name, witness))
         json_object_set(keys->witnesses, name + sizeof(witness) - 1, value);
-    else if (strcmp(name, "history") == 0)
+    else if (strcmp(name, KEY_HISTORY) == 0)
         cluster->history = json_incref(value);
-    else if (strcmp(name, "failover") == 0)
+    else if (strcmp(name, KEY_FAILOVER) == 0)
         keys->failover = json_incref(value);
-    else if (strcmp(name, "status") == 0)
+    else if (strcmp(name, KEY_STATUS) == 0)
         keys->optime = (lsn_t)json_integer_value(json_object_get(value, "optime"));
-    else if (strcmp(name, "config") == 0) {
+    else if (strcmp(name, KEY_CONFIG) == 0) {
         cluster->config = json_incref(value);
         cluster->config_revision = kv->mod_revision;
     }
@@ -150,12 +152,12 @@ static enum err_code get_json(struct ctl *ctl, const char *path, json_t **ret_js
 static enum err_code load_rest(struct ctl *ctl, struct ctl_cluster *cluster, struct err *err)
 {
     auto_json json_t *status = NULL;
-    enum err_code code = get_json(ctl, "/cluster", &cluster->cluster, err);
+    enum err_code code = get_json(ctl, REST_CLUSTER, &cluster->cluster, err);
     if (code != ERR_OK)
         return code;
-    (void)get_json(ctl, "/config", &cluster->config, NULL);
-    (void)get_json(ctl, "/history", &cluster->history, NULL);
-    if (get_json(ctl, "/patroni", &status, NULL) == ERR_OK) {
+    (void)get_json(ctl, REST_CONFIG, &cluster->config, NULL);
+    (void)get_json(ctl, REST_HISTORY, &cluster->history, NULL);
+    if (get_json(ctl, REST_PATRONI, &status, NULL) == ERR_OK) {
         const char *id = ctl_text(status, "database_system_identifier");
         cluster->initialized = id[0] != '\0';
         text_copy(cluster->initialize, sizeof(cluster->initialize), id);

@@ -4,7 +4,9 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "cluster/keys.h"
 #include "cluster/lsn.h"
+#include "cluster/rest.h"
 #include "cluster/sync_state_json.h"
 #include "ctl/recover.h"
 #include "ctl/table.h"
@@ -41,7 +43,7 @@ static int64_t position_of(const json_t *xlog)
 
 static void ask_sidecar(struct ctl *ctl, struct recover_word *word)
 {
-    auto_json json_t *formation = ask(ctl, word->api_url, "/pgvigil/etcd");
+    auto_json json_t *formation = ask(ctl, word->api_url, REST_ETCD);
     word->rest = formation != NULL;
     if (!word->rest)
         return;
@@ -49,7 +51,7 @@ static void ask_sidecar(struct ctl *ctl, struct recover_word *word)
     word->pgdata = json_is_true(json_object_get(formation, "pgdata"));
     word->witness = json_is_true(json_object_get(formation, "witness"));
     text_copy(word->says, sizeof(word->says), ctl_text(formation, "says"));
-    auto_json json_t *status = ask(ctl, word->api_url, "/patroni");
+    auto_json json_t *status = ask(ctl, word->api_url, REST_PATRONI);
     text_copy(word->state, sizeof(word->state), ctl_text(status, "state"));
     text_copy(word->role, sizeof(word->role), ctl_text(status, "role"));
     word->timeline = json_integer_value(json_object_get(status, "timeline"));
@@ -107,7 +109,7 @@ static bool read_sync(struct ctl *ctl, const struct recover_word *word, struct s
 {
     struct asked asked = { .ctl = ctl, .sync = ret_sync };
     auto_text struct text key = text_new(LIMIT_PATH);
-    text_addf(&key, "%ssync", ctl->prefix);
+    text_addf(&key, "%s" KEY_SYNC, ctl->prefix);
     struct etcd_range range = { .key = text_str(&key), .serializable = true };
     struct etcd_how how = { .timeout_ms = ASK_TIMEOUT_MS,
                             .endpoint = etcd_endpoint_find(ctl->etcd, word->client_url) };

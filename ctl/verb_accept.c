@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "cluster/rest.h"
 #include "ctl/ctl.h"
 #include "settings/config.h"
 
@@ -32,7 +33,7 @@ static char *member_url(struct ctl *ctl, const char *name)
 
 static void explain(struct ctl *ctl, const char *base)
 {
-    auto_free char *url = ctl_url(base, "/patroni");
+    auto_free char *url = ctl_url(base, REST_PATRONI);
     struct ctl_answer answer = ctl_rest(ctl, "GET", url, NULL, ACCEPT_TIMEOUT_MS);
     auto_json json_t *body = NULL;
     if (answer.code == ERR_OK &&
@@ -71,7 +72,7 @@ int ctl_verb_accept(struct ctl *ctl)
     auto_free char *base = member_url(ctl, name);
     if (base == NULL)
         return ctl_fail("the address of %s is unknown; specify -d http://HOST:8008", name);
-    auto_free char *url = ctl_url(base, "/pgvigil/accept");
+    auto_free char *url = ctl_url(base, REST_ACCEPT);
     if (!ctl->args.force) {
         explain(ctl, base);
         auto_text struct text question = text_new(LIMIT_LOG_LINE);

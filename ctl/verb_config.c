@@ -8,6 +8,8 @@
 
 #include "base/clean.h"
 #include "base/mem.h"
+#include "cluster/keys.h"
+#include "cluster/rest.h"
 #include "ctl/ctl.h"
 #include "etcd/kv.h"
 #include "settings/parameters.h"
@@ -220,7 +222,7 @@ static enum err_code swap_store(struct ctl *ctl, const struct ctl_cluster *clust
 {
     struct swap swap = { .ctl = ctl };
     auto_text struct text key = text_new(LIMIT_PATH), value = text_new(LIMIT_HTTP_BODY);
-    text_addf(&key, "%sconfig", ctl->prefix);
+    text_addf(&key, "%s" KEY_CONFIG, ctl->prefix);
     json_write(&value, after);
     struct etcd_txn *txn = etcd_txn_new();
     etcd_txn_compare(txn, text_str(&key), ETCD_MOD_REVISION, ETCD_EQUAL, cluster->config_revision);
@@ -247,7 +249,7 @@ static enum err_code patch_rest(struct ctl *ctl, const struct ctl_cluster *clust
     auto_json json_t *patch = ctl_merge_patch(cluster->config, after);
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     json_write(&body, patch);
-    auto_free char *url = ctl_url(ctl->args.rest, "/config");
+    auto_free char *url = ctl_url(ctl->args.rest, REST_CONFIG);
     struct ctl_answer answer = ctl_rest(ctl, "PATCH", url, text_str(&body), WRITE_TIMEOUT_MS);
     enum err_code code = answer.code;
     if (code != ERR_OK)

@@ -6,6 +6,7 @@
 #include "base/clean.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "cluster/rest.h"
 #include "ctl/alarms.h"
 #include "ctl/ctl.h"
 
@@ -79,7 +80,7 @@ static bool run_job(struct ctl *ctl, const json_t *member, const struct job *job
 /* The member's GET /patroni, or NULL. New reference. */
 static json_t *fetch_status(struct ctl *ctl, const json_t *member)
 {
-    auto_free char *url = ctl_url(ctl_text(member, "api_url"), "/patroni");
+    auto_free char *url = ctl_url(ctl_text(member, "api_url"), REST_PATRONI);
     struct ctl_answer answer = ctl_rest(ctl, "GET", url, NULL, STATUS_MS);
     json_t *status = NULL;
     if (answer.code == ERR_OK)
@@ -194,7 +195,7 @@ int ctl_verb_restart(struct ctl *ctl)
     auto_free char *schedule = ctl_schedule(ctl->args.scheduled);
     bool later = schedule[0] != '\0';
     struct job job = { .verb = "restart",
-                       .path = "/restart",
+                       .path = REST_RESTART,
                        .preposition = "on",
                        .body = restart_body(&ctl->args, schedule),
                        .timeout_ms = RESTART_WAIT_MS };
@@ -221,7 +222,7 @@ int ctl_verb_restart(struct ctl *ctl)
 
 int ctl_verb_reload(struct ctl *ctl)
 {
-    struct job job = { .verb = "reload", .path = "/reload", .timeout_ms = REQUEST_MS };
+    struct job job = { .verb = "reload", .path = REST_RELOAD, .timeout_ms = REQUEST_MS };
     return run_verb(ctl, &job, true);
 }
 
@@ -288,7 +289,7 @@ static int reinit_members(struct ctl *ctl, const json_t *members)
         auto_text struct text text = text_new(LIMIT_LOG_LINE);
         json_write(&text, body);
         struct job job = { .verb = "reinitialize",
-                           .path = "/reinitialize",
+                           .path = REST_REINITIALIZE,
                            .preposition = "for",
                            .body = text.data,
                            .timeout_ms = REQUEST_MS };
@@ -321,7 +322,7 @@ static int flush_restarts(struct ctl *ctl, const struct ctl_cluster *cluster)
 {
     static const struct job job = { .method = "DELETE",
                                     .verb = "flush scheduled restart",
-                                    .path = "/restart",
+                                    .path = REST_RESTART,
                                     .preposition = "for",
                                     .timeout_ms = REQUEST_MS };
     json_t *members = NULL;
@@ -353,7 +354,7 @@ static int flush_switchover(struct ctl *ctl, const struct ctl_cluster *cluster)
         puts("No pending scheduled switchover");
         return CTL_OK;
     }
-    if (!ctl_rest_any(ctl, cluster, "DELETE", "/switchover", NULL, &said))
+    if (!ctl_rest_any(ctl, cluster, "DELETE", REST_SWITCHOVER, NULL, &said))
         return ctl_fail("Failed: %s", text_str(&said));
     printf("Success: %s\n", text_str(&said));
     return CTL_OK;

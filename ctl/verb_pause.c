@@ -5,6 +5,7 @@
 
 #include "base/clean.h"
 #include "base/clock.h"
+#include "cluster/rest.h"
 #include "ctl/ctl.h"
 
 enum { NOTICE_WAIT_MS = 60000 };
@@ -18,7 +19,7 @@ static bool patch_config(struct ctl *ctl, const struct ctl_cluster *cluster, boo
 {
     auto_text struct text said = text_new(LIMIT_LOG_LINE);
     const char *patch = pause ? "{\"pause\": true}" : "{\"pause\": null}";
-    if (ctl_rest_any(ctl, cluster, "PATCH", "/config", patch, &said))
+    if (ctl_rest_any(ctl, cluster, "PATCH", REST_CONFIG, patch, &said))
         return true;
     ctl_fail("Failed: %s cluster management, %s", pause ? "pause" : "resume", text_str(&said));
     return false;

@@ -7,6 +7,7 @@
 
 #include "base/clean.h"
 #include "base/clock.h"
+#include "cluster/rest.h"
 #include "ctl/recover.h"
 #include "settings/config.h"
 
@@ -77,7 +78,7 @@ static bool confirm(struct ctl *ctl, const struct recover_word *chosen, bool joi
 
 static bool give_order(struct ctl *ctl, const struct recover_word *chosen, bool joins)
 {
-    auto_free char *url = ctl_url(chosen->api_url, "/pgvigil/etcd/recover");
+    auto_free char *url = ctl_url(chosen->api_url, REST_ETCD_RECOVER);
     auto_text struct text body = text_new(LIMIT_LOG_LINE);
     text_addf(&body, "{\"member\": \"%s\", \"join\": %s, \"force\": %s}", chosen->name,
               joins ? "true" : "false", ctl->args.force ? "true" : "false");
@@ -115,7 +116,7 @@ static bool has_formed(struct ctl *ctl, const char *url, const struct recover_wo
 
 static int wait_for_quorum(struct ctl *ctl, const struct recover_word *chosen, bool joins)
 {
-    auto_free char *url = ctl_url(chosen->api_url, "/pgvigil/etcd");
+    auto_free char *url = ctl_url(chosen->api_url, REST_ETCD);
     auto_text struct text last = text_new(LIMIT_LOG_LINE);
     struct mono until = mono_add(clock_mono(), FORM_WAIT_MS);
     auto_source struct source *timer = loop_timer(ctl->loop, end_pause, ctl->loop);

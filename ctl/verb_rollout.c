@@ -5,6 +5,7 @@
 
 #include "base/clean.h"
 #include "base/clock.h"
+#include "cluster/keys.h"
 #include "ctl/ctl.h"
 #include "etcd/kv.h"
 
@@ -23,7 +24,7 @@ static void on_key(void *arg, const struct etcd_range_result *result)
     rollout->code = result->outcome.code;
     text_copy(rollout->error, sizeof(rollout->error), result->outcome.error);
     if (rollout->code == ERR_OK && result->n_kvs > 0)
-        (void)json_parse(result->kvs[0].value, result->kvs[0].value_len, "pgvigil/rollout",
+        (void)json_parse(result->kvs[0].value, result->kvs[0].value_len, KEY_ROLLOUT,
                          &rollout->value, NULL);
     loop_stop(rollout->ctl->loop);
 }
@@ -32,7 +33,7 @@ static void read_rollout(struct rollout *rollout)
 {
     struct ctl *ctl = rollout->ctl;
     auto_text struct text key = text_new(LIMIT_PATH);
-    text_addf(&key, "%spgvigil/rollout", ctl->prefix);
+    text_addf(&key, "%s" KEY_ROLLOUT, ctl->prefix);
     json_decref(rollout->value);
     rollout->value = NULL;
     const struct etcd_range range = { .key = text_str(&key) };

@@ -5,6 +5,7 @@
 
 #include "base/clean.h"
 #include "base/mem.h"
+#include "cluster/rest.h"
 #include "ctl/ctl.h"
 
 enum { SWITCHOVER_TIMEOUT_MS = 90000 };
@@ -148,7 +149,7 @@ static int send(struct ctl *ctl, const struct ctl_cluster *cluster, const struct
 {
     auto_free char *body = wish_body(wish);
     auto_free char *url =
-        ctl_url(whom_to_ask(ctl, cluster, wish), wish->failover ? "/failover" : "/switchover");
+        ctl_url(whom_to_ask(ctl, cluster, wish), wish->failover ? REST_FAILOVER : REST_SWITCHOVER);
     struct ctl_answer answer = ctl_rest(ctl, "POST", url, body, SWITCHOVER_TIMEOUT_MS);
     int status = CTL_OK;
     if (answer.code != ERR_OK)

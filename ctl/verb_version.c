@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "cluster/rest.h"
 #include "ctl/ctl.h"
 
 enum { VERSION_TIMEOUT_MS = 5000 };
@@ -10,7 +11,7 @@ enum { VERSION_TIMEOUT_MS = 5000 };
 static bool print_member(struct ctl *ctl, const json_t *member)
 {
     const char *name = ctl_text(member, "name");
-    auto_free char *url = ctl_url(ctl_text(member, "api_url"), "/patroni");
+    auto_free char *url = ctl_url(ctl_text(member, "api_url"), REST_PATRONI);
     struct ctl_answer answer = ctl_rest(ctl, "GET", url, NULL, VERSION_TIMEOUT_MS);
     auto_json json_t *body = NULL;
     bool good = answer.code == ERR_OK &&

@@ -6,6 +6,8 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "cluster/cluster_json.h"
+#include "cluster/keys.h"
+#include "cluster/rest.h"
 #include "cluster/roster_json.h"
 #include "ctl/doctor/doctor.h"
 #include "etcd/kv.h"
@@ -137,7 +139,7 @@ static void on_cluster(void *arg, const struct http_result *result)
 static void ask_named(struct collector *collector, json_t *named, json_t *listed)
 {
     auto_free char *status = ctl_url(collector->ctl->args.rest, ROSTER_PATH);
-    auto_free char *cluster = ctl_url(collector->ctl->args.rest, "/cluster");
+    auto_free char *cluster = ctl_url(collector->ctl->args.rest, REST_CLUSTER);
     get(collector, named, status, on_member);
     get(collector, listed, cluster, on_cluster);
 }
@@ -174,17 +176,17 @@ static const char *after(const char *text, const char *prefix)
 static void read_key(const struct request *request, const char *key, const struct etcd_kv *kv)
 {
     json_t *members = request->collector->members;
-    const char *member = after(key, "members/"), *witness = after(key, "pgvigil/witness/");
-    const char *has_data = after(key, "pgvigil/data/"); /* outlives the member's lease */
+    const char *member = after(key, KEY_MEMBERS), *witness = after(key, KEY_WITNESS);
+    const char *has_data = after(key, KEY_DATA); /* outlives the member's lease */
     auto_json json_t *value = NULL;
     (void)json_parse(kv->value, kv->value_len, key, &value, NULL);
     if (member != NULL || witness != NULL)
         roster_merge_key(members, member != NULL ? member : witness, value, member == NULL);
     else if (has_data != NULL)
         merge_new(members, json_pack("{s:s}", "name", has_data));
-    else if (strcmp(key, "leader") == 0)
+    else if (strcmp(key, KEY_LEADER) == 0)
         json_object_set_new(request->target, "leader", json_string(kv->value));
-    else if (strcmp(key, "config") == 0)
+    else if (strcmp(key, KEY_CONFIG) == 0)
         json_object_set_new(request->target, "pause",
                             json_boolean(json_is_true(json_object_get(value, "pause"))));
 }

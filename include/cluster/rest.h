@@ -18,9 +18,11 @@
 #define REST_FAILOVER "/failover"
 
 /* pgvigil's own. */
+#define REST_UI "/ui"
 #define REST_PGVIGIL "/pgvigil"
 #define REST_ACCEPT REST_PGVIGIL "/accept"
 #define REST_ETCD REST_PGVIGIL "/etcd"
 #define REST_ETCD_RECOVER REST_ETCD "/recover"
 #define REST_MEMBERS REST_PGVIGIL "/members/" /* + member name */
+#define REST_OVERVIEW REST_PGVIGIL "/overview"
 #define REST_VIEWS REST_PGVIGIL "/views"

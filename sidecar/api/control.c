@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cluster/failover.h"
+#include "cluster/rest.h"
 #include "settings/option.h"
 #include "sidecar/api/routes.h"
 #include "json/json.h"
@@ -424,16 +425,16 @@ struct reply api_pgvigil_post(const struct api_state *state, const struct reques
     static const char *const recover[] = { "member", "join", "check", "force", NULL };
     struct reply refusal;
     (void)state;
-    if (strcmp(request->path, "/pgvigil/accept") == 0)
+    if (strcmp(request->path, REST_ACCEPT) == 0)
         return has_unknown_key(request, accept, &refusal) ? refusal : reply_order(API_ACCEPT);
-    if (strcmp(request->path, "/pgvigil/etcd/recover") == 0)
+    if (strcmp(request->path, REST_ETCD_RECOVER) == 0)
         return has_unknown_key(request, recover, &refusal) ? refusal : judge_recover(request->json);
     return reply_html(501, "Unsupported method");
 }
 
 struct reply api_pgvigil_delete(const struct api_state *state, const struct request *request)
 {
-    static const char prefix[] = "/pgvigil/members/";
+    static const char prefix[] = REST_MEMBERS;
     const char *member = request->path + sizeof(prefix) - 1;
     if (!text_starts_with(request->path, prefix) || *member == '\0' || strchr(member, '/') != NULL)
         return reply_html(501, "Unsupported method");

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "cluster/keys.h"
 #include "control_store_internal.h"
 #include "etcd/kv.h"
 #include "settings/settings.h"
@@ -58,13 +59,13 @@ static void on_swapped(void *arg, const struct etcd_txn_result *result)
         return;
     }
     auto_free char *value = compact(op->value);
-    store_op_wrote(op, "config", value, result->outcome.header.revision);
+    store_op_wrote(op, KEY_CONFIG, value, result->outcome.header.revision);
     end_with_value(op);
 }
 
 static void swap(struct store_op *op, const struct etcd_kv *old)
 {
-    auto_free char *key = store_op_key(op, "config");
+    auto_free char *key = store_op_key(op, KEY_CONFIG);
     auto_free char *value = compact(op->value);
     struct etcd_txn *txn = etcd_txn_new();
     etcd_txn_compare(txn, key, ETCD_MOD_REVISION, ETCD_EQUAL, old->mod_revision);
@@ -106,7 +107,7 @@ static void on_read(void *arg, const struct etcd_range_result *result)
 void control_config_patch(void *arg, const struct api_order *order, struct api_pending *pending)
 {
     struct store_op *op = store_op_new(arg, order, pending);
-    auto_free char *key = store_op_key(op, "config");
+    auto_free char *key = store_op_key(op, KEY_CONFIG);
     struct etcd_range range = { .key = key };
     struct etcd_how how = { .timeout_ms = WRITE_TIMEOUT_MS, .endpoint = ETCD_ANY };
     op->call = etcd_range(op->store->spec.etcd, &range, how, on_read, op);
@@ -120,7 +121,7 @@ static void on_put(void *arg, const struct etcd_write_result *result)
         return;
     }
     auto_free char *value = compact(op->value);
-    store_op_wrote(op, "config", value, result->outcome.header.revision);
+    store_op_wrote(op, KEY_CONFIG, value, result->outcome.header.revision);
     end_with_value(op);
 }
 
@@ -130,7 +131,7 @@ void control_config_put(void *arg, const struct api_order *order, struct api_pen
     op->value = json_incref(op->body);
     if (!check_value(op))
         return;
-    auto_free char *key = store_op_key(op, "config");
+    auto_free char *key = store_op_key(op, KEY_CONFIG);
     auto_free char *value = compact(op->value);
     struct etcd_put put = { .key = key, .value = value, .value_len = strlen(value) };
     struct etcd_how how = { .timeout_ms = WRITE_TIMEOUT_MS, .endpoint = ETCD_ANY };

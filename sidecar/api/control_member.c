@@ -5,6 +5,7 @@
 
 #include "base/clean.h"
 #include "base/log.h"
+#include "cluster/keys.h"
 #include "control_store_internal.h"
 #include "etcd/kv.h"
 
@@ -33,7 +34,7 @@ static bool may_remove(struct store_op *op, const struct cluster_key *key)
 static char *data_key(const struct store_op *op)
 {
     struct text text = text_new(LIMIT_PATH);
-    text_addf(&text, "pgvigil/data/%s", op->candidate);
+    text_addf(&text, KEY_DATA "%s", op->candidate);
     return text_take(&text);
 }
 
@@ -85,10 +86,10 @@ void control_member_remove(void *arg, const struct api_order *order, struct api_
         end_removed(op, false);
         return;
     }
-    (void)cluster_get(cluster, "leader", &leader);
+    (void)cluster_get(cluster, KEY_LEADER, &leader);
     auto_free char *member = store_op_key(op, name);
     auto_free char *data = store_op_key(op, data_name);
-    auto_free char *leading = store_op_key(op, "leader");
+    auto_free char *leading = store_op_key(op, KEY_LEADER);
     struct etcd_txn *txn = etcd_txn_new();
     etcd_txn_compare(txn, member, ETCD_MOD_REVISION, ETCD_EQUAL, exists ? key.mod_revision : 0);
     etcd_txn_compare(txn, leading, ETCD_CREATE_REVISION, ETCD_EQUAL, leader.create_revision);

@@ -5,6 +5,7 @@
 
 #include "base/clean.h"
 #include "base/mem.h"
+#include "cluster/keys.h"
 #include "control_store_internal.h"
 #include "sidecar/api/overview.h"
 #include "json/json.h"
@@ -69,7 +70,7 @@ char *store_op_key(const struct store_op *op, const char *name)
 char *store_op_member_key(const struct store_op *op)
 {
     struct text text = text_new(LIMIT_PATH);
-    text_addf(&text, "members/%s", op->candidate);
+    text_addf(&text, KEY_MEMBERS "%s", op->candidate);
     return text_take(&text);
 }
 

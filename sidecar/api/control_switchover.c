@@ -6,6 +6,7 @@
 #include "base/clean.h"
 #include "base/clock.h"
 #include "cluster/failover.h"
+#include "cluster/keys.h"
 #include "cluster/tags_json.h"
 #include "control_store_internal.h"
 #include "etcd/kv.h"
@@ -123,7 +124,7 @@ static void on_written(void *arg, const struct etcd_write_result *result)
         return;
     }
     auto_free char *value = failover_value(op);
-    store_op_wrote(op, "failover", value, result->outcome.header.revision);
+    store_op_wrote(op, KEY_FAILOVER, value, result->outcome.header.revision);
     if (op->schedule[0] != '\0') {
         store_op_endf(op, 202, "%s scheduled", title_of(op));
         return;
@@ -138,7 +139,7 @@ static void write_key(struct store_op *op)
     const struct api_state *state = state_of(op);
     if (state->view != NULL && state->view->store.leader_exists)
         text_copy(op->old_leader, sizeof(op->old_leader), state->view->store.leader);
-    auto_free char *key = store_op_key(op, "failover");
+    auto_free char *key = store_op_key(op, KEY_FAILOVER);
     auto_free char *value = failover_value(op);
     struct etcd_put put = { .key = key, .value = value, .value_len = strlen(value) };
     struct etcd_how how = { .timeout_ms = WRITE_TIMEOUT_MS, .endpoint = ETCD_ANY };
@@ -235,7 +236,7 @@ static void on_cleared(void *arg, const struct etcd_txn_result *result)
         store_op_end(op, 409, "the failover key was modified concurrently; retry the request");
         return;
     }
-    store_op_wrote(op, "failover", "{}", result->outcome.header.revision);
+    store_op_wrote(op, KEY_FAILOVER, "{}", result->outcome.header.revision);
     store_op_end(op, 200, "scheduled switchover deleted");
 }
 
@@ -245,13 +246,13 @@ void control_switchover_forget(void *arg, const struct api_order *order,
     struct store_op *op = store_op_new(arg, order, pending);
     struct cluster_key key;
     struct failover failover = { 0 };
-    if (!cluster_get(op->store->spec.cluster, "failover", &key) ||
+    if (!cluster_get(op->store->spec.cluster, KEY_FAILOVER, &key) ||
         failover_from_json(key.value, key.len, key.mod_revision, &failover, NULL) != ERR_OK ||
         !failover.scheduled) {
         store_op_end(op, 404, "no switchover is scheduled");
         return;
     }
-    auto_free char *name = store_op_key(op, "failover");
+    auto_free char *name = store_op_key(op, KEY_FAILOVER);
     struct etcd_txn *txn = etcd_txn_new();
     etcd_txn_compare(txn, name, ETCD_MOD_REVISION, ETCD_EQUAL, key.mod_revision);
     struct etcd_put put = { .key = name, .value = "{}", .value_len = 2 };

@@ -2,6 +2,7 @@
  * no handler of its own is a health check, for OPTIONS and HEAD everything is. */
 #include <string.h>
 
+#include "cluster/rest.h"
 #include "sidecar/api/routes.h"
 #include "json/json.h"
 
@@ -9,84 +10,83 @@
 
 static const struct {
     unsigned methods;
-    const char *segment;
+    const char *segment; /* with its leading slash */
     struct route route;
 } routes[] = {
-    { METHOD(GET), "patroni", { .handler = api_patroni } },
-    { METHOD(GET), "cluster", { .handler = api_cluster } },
-    { METHOD(GET), "history", { .handler = api_history } },
-    { METHOD(GET), "config", { .handler = api_config } },
-    { METHOD(GET), "failsafe", { .handler = api_failsafe } },
-    { METHOD(GET), "metrics", { .handler = api_metrics } },
-    { METHOD(GET), "liveness", { .handler = api_liveness } },
-    { METHOD(GET), "readiness", { .handler = api_readiness } },
+    { METHOD(GET), REST_PATRONI, { .handler = api_patroni } },
+    { METHOD(GET), REST_CLUSTER, { .handler = api_cluster } },
+    { METHOD(GET), REST_HISTORY, { .handler = api_history } },
+    { METHOD(GET), REST_CONFIG, { .handler = api_config } },
+    { METHOD(GET), REST_FAILSAFE, { .handler = api_failsafe } },
+    { METHOD(GET), REST_METRICS, { .handler = api_metrics } },
+    { METHOD(GET), REST_LIVENESS, { .handler = api_liveness } },
+    { METHOD(GET), REST_READINESS, { .handler = api_readiness } },
     { METHOD(PATCH),
-      "config",
+      REST_CONFIG,
       { .handler = api_patch_config,
         .unsafe = true,
         .open_to_peers = true,
         .body = BODY_REQUIRED } },
     { METHOD(PUT),
-      "config",
+      REST_CONFIG,
       { .handler = api_put_config, .unsafe = true, .open_to_peers = true, .body = BODY_REQUIRED } },
     { METHOD(POST),
-      "reload",
+      REST_RELOAD,
       { .handler = api_post_reload, .unsafe = true, .open_to_peers = true } },
     { METHOD(POST),
-      "restart",
+      REST_RESTART,
       { .handler = api_post_restart,
         .unsafe = true,
         .open_to_peers = true,
         .body = BODY_OPTIONAL } },
     { METHOD(DELETE),
-      "restart",
+      REST_RESTART,
       { .handler = api_delete_restart, .unsafe = true, .open_to_peers = true } },
     { METHOD(POST),
-      "reinitialize",
+      REST_REINITIALIZE,
       { .handler = api_post_reinitialize,
         .unsafe = true,
         .open_to_peers = true,
         .body = BODY_OPTIONAL } },
     { METHOD(POST),
-      "switchover",
+      REST_SWITCHOVER,
       { .handler = api_post_switchover,
         .unsafe = true,
         .open_to_peers = true,
         .body = BODY_REQUIRED } },
     { METHOD(POST),
-      "failover",
+      REST_FAILOVER,
       { .handler = api_post_failover,
         .unsafe = true,
         .open_to_peers = true,
         .body = BODY_REQUIRED } },
     { METHOD(DELETE),
-      "switchover",
+      REST_SWITCHOVER,
       { .handler = api_delete_switchover, .unsafe = true, .open_to_peers = true } },
     { METHOD(POST),
-      "failsafe",
+      REST_FAILSAFE,
       { .handler = api_post_failsafe, .unsafe = true, .body = BODY_REQUIRED } },
     { METHOD(POST),
-      "pgvigil",
+      REST_PGVIGIL,
       { .handler = api_pgvigil_post,
         .unsafe = true,
         .open_to_peers = true,
         .body = BODY_OPTIONAL } },
     { METHOD(DELETE),
-      "pgvigil",
+      REST_PGVIGIL,
       { .handler = api_pgvigil_delete, .unsafe = true, .open_to_peers = true } },
 };
 
 static bool first_segment_is(const char *path, const char *segment)
 {
     size_t len = strlen(segment);
-    return path[0] == '/' && strncmp(path + 1, segment, len) == 0 &&
-           (path[1 + len] == '/' || path[1 + len] == '\0');
+    return strncmp(path, segment, len) == 0 && (path[len] == '/' || path[len] == '\0');
 }
 
 /* E1: no secret is in /pgvigil/etcd, every sidecar may ask; recorded views are for operators. */
 static struct route pgvigil_get(const char *path)
 {
-    bool anonymous = strcmp(path, "/pgvigil/etcd") == 0 || strcmp(path, "/pgvigil/overview") == 0;
+    bool anonymous = strcmp(path, REST_ETCD) == 0 || strcmp(path, REST_OVERVIEW) == 0;
     return (
         struct route){ .handler = api_pgvigil_get, .unsafe = !anonymous, .open_to_peers = true };
 }
@@ -101,9 +101,9 @@ struct route route_find(const struct request *request)
             return routes[i].route;
     if (request->method != METHOD_GET)
         return (struct route){ 0 };
-    if (strcmp(request->path, "/ui") == 0 || strcmp(request->path, "/ui/") == 0)
+    if (strcmp(request->path, REST_UI) == 0 || strcmp(request->path, REST_UI "/") == 0)
         return (struct route){ .handler = api_page };
-    if (first_segment_is(request->path, "pgvigil"))
+    if (first_segment_is(request->path, REST_PGVIGIL))
         return pgvigil_get(request->path);
     return (struct route){ .handler = api_health };
 }

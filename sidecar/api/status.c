@@ -6,6 +6,7 @@
 #include <sys/time.h>
 
 #include "base/clock.h"
+#include "cluster/rest.h"
 #include "sidecar/api/patroni.h"
 #include "sidecar/api/routes.h"
 #include "sidecar/core/accept.h"
@@ -290,11 +291,11 @@ static struct reply recorded_views(const struct api_state *state)
 
 struct reply api_pgvigil_get(const struct api_state *state, const struct request *request)
 {
-    if (strcmp(request->path, "/pgvigil/overview") == 0)
+    if (strcmp(request->path, REST_OVERVIEW) == 0)
         return reply_order(API_OVERVIEW);
-    if (strcmp(request->path, "/pgvigil/views") == 0)
+    if (strcmp(request->path, REST_VIEWS) == 0)
         return recorded_views(state);
-    if (strcmp(request->path, "/pgvigil/etcd") == 0) {
+    if (strcmp(request->path, REST_ETCD) == 0) {
         if (!state->etcd.managed)
             return reply_text(404, "this node does not manage an etcd member");
         return answer_key(state->etcd.formation, "etcd");
