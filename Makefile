@@ -139,10 +139,9 @@ sources = $(sort $(shell find $(1) -name '*.c' 2>/dev/null))
 objects = $(patsubst %.c,$(BUILD)/obj/%.o,$(1))
 
 LIB_SRC        := $(call sources,lib)
-# The guard's own sources; guard_client*.c is the sidecar's end of the socket.
-GUARD_SRC      := $(filter-out sidecar/guard/guard_client%,$(call sources,sidecar/guard))
-GUARD_LIB_SRC  := $(filter-out sidecar/guard/main.c,$(GUARD_SRC))
-SIDECAR_SRC    := $(filter-out $(GUARD_SRC),$(call sources,sidecar))
+GUARD_SRC      := $(call sources,guard)
+GUARD_LIB_SRC  := $(filter-out guard/main.c,$(GUARD_SRC))
+SIDECAR_SRC    := $(call sources,sidecar)
 SIDECAR_LIB_SRC := $(filter-out sidecar/main.c,$(SIDECAR_SRC))
 CONTROLLER_SRC := $(call sources,controller)
 CONTROLLER_LIB_SRC := $(filter-out controller/main.c,$(CONTROLLER_SRC))
@@ -169,7 +168,7 @@ LIBFAKE    := $(BUILD)/libfake.a
 LIBSUPPORT := $(BUILD)/libsupport.a
 
 # A program is built as soon as it has a main.
-PROGRAMS := $(if $(wildcard sidecar/guard/main.c),$(BUILD)/pgvigil-guard) \
+PROGRAMS := $(if $(wildcard guard/main.c),$(BUILD)/pgvigil-guard) \
             $(if $(wildcard sidecar/main.c),$(BUILD)/pgvigil-sidecar) \
             $(if $(wildcard controller/main.c),$(BUILD)/pgvigil-controller) \
             $(if $(CTL_SRC),$(BUILD)/pgvigilctl)
@@ -390,7 +389,7 @@ lint:
 	@tests/lint/run $(CHECKS)
 
 format:
-	clang-format -i $(shell find include lib sidecar controller ctl tests -name '*.[ch]' 2>/dev/null)
+	clang-format -i $(shell find include lib guard sidecar controller ctl tests -name '*.[ch]' 2>/dev/null)
 
 # Branches of the pure part that unit tests and simulation take.
 ifeq ($(COVERAGE),)

@@ -17,7 +17,10 @@ FLOORS = {"sidecar/core": 100, "lib/cluster": 100,
           "controller": 69, "controller/core": 93, "controller/kube": 73, "controller/pki": 70, "controller/status": 76,
           "controller/store": 62, "ctl": 17, "lib/base": 59, "lib/etcd": 81, "lib/http": 89, "lib/json": 91, "lib/loop": 78,
           "lib/settings": 89, "sidecar": 22, "sidecar/act": 74, "sidecar/api": 72, "sidecar/etcd_member": 79,
-          "sidecar/guard": 34, "sidecar/observe": 81, "sidecar/postgres": 29}
+          "guard": 34, "sidecar/observe": 81, "sidecar/postgres": 29}
+# Folders that share one floor.
+COUNTED_WITH = {"sidecar/guard_client": "guard",
+                **{f"sidecar/postgres/{part}": "sidecar/postgres" for part in ("conf", "datadir", "probe", "slots", "steps")}}
 EXCUSE = "/* coverage:"
 
 build = pathlib.Path(sys.argv[1])
@@ -51,6 +54,7 @@ for source, number, function, index, was_taken in branches():
     if not was_taken and excused(source, number):
         continue
     folder = str(pathlib.Path(source).parent)
+    folder = COUNTED_WITH.get(folder, folder)
     total[folder] += 1
     if was_taken:
         taken[folder] += 1

@@ -3,7 +3,7 @@
  * and logs plans and steps. It decides nothing. */
 #include "sidecar/act/steps_store.h"
 #include "sidecar/core/machine.h"
-#include "sidecar/postgres/steps_postgres.h"
+#include "sidecar/postgres/steps/steps_postgres.h"
 
 struct runner;
 

@@ -9,7 +9,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/keys.h"
-#include "sidecar/postgres/place.h"
+#include "sidecar/postgres/datadir/place.h"
 #include "json/json.h"
 
 enum {

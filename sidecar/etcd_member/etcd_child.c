@@ -14,9 +14,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "sidecar/guard/guard_client.h"
-#include "sidecar/guard/guard_client_identity.h"
-#include "sidecar/guard/guard_client_spawn.h"
+#include "sidecar/guard_client/guard_client.h"
+#include "sidecar/guard_client/guard_client_identity.h"
+#include "sidecar/guard_client/guard_client_spawn.h"
 
 enum {
     GUARD_WAIT_MS = 2000, /* a guard that is there answers within this time */

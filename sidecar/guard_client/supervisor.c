@@ -11,8 +11,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "sidecar/guard/guard_client_identity.h"
-#include "sidecar/guard/guard_client_spawn.h"
+#include "sidecar/guard_client/guard_client_identity.h"
+#include "sidecar/guard_client/guard_client_spawn.h"
 
 enum {
     TREE_GONE_MS = 30000,

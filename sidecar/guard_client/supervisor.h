@@ -7,7 +7,7 @@
 #include "loop/loop.h"
 #include "settings/config.h"
 #include "sidecar/core/guard_watch.h"
-#include "sidecar/guard/guard_client.h"
+#include "sidecar/guard_client/guard_client.h"
 
 struct supervisor;
 

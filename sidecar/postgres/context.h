@@ -1,20 +1,20 @@
 #pragma once
 /* struct postgres as its own sources and the steps see it. Nobody else includes this. */
 #include "settings/parameters.h"
-#include "sidecar/postgres/conf.h"
-#include "sidecar/postgres/conf_fallback.h"
-#include "sidecar/postgres/conf_hba.h"
-#include "sidecar/postgres/follower.h"
-#include "sidecar/postgres/look.h"
-#include "sidecar/postgres/place.h"
+#include "sidecar/postgres/conf/conf.h"
+#include "sidecar/postgres/conf/conf_fallback.h"
+#include "sidecar/postgres/conf/conf_hba.h"
+#include "sidecar/postgres/datadir/look.h"
+#include "sidecar/postgres/datadir/place.h"
 #include "sidecar/postgres/postgres.h"
-#include "sidecar/postgres/probe.h"
+#include "sidecar/postgres/probe/follower.h"
+#include "sidecar/postgres/probe/probe.h"
+#include "sidecar/postgres/probe/session.h"
+#include "sidecar/postgres/probe/upstream.h"
 #include "sidecar/postgres/restore_watch.h"
-#include "sidecar/postgres/session.h"
-#include "sidecar/postgres/slots.h"
+#include "sidecar/postgres/slots/slots.h"
 #include "sidecar/postgres/storage/retention.h"
 #include "sidecar/postgres/tools.h"
-#include "sidecar/postgres/upstream.h"
 
 /* What is known of the postmasters that the guard has started. */
 struct lives {

@@ -14,8 +14,8 @@
 #include "settings/settings.h"
 #include "sidecar/core/space.h"
 #include "sidecar/core/view.h"
-#include "sidecar/guard/guard_client.h"
-#include "sidecar/postgres/facts.h"
+#include "sidecar/guard_client/guard_client.h"
+#include "sidecar/postgres/probe/facts.h"
 #include "sidecar/postgres/storage/archiver.h"
 
 struct postgres;

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "sidecar/postgres/op.h"
 #include "sidecar/postgres/processes.h"
+#include "sidecar/postgres/steps/op.h"
 
 enum { PROMOTING_MS = 200, CALM_MS = 2000, ASK_MS = 2000, BYPASS_MS = 30000 };
 

@@ -6,7 +6,7 @@
 #include "base/err.h"
 #include "base/instant.h"
 #include "loop/loop.h"
-#include "sidecar/guard/guard_client.h"
+#include "sidecar/guard_client/guard_client.h"
 
 struct tools;
 struct tool_call;

@@ -13,9 +13,9 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "sidecar/guard/guard_client_identity.h"
-#include "sidecar/postgres/files.h"
-#include "sidecar/postgres/place.h"
+#include "sidecar/guard_client/guard_client_identity.h"
+#include "sidecar/postgres/datadir/files.h"
+#include "sidecar/postgres/datadir/place.h"
 #include "sidecar/state/state_owner.h"
 
 enum { LOCK_TRIES = 500, LOCK_RETRY_MS = 10 };

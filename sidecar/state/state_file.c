@@ -9,7 +9,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "sidecar/postgres/files.h"
+#include "sidecar/postgres/datadir/files.h"
 #include "json/json.h"
 
 /* One request. What the thread pool works on; it outlives the state_file when that is freed. */

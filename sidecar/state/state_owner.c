@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "base/clean.h"
-#include "sidecar/guard/guard_client_identity.h"
-#include "sidecar/postgres/files.h"
-#include "sidecar/postgres/place.h"
+#include "sidecar/guard_client/guard_client_identity.h"
+#include "sidecar/postgres/datadir/files.h"
+#include "sidecar/postgres/datadir/place.h"
 #include "json/json.h"
 
 /* How strongly a directory's content shows that pgvigil has managed it. */

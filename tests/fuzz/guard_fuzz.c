@@ -7,8 +7,8 @@
 
 #include "fuzz.h"
 
-#include "sidecar/guard/guard.h"
-#include "sidecar/guard/os.h"
+#include "guard/guard.h"
+#include "guard/os.h"
 
 enum { FUZZ_NOW_MS = 1000000, FUZZ_FRAMES = 32, FUZZ_RAW = 255, FUZZ_NO_PROCESS = INT32_MAX };
 

@@ -1,4 +1,4 @@
-/* The guard: the real deadline (sidecar/guard/deadline), a kill, the word that all is gone. */
+/* The guard: the real deadline (guard/deadline), a kill, the word that all is gone. */
 #include <string.h>
 
 #include "tests/sim/faults.h"

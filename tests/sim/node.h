@@ -4,9 +4,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "guard/cookie.h"
 #include "sidecar/core/machine.h"
 #include "sidecar/core/sync.h"
-#include "sidecar/guard/cookie.h"
 #include "tests/sim/pg.h"
 #include "tests/sim/renewal.h"
 #include "tests/sim/store.h"

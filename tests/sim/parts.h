@@ -1,7 +1,7 @@
 #pragma once
 /* What the parts of the simulation offer to each other: invariants, guard, faults. */
 #include "base/instant.h"
-#include "sidecar/guard/cookie.h"
+#include "guard/cookie.h"
 #include "tests/sim/store.h"
 
 struct sim;

@@ -4,8 +4,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "sidecar/guard/deadline.h"
-#include "sidecar/guard/stop.h"
+#include "guard/deadline.h"
+#include "guard/stop.h"
 #include "tests/sim/focus.h"
 #include "tests/sim/formation.h"
 #include "tests/sim/mutate.h"

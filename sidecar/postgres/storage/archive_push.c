@@ -5,7 +5,7 @@
 #include "base/clean.h"
 #include "base/mem.h"
 #include "sidecar/postgres/context.h"
-#include "sidecar/postgres/files.h"
+#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/storage/spool.h"
 
 enum { QUERY_MS = 65000 }; /* a little more than the session's statement_timeout */

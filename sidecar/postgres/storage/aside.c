@@ -11,7 +11,7 @@
 #include "base/clean.h"
 #include "base/clock.h"
 #include "base/log.h"
-#include "sidecar/postgres/files.h"
+#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/storage/spool.h"
 #include "sidecar/postgres/storage/tree.h"
 

@@ -4,7 +4,7 @@
  * and otherwise into the old data directory. Everything here blocks: thread pool only. */
 #include <stdint.h>
 
-#include "sidecar/postgres/place.h"
+#include "sidecar/postgres/datadir/place.h"
 
 #define ASIDE_INFIX ".old-"
 

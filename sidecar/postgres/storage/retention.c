@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "settings/option.h"
 #include "sidecar/postgres/context.h"
-#include "sidecar/postgres/files.h"
+#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/storage/aside.h"
 #include "sidecar/postgres/storage/tree.h"
 

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/text.h"
-#include "sidecar/postgres/files.h"
+#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/storage/tree.h"
 
 static const char *kept_path(char buffer[LIMIT_PATH], const struct place *place)

@@ -5,7 +5,7 @@
  * Everything but spool_name and archive_shell_command blocks: thread pool only. */
 #include "base/text.h"
 #include "cluster/archive.h"
-#include "sidecar/postgres/place.h"
+#include "sidecar/postgres/datadir/place.h"
 
 /* The spool's directory name. It is safe to substitute for %p without quoting. */
 const char *spool_name(const struct place *place, char ret_name[LIMIT_PATH]);

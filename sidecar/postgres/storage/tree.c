@@ -10,7 +10,7 @@
 
 #include "base/clean.h"
 #include "base/limits.h"
-#include "sidecar/postgres/files.h"
+#include "sidecar/postgres/datadir/files.h"
 
 const char *dir_next(DIR *dir)
 {

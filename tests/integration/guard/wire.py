@@ -1,4 +1,4 @@
-"""The sidecar's end of the guard's socket, written from sidecar/guard/proto.h and nothing else."""
+"""The sidecar's end of the guard's socket, written from include/guard/proto.h and nothing else."""
 import os
 import select
 import socket

@@ -16,7 +16,7 @@
 
 #include "base/clock.h"
 #include "base/text.h"
-#include "sidecar/guard/guard.h"
+#include "guard/guard.h"
 #include "until.h"
 #include "json/json.h"
 

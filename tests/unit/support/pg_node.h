@@ -7,9 +7,9 @@
 #include "loop/loop.h"
 #include "settings/config.h"
 #include "settings/settings.h"
-#include "sidecar/guard/guard_client.h"
+#include "sidecar/guard_client/guard_client.h"
 #include "sidecar/postgres/postgres.h"
-#include "sidecar/postgres/steps_postgres.h"
+#include "sidecar/postgres/steps/steps_postgres.h"
 
 struct pg_node {
     char name[16];

@@ -14,7 +14,7 @@
 
 #include "../../support/loopback.h"
 #include "etcd/kv.h"
-#include "sidecar/guard/guard.h"
+#include "guard/guard.h"
 #include "tests/unit/support/suite.h"
 #include "json/json.h"
 

@@ -11,7 +11,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "sidecar/postgres/files.h"
+#include "sidecar/postgres/datadir/files.h"
 #include "tests/unit/support/suite.h"
 
 enum { PATIENCE_MS = 15000 };

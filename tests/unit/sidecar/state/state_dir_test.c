@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 
 #include "base/clean.h"
-#include "sidecar/postgres/files.h"
+#include "sidecar/postgres/datadir/files.h"
 
 static char root[64];
 

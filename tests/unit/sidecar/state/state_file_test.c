@@ -8,8 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "sidecar/postgres/files.h"
-#include "sidecar/postgres/options.h"
+#include "sidecar/postgres/datadir/files.h"
+#include "sidecar/postgres/steps/options.h"
 #include "tests/unit/support/suite.h"
 
 static char folder[64];

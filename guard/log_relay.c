@@ -1,0 +1,161 @@
+#include "guard/log_relay.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "guard/log_scan.h"
+#include "guard/os.h"
+
+/* The buffer holds a whole pipe, so a read ends where one of the server's writes ended. */
+enum { BUFFER_BYTES = 65536, PENDING_MAX = 2, DRAIN_MS = 250 };
+
+struct job {
+    uint64_t child;
+    struct timespec started;
+    int fd;
+    char data_dir[LIMIT_PATH];
+};
+_Static_assert(sizeof(struct job) <= PIPE_BUF, "a job is written atomically");
+
+/* Whole lines of up to PIPE_BUF, so that other writers to the same log do not split them. */
+static void forward(const char *bytes, size_t len)
+{
+    while (len > 0) {
+        const char *end = len > PIPE_BUF ? memrchr(bytes, '\n', PIPE_BUF) : NULL;
+        ssize_t written =
+            write(STDERR_FILENO, bytes, end != NULL ? (size_t)(end - bytes) + 1 : len);
+        if (written <= 0)
+            return;
+        bytes += written;
+        len -= (size_t)written;
+    }
+}
+
+static bool written_since(int fd, struct timespec since)
+{
+    struct stat info;
+    if (fstat(fd, &info) != 0)
+        return false;
+    return info.st_mtim.tv_sec != since.tv_sec ? info.st_mtim.tv_sec > since.tv_sec
+                                               : info.st_mtim.tv_nsec >= since.tv_nsec;
+}
+
+/* Reads the end of a file if this postmaster wrote it. The result is terminated. */
+static size_t read_tail(const struct job *job, const char *name, char buffer[BUFFER_BYTES])
+{
+    char path[2 * LIMIT_PATH];
+    (void)snprintf(path, sizeof(path), "%s/%.1000s", name[0] == '/' ? "" : job->data_dir, name);
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
+    if (fd < 0)
+        return 0;
+    off_t size = written_since(fd, job->started) ? lseek(fd, 0, SEEK_END) : 0;
+    off_t from = size < BUFFER_BYTES ? 0 : size - BUFFER_BYTES + 1;
+    ssize_t got = size > 0 ? pread(fd, buffer, BUFFER_BYTES - 1, from) : 0;
+    close(fd);
+    size_t len = got > 0 ? (size_t)got : 0;
+    buffer[len] = 0;
+    return len;
+}
+
+/* With logging_collector on, the log continues in the file that current_logfiles names first. */
+static void scan_collector_log(const struct job *job, struct log_scan *scan,
+                               char buffer[BUFFER_BYTES])
+{
+    if (job->data_dir[0] == 0 || read_tail(job, "current_logfiles", buffer) == 0)
+        return;
+    buffer[strcspn(buffer, "\n")] = 0;
+    const char *blank = strchr(buffer, ' ');
+    if (blank != NULL)
+        log_scan_feed(scan, buffer, read_tail(job, blank + 1, buffer));
+}
+
+static void run_job(const struct job *job, struct proto_failure *ret_result)
+{
+    char buffer[BUFFER_BYTES];
+    struct log_scan scan = { .len = 0 };
+    ssize_t got = 0;
+    while ((got = read(job->fd, buffer, sizeof(buffer))) > 0) {
+        log_scan_feed(&scan, buffer, (size_t)got);
+        forward(buffer, (size_t)got);
+    }
+    close(job->fd);
+    if (scan.failure[0] == 0)
+        scan_collector_log(job, &scan, buffer);
+    *ret_result = (struct proto_failure){ .child = job->child };
+    (void)snprintf(ret_result->text, sizeof(ret_result->text), "%s", log_scan_finish(&scan));
+}
+
+/* The guard has no signal handlers, so no call here fails with EINTR. */
+static void *relay_thread(void *arg)
+{
+    const struct log_relay *relay = arg;
+    struct job job;
+    struct proto_failure result;
+    while (read(relay->jobs[0], &job, sizeof(job)) == (ssize_t)sizeof(job)) {
+        run_job(&job, &result);
+        if (write(relay->results[1], &result, sizeof(result)) < 0)
+            say("could not report why PostgreSQL exited: %s", strerror(errno));
+    }
+    return NULL;
+}
+
+void log_relay_start(struct log_relay *relay)
+{
+    pthread_t thread;
+    relay->running = pipe2(relay->jobs, O_CLOEXEC) == 0 &&
+                     fcntl(relay->jobs[1], F_SETFL, O_NONBLOCK) == 0 &&
+                     pipe2(relay->results, O_CLOEXEC | O_NONBLOCK) == 0 &&
+                     pthread_create(&thread, NULL, relay_thread, relay) == 0;
+    if (relay->running)
+        (void)pthread_detach(thread);
+    else
+        say("could not start the log thread; startup errors will appear in the server log only");
+}
+
+int log_relay_open(struct log_relay *relay, uint64_t child, char *const *argv)
+{
+    int ends[2];
+    if (!relay->running || relay->pending >= PENDING_MAX || pipe2(ends, O_CLOEXEC) != 0)
+        return -1;
+    struct job job;
+    memset(&job, 0, sizeof(job));
+    job.child = child;
+    job.fd = ends[0];
+    (void)clock_gettime(CLOCK_REALTIME_COARSE, &job.started); /* the clock of file times */
+    for (; argv[0] != NULL && argv[1] != NULL; argv++)
+        if (strcmp(argv[0], "-D") == 0)
+            (void)snprintf(job.data_dir, sizeof(job.data_dir), "%s", argv[1]);
+    if (write(relay->jobs[1], &job, sizeof(job)) != (ssize_t)sizeof(job)) {
+        close(ends[0]);
+        close(ends[1]);
+        return -1;
+    }
+    relay->pending++;
+    return ends[1];
+}
+
+int log_relay_fd(const struct log_relay *relay)
+{
+    return relay->pending > 0 ? relay->results[0] : -1;
+}
+
+void log_relay_collect(struct log_relay *relay)
+{
+    while (relay->pending > 0 && read(relay->results[0], &relay->last, sizeof(relay->last)) > 0)
+        relay->pending--;
+}
+
+void log_relay_drain(struct log_relay *relay)
+{
+    struct pollfd result = { .fd = log_relay_fd(relay), .events = POLLIN };
+    while (relay->pending > 0 && poll(&result, 1, DRAIN_MS) == 1)
+        log_relay_collect(relay);
+}

@@ -1,0 +1,29 @@
+#pragma once
+/* Copies the postmaster's stderr to the guard's and reports why the postmaster exited.
+ *
+ * A second thread does the copying, because writing a log can block and fencing must not (L3, G1).
+ * The threads share no state and no lock: jobs and results pass through pipes. Nothing is stored on
+ * disk, so a full volume does not lose the message. */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "guard/proto.h"
+
+struct log_relay {
+    bool running;
+    int jobs[2];
+    int results[2];
+    unsigned pending; /* jobs without a result */
+    struct proto_failure last;
+};
+
+/* Call once, with signals blocked. If it fails, children write to the guard's stderr directly. */
+void log_relay_start(struct log_relay *relay);
+/* The stderr for child number `child`; the caller closes it. -1: use the guard's. */
+int log_relay_open(struct log_relay *relay, uint64_t child, char *const *argv);
+/* Readable when log_relay_collect has work; -1 if no result is expected. */
+int log_relay_fd(const struct log_relay *relay);
+/* Updates `last`. Never blocks. */
+void log_relay_collect(struct log_relay *relay);
+/* Before the guard exits: waits a bounded time for the last lines to be written. */
+void log_relay_drain(struct log_relay *relay);

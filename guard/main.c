@@ -1,0 +1,149 @@
+/* pgvigil-guard: parse, run. See guard.h and supervise.h for what it does. */
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "guard/guard.h"
+#include "guard/observe.h"
+#include "guard/os.h"
+#include "guard/supervise.h"
+
+#ifndef PGVIGIL_VERSION
+#define PGVIGIL_VERSION "0"
+#endif
+
+enum { USAGE_ERROR = 2, GRACE_S = 30, GRACE_S_MAX = 86400 };
+
+/* A supervisor hands its budget down: the guards below it are stopped when it is. */
+static const char grace_variable[] = "PGVIGIL_GRACE";
+
+static const char usage[] =
+    "usage: pgvigil-guard --socket S --lock F [--grace SECONDS]\n"
+    "       pgvigil-guard --socket S --no-deadline [--lock F] [--grace SECONDS]\n"
+    "       pgvigil-guard --supervise [--grace SECONDS] -- COMMAND [ARGUMENT...]\n"
+    "       pgvigil-guard --status S | --version | --help\n\n"
+    "Process supervisor and fencing watchdog. Runs PostgreSQL or etcd for the sidecar,\n"
+    "and kills a primary whose lease is not renewed in time.\n\n"
+    "  --socket S       Unix socket that the sidecar connects to\n"
+    "  --lock F         lock file held by the guard and its child processes\n"
+    "  --no-deadline    run without a fencing deadline (for etcd)\n"
+    "  --supervise      run COMMAND (the sidecar) and restart it if it fails\n"
+    "  --grace SECONDS  time allowed for shutdown; match TimeoutStopSec or docker stop -t\n"
+    "                   (default: PGVIGIL_GRACE or 30; inherited under --supervise)\n"
+    "  --status S       print the status of the guard at socket S\n";
+
+struct options {
+    struct guard_options guard;
+    char *const *command;
+    const char *observe;
+    bool supervise;
+};
+
+/* The guard itself, whole: nothing is allocated after the start. */
+static struct guard the_guard;
+
+static bool parse_grace(const char *text, int64_t *ret_ms)
+{
+    char *end = NULL;
+    long seconds = strtol(text, &end, 10);
+    if (end == text || *end != 0 || seconds < 1 || seconds > GRACE_S_MAX)
+        return false;
+    *ret_ms = seconds * 1000;
+    return true;
+}
+
+static int64_t inherited_grace(void)
+{
+    const char *text = getenv(grace_variable);
+    int64_t grace_ms = GRACE_S * 1000;
+    if (text != NULL && !parse_grace(text, &grace_ms))
+        (void)fprintf(stderr, "pgvigil-guard: %s: invalid number of seconds: %s\n", grace_variable,
+                      text);
+    return grace_ms;
+}
+
+static void hand_grace_down(int64_t grace_ms)
+{
+    char seconds[16];
+    (void)snprintf(seconds, sizeof(seconds), "%d", (int)(grace_ms / 1000));
+    (void)setenv(grace_variable, seconds, 1);
+}
+
+/* One option and its value; returns how many words that were, 0: not understood. */
+static int parse_option(struct options *options, char **words)
+{
+    const struct {
+        const char *name;
+        const char **value;
+    } texts[] = { { "--socket", &options->guard.socket_path },
+                  { "--lock", &options->guard.lock_path },
+                  { "--status", &options->observe } };
+    for (unsigned index = 0; index < sizeof(texts) / sizeof(texts[0]); index++)
+        if (strcmp(words[0], texts[index].name) == 0 && words[1] != NULL) {
+            *texts[index].value = words[1];
+            return 2;
+        }
+    if (strcmp(words[0], "--grace") == 0 && words[1] != NULL)
+        return parse_grace(words[1], &options->guard.grace_ms) ? 2 : 0;
+    options->guard.no_deadline |= strcmp(words[0], "--no-deadline") == 0;
+    options->supervise |= strcmp(words[0], "--supervise") == 0;
+    return strcmp(words[0], "--no-deadline") == 0 || strcmp(words[0], "--supervise") == 0 ? 1 : 0;
+}
+
+static bool parse(struct options *options, char **words)
+{
+    while (*words != NULL && strcmp(*words, "--") != 0) {
+        int taken = parse_option(options, words);
+        if (taken == 0) {
+            (void)fprintf(stderr, "pgvigil-guard: invalid or incomplete option: %s\n", *words);
+            return false;
+        }
+        words += taken;
+    }
+    options->command = *words != NULL && words[1] != NULL ? words + 1 : NULL;
+    if (options->observe != NULL)
+        return true;
+    if (options->supervise)
+        return options->command != NULL;
+    return options->guard.socket_path != NULL &&
+           (options->guard.lock_path != NULL || options->guard.no_deadline);
+}
+
+/* A child's standard input, output and error must not become our sockets. */
+static void open_standard_files(void)
+{
+    int fd = open("/dev/null", O_RDWR); /* NOLINT(android-cloexec-open): the child has them too */
+    while (fd >= 0 && fd <= STDERR_FILENO)
+        fd = open("/dev/null", O_RDWR);
+    if (fd > STDERR_FILENO)
+        close(fd);
+    (void)signal(SIGPIPE, SIG_IGN);
+}
+
+int main(int argc, char **argv)
+{
+    struct options options = { .guard.grace_ms = inherited_grace() };
+    if (argc == 2 && strcmp(argv[1], "--version") == 0)
+        return puts("pgvigil-guard " PGVIGIL_VERSION) < 0;
+    if (argc == 2 && strcmp(argv[1], "--help") == 0)
+        return fputs(usage, stdout) < 0;
+    open_standard_files();
+    if (argc < 1 || !parse(&options, argv + 1)) {
+        (void)fputs(usage, stderr);
+        return USAGE_ERROR;
+    }
+    if (options.observe != NULL)
+        return observe_main(options.observe);
+    say_open(options.supervise ? "supervise" : options.guard.no_deadline ? "etcd guard" : "guard");
+    if (options.supervise) {
+        hand_grace_down(options.guard.grace_ms);
+        const struct supervise_options supervise = { .argv = options.command,
+                                                     .env = environ,
+                                                     .grace_ms = options.guard.grace_ms };
+        return supervise_main(&supervise);
+    }
+    return guard_main(&the_guard, &options.guard);
+}

@@ -1,0 +1,319 @@
+#include "sidecar/postgres/conf/conf_fallback.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "sidecar/guard_client/guard_client_failure.h"
+#include "sidecar/postgres/conf/conf_revert.h"
+#include "sidecar/postgres/conf/conf_saved.h"
+#include "sidecar/postgres/context.h"
+
+enum { FAILURE_TEXT_MS = 200, SAVE_RETRY_MS = 10000, NAMES_MAX = 200 };
+
+/* ---- the parameters in use ---- */
+
+/* Built as for a primary, so that they do not depend on the role. */
+static json_t *wanted_parameters(const struct postgres *postgres)
+{
+    const struct parameter_node node = { .primary = true,
+                                         .server_version = postgres_version(postgres) };
+    struct parameters parameters;
+    json_t *values = json_object();
+    parameters_build(postgres->parts.settings, postgres->parts.config, &node, &parameters, NULL);
+    for (size_t i = 0; i < parameters.n; i++)
+        json_object_set_new(values, parameters.item[i].name, json_string(parameters.item[i].value));
+    parameters_done(&parameters);
+    return values;
+}
+
+static json_t *recorded(const struct postgres *postgres, const char *key)
+{
+    return json_object_get(json_object_get(postgres->fallback.saved, "fallback"), key);
+}
+
+static struct revert_input input_for(const struct postgres *postgres, json_t *wanted)
+{
+    const char *reason = json_string_value(recorded(postgres, "reason"));
+    return (struct revert_input){
+        .wanted = wanted,
+        .good = json_object_get(postgres->fallback.saved, "parameters"),
+        .started = json_is_true(json_object_get(postgres->fallback.saved, "started")),
+        .keep_socket = postgres->place.local_host[0] == '/',
+        .reason = reason != NULL ? reason : "",
+    };
+}
+
+/* The fallback applies only while the settings still have exactly the values that were rejected. */
+static enum revert_scope scope_in_use(const struct postgres *postgres)
+{
+    json_int_t scope = json_integer_value(recorded(postgres, "scope"));
+    if (scope <= REVERT_NONE || scope >= REVERT_MAX)
+        return REVERT_NONE;
+    auto_json json_t *wanted = wanted_parameters(postgres);
+    const struct revert_input input = input_for(postgres, wanted);
+    auto_json json_t *rejected = revert_rejected(&input, (enum revert_scope)scope);
+    return json_equal(rejected, recorded(postgres, "rejected")) ? (enum revert_scope)scope
+                                                                : REVERT_NONE;
+}
+
+void fallback_apply(const struct postgres *postgres, const struct parameter_node *node,
+                    struct parameters *parameters)
+{
+    enum revert_scope scope = scope_in_use(postgres);
+    if (scope == REVERT_NONE)
+        return;
+    auto_json json_t *wanted = wanted_parameters(postgres);
+    const struct revert_input input = input_for(postgres, wanted);
+    auto_json json_t *values = revert_apply(&input, scope);
+    /* Built again so that a standby's minimum values and our fixed parameters still apply. */
+    struct settings settings = *postgres->parts.settings;
+    settings.parameters = settings.store_parameters = values;
+    settings.recovery_conf = NULL;
+    parameters_done(parameters);
+    parameters_build(&settings, postgres->parts.config, node, parameters, NULL);
+}
+
+void fallback_update_alarm(struct postgres *postgres)
+{
+    auto_text struct text names = text_new(NAMES_MAX);
+    json_t *rejected = recorded(postgres, "rejected");
+    if (scope_in_use(postgres) == REVERT_NONE) {
+        alarm_clear(&postgres->alarms, ALARM_CONFIG_REJECTED);
+        return;
+    }
+    for (void *at = json_object_iter(rejected); at != NULL;
+         at = json_object_iter_next(rejected, at))
+        text_addf(&names, "%s%s", names.len > 0 ? ", " : "", json_object_iter_key(at));
+    alarm_raise(&postgres->alarms, ALARM_CONFIG_REJECTED,
+                "PostgreSQL did not start with the current configuration: %s. Using fallback "
+                "values for %s; correct or revert the change",
+                input_for(postgres, NULL).reason, text_str(&names));
+}
+
+/* ---- failures ---- */
+
+/* False: nothing is left to revert, so the cause is elsewhere and the wanted parameters apply again. */
+static bool revert_more(struct postgres *postgres, const char *reason)
+{
+    auto_json json_t *wanted = wanted_parameters(postgres);
+    struct revert_input input = input_for(postgres, wanted);
+    input.reason = reason;
+    enum revert_scope scope = revert_next(&input, scope_in_use(postgres));
+    json_object_del(postgres->fallback.saved, "fallback");
+    if (scope != REVERT_NONE)
+        json_object_set_new(postgres->fallback.saved, "fallback",
+                            json_pack("{s:i,s:o,s:s}", "scope", (int)scope, "rejected",
+                                      revert_rejected(&input, scope), "reason", reason));
+    postgres->refused.n = 0; /* the other values may be valid */
+    postgres->checked = false;
+    fallback_update_alarm(postgres);
+    return scope_in_use(postgres) != REVERT_NONE;
+}
+
+/* Alarms are public, and a misquoted option in pg_hba.conf may be part of an LDAP or RADIUS secret. */
+static void hide_hba_option(char *reason)
+{
+    char *option = strstr(reason, "authentication option");
+    char *token = option != NULL ? strchr(option, ':') : NULL;
+    if (token == NULL)
+        return;
+    const char *context = strstr(option, "; CONTEXT: ");
+    if (context == NULL)
+        *token = '\0';
+    else if (context > token)
+        memmove(token, context, strlen(context) + 1);
+}
+
+static void handle_failure(void *arg)
+{
+    struct postgres *postgres = arg;
+    struct fallback *fallback = &postgres->fallback;
+    char buffer[GUARD_FAILURE_MAX];
+    const char *reason = guard_failure_text(guard_client_status(postgres->parts.guard), buffer);
+    auto_json json_t *attempt = take(fallback->attempt);
+    auto_json json_t *wanted = wanted_parameters(postgres);
+    hide_hba_option(buffer);
+    if (reason[0] == '\0')
+        reason = "see the server log";
+    fallback->failed = false;
+    source_disarm(fallback->patience);
+    alarm_raise(&postgres->alarms, ALARM_START_FAILED, "PostgreSQL failed to start: %s", reason);
+    postgres_changed(postgres);
+    /* Settings that changed meanwhile have not been tried. A restored backup has another cluster's. */
+    if (!json_equal(attempt, wanted) || postgres->look.found.dir.restoring)
+        return;
+    fallback->due = hba_start_failed(postgres, reason) || revert_more(postgres, reason);
+    if (!fallback->due)
+        hba_try_again(postgres);
+}
+
+void fallback_start_failed(struct postgres *postgres)
+{
+    postgres->fallback.failed = true;
+    source_arm_in(postgres->fallback.patience, FAILURE_TEXT_MS);
+}
+
+void fallback_guard_changed(struct postgres *postgres)
+{
+    /* The whole node was restarted, possibly with another image. */
+    if (postgres->fallback.inherited && !postgres->lives.running)
+        fallback_stopped(postgres);
+    postgres->fallback.inherited = false;
+    if (postgres->fallback.failed && guard_client_status(postgres->parts.guard)->failure[0] != '\0')
+        handle_failure(postgres);
+}
+
+bool fallback_after_recovery(struct postgres *postgres, const char *output)
+{
+    char reason[GUARD_FAILURE_MAX];
+    const char *fatal = strstr(output, "FATAL:");
+    if (fatal == NULL || strstr(output, "connection to server") != NULL ||
+        strstr(output, "terminating connection") != NULL)
+        return false;
+    snprintf(reason, sizeof(reason), "%.*s", (int)strcspn(fatal, "\n"), fatal);
+    text_make_printable(reason);
+    return postgres_refuse(postgres, output) || revert_more(postgres, reason);
+}
+
+void fallback_stopped(struct postgres *postgres)
+{
+    if (json_object_del(postgres->fallback.saved, "fallback") == 0)
+        postgres->checked = false;
+}
+
+/* ---- saving ---- */
+
+struct save_job {
+    struct postgres *postgres;
+    struct place place;
+    struct text json;
+    enum err_code code;
+    struct err err;
+};
+
+static void free_job(void *arg)
+{
+    struct save_job *job = arg;
+    text_done(&job->json);
+    free(job);
+}
+
+static void write_saved(void *arg)
+{
+    struct save_job *job = arg;
+    job->code = job->json.overflow ? err_set(&job->err, ERR_LIMIT, "it is too large")
+                                   : conf_saved_write(&job->place, text_str(&job->json), &job->err);
+}
+
+static void on_saved(void *arg)
+{
+    struct save_job *job = arg;
+    struct fallback *fallback = &job->postgres->fallback;
+    fallback->saving = source_free(fallback->saving);
+    if (job->code != ERR_OK) {
+        log_warn("could not save the last working configuration: %s; will retry", job->err.text);
+        json_decref(take(fallback->on_disk));
+        fallback->save_after = mono_add(loop_now(job->postgres->parts.loop), SAVE_RETRY_MS);
+    }
+    free_job(job);
+}
+
+/* Called only while the server runs, so its guard holds the lock on PGDATA (G3). */
+static void save(struct postgres *postgres)
+{
+    struct fallback *fallback = &postgres->fallback;
+    if (fallback->saving != NULL || json_equal(fallback->saved, fallback->on_disk) ||
+        !guard_client_status(postgres->parts.guard)->connected ||
+        mono_before(loop_now(postgres->parts.loop), fallback->save_after))
+        return;
+    struct save_job *job = mem_struct(struct save_job);
+    job->postgres = postgres;
+    job->place = postgres->place;
+    job->json = text_new(LIMIT_FILE);
+    json_write(&job->json, fallback->saved);
+    json_decref(fallback->on_disk);
+    fallback->on_disk = json_deep_copy(fallback->saved);
+    fallback->saving = loop_work(postgres->parts.loop, write_saved, on_saved, free_job, job);
+}
+
+/* ---- successful starts ---- */
+
+void fallback_starting(struct postgres *postgres)
+{
+    struct fallback *fallback = &postgres->fallback;
+    json_decref(fallback->attempt);
+    fallback->attempt = wanted_parameters(postgres);
+    fallback->substituted = scope_in_use(postgres) != REVERT_NONE;
+    fallback->reconciled = true;
+    fallback->due = false;
+}
+
+static void record_start(struct postgres *postgres)
+{
+    struct fallback *fallback = &postgres->fallback;
+    auto_json json_t *attempt = take(fallback->attempt);
+    json_decref(take(fallback->on_disk)); /* a clone or rewind replaces the copy in PGDATA */
+    if (!fallback->substituted) {
+        json_object_set(fallback->saved, "parameters", attempt);
+        json_object_set_new(fallback->saved, "started", json_true());
+        json_object_del(fallback->saved, "fallback");
+    }
+    fallback_update_alarm(postgres);
+}
+
+/* The server was started by a release that saved nothing. Its postgresql.conf may have values that
+ * still wait for a restart; the server reports the ones it runs with. */
+static void reconcile(struct postgres *postgres, const struct probe_state *probe)
+{
+    const struct revert_input input = input_for(postgres, NULL);
+    postgres->fallback.reconciled = true;
+    if (input.started || recorded(postgres, "scope") != NULL)
+        return;
+    for (size_t i = 0; i < probe->n_settings; i++) {
+        const struct probe_setting *setting = &probe->settings[i];
+        if (strlen(setting->value) < sizeof(setting->value) - 1)
+            json_object_set_new(input.good, setting->name, json_string(setting->value));
+    }
+}
+
+void fallback_probed(struct postgres *postgres)
+{
+    const struct probe_state *probe = probe_state(postgres->probe);
+    struct fallback *fallback = &postgres->fallback;
+    if (fallback->saved == NULL)
+        return;
+    if (probe->answered)
+        alarm_clear(&postgres->alarms, ALARM_START_FAILED);
+    if (probe->answered && fallback->attempt != NULL)
+        record_start(postgres);
+    if (probe->settings_round > 0 && !fallback->reconciled)
+        reconcile(postgres, probe);
+    save(postgres);
+}
+
+void fallback_loaded(struct postgres *postgres, json_t *saved)
+{
+    if (postgres->fallback.saved != NULL || saved == NULL)
+        return;
+    postgres->fallback.saved = json_incref(saved);
+    postgres->fallback.inherited = true;
+    fallback_update_alarm(postgres);
+}
+
+void fallback_begin(struct postgres *postgres)
+{
+    postgres->fallback.patience = loop_timer(postgres->parts.loop, handle_failure, postgres);
+}
+
+void fallback_end(struct postgres *postgres)
+{
+    struct fallback *fallback = &postgres->fallback;
+    source_free(fallback->patience);
+    source_free(fallback->saving);
+    json_decref(fallback->saved);
+    json_decref(fallback->on_disk);
+    json_decref(fallback->attempt);
+}

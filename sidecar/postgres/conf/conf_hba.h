@@ -1,0 +1,29 @@
+#pragma once
+/* Has the server validate pg_hba.conf and pg_ident.conf after each change, and restores the last
+ * valid pair if it finds an error: a reload ignores an invalid file, but a start does not. The check
+ * uses a new connection, so it also detects rules that lock us out. Raises hba-rejected. */
+#include "sidecar/postgres/conf/conf.h"
+#include "sidecar/postgres/probe/session.h"
+
+struct postgres;
+
+struct hba_check {
+    struct session *session;
+    bool verified;  /* the files on disk have been checked */
+    bool rejected;  /* the saved files are written instead of the wanted ones */
+    bool suspected; /* rejected after a start that failed for an unknown reason */
+    bool untried;   /* the settings have changed since the files were written */
+    struct mono not_before;
+};
+
+void hba_begin(struct postgres *postgres);
+void hba_end(struct postgres *postgres);
+/* Puts the saved contents into `files` where they apply. */
+void hba_apply(const struct postgres *postgres, struct conf_files *files);
+/* `files` are about to be written. */
+void hba_writing(struct postgres *postgres, const struct conf_files *files);
+/* Use and check the wanted files again. */
+void hba_try_again(struct postgres *postgres);
+/* True: the next start uses the saved files. */
+bool hba_start_failed(struct postgres *postgres, const char *reason);
+void hba_probed(struct postgres *postgres);

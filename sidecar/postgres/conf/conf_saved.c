@@ -1,0 +1,107 @@
+#include "sidecar/postgres/conf/conf_saved.h"
+
+#include <string.h>
+
+#include "base/clean.h"
+#include "sidecar/postgres/conf/conf.h"
+#include "sidecar/postgres/datadir/files.h"
+
+static json_t *read_copy(const char *directory)
+{
+    char path[LIMIT_PATH];
+    auto_text struct text text = text_new(LIMIT_FILE);
+    auto_json json_t *saved = NULL;
+    if (file_read(path_join(path, directory, CONF_SAVED_FILE), &text, NULL) != ERR_OK ||
+        json_parse(text_str(&text), text.len, path, &saved, NULL) != ERR_OK)
+        return NULL;
+    return json_is_object(saved) ? json_incref(saved) : NULL;
+}
+
+/* The inverse of conf_add_setting(). */
+static void parse_setting(const char *line, json_t *parameters)
+{
+    size_t len = strcspn(line, " #\n");
+    auto_text struct text value = text_new(LIMIT_FILE);
+    if (!text_starts_with(line + len, " = '"))
+        return;
+    for (const char *at = line + len + 4; *at != '\0' && at[1] != '\0'; at++) {
+        if (*at == '\'' && at[1] != '\'')
+            break;
+        bool escaped = *at == '\'' || *at == '\\';
+        at += escaped;
+        text_add_bytes(&value, escaped && *at == 'n' ? "\n" : at, 1);
+    }
+    json_object_setn_new(parameters, line, len, json_string(text_str(&value)));
+}
+
+/* conf_render() adds the default path itself, and takes any value here for the user's own file. */
+static void drop_default_path(const struct place *place, json_t *parameters, const char *name,
+                              const char *file)
+{
+    char path[LIMIT_PATH];
+    if (text_equal(json_string_value(json_object_get(parameters, name)),
+                   path_join(path, place->conf_dir, file)))
+        json_object_del(parameters, name);
+}
+
+static void add_parameters(const struct place *place, json_t *saved)
+{
+    char path[LIMIT_PATH];
+    auto_text struct text text = text_new(LIMIT_FILE);
+    if (file_read(path_join(path, place->conf_dir, "postgresql.conf"), &text, NULL) != ERR_OK ||
+        !text_starts_with(text_str(&text), CONF_MARK))
+        return;
+    json_t *parameters = json_object();
+    for (const char *at = strchr(text_str(&text), '\n'); at != NULL; at = strchr(at + 1, '\n'))
+        parse_setting(at + 1, parameters);
+    json_object_del(parameters, "primary_conninfo"); /* may contain sslpassword */
+    drop_default_path(place, parameters, "hba_file", "pg_hba.conf");
+    drop_default_path(place, parameters, "ident_file", "pg_ident.conf");
+    json_object_set_new(saved, "parameters", parameters);
+}
+
+static json_t *read_authentication(const struct place *place, bool managed_too)
+{
+    static const char *const names[] = { "pg_hba.conf", "pg_ident.conf" };
+    json_t *files = json_object();
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        char path[LIMIT_PATH];
+        auto_text struct text text = text_new(LIMIT_FILE);
+        if (file_read(path_join(path, place->conf_dir, names[i]), &text, NULL) == ERR_OK &&
+            (managed_too || !text_starts_with(text_str(&text), CONF_MARK)))
+            json_object_set_new(files, names[i], json_string(text_str(&text)));
+    }
+    return files;
+}
+
+json_t *conf_saved_unmanaged(const struct place *place)
+{
+    return read_authentication(place, false);
+}
+
+json_t *conf_saved_read(const struct place *place)
+{
+    json_t *saved = read_copy(place->state_dir);
+    if (saved == NULL) {
+        saved = read_copy(place->data); /* possibly another member's */
+        json_object_del(saved, "started");
+        json_object_del(saved, "fallback");
+    }
+    if (saved == NULL) {
+        saved = read_authentication(place, true);
+        add_parameters(place, saved);
+    }
+    json_object_update_new(saved, conf_saved_unmanaged(place));
+    return saved;
+}
+
+enum err_code conf_saved_write(const struct place *place, const char *json, struct err *err)
+{
+    char path[LIMIT_PATH];
+    size_t len = strlen(json);
+    enum err_code code =
+        file_replace(path_join(path, place->state_dir, CONF_SAVED_FILE), json, len, 0600, err);
+    if (code != ERR_OK)
+        return code;
+    return file_replace(path_join(path, place->data, CONF_SAVED_FILE), json, len, 0600, err);
+}

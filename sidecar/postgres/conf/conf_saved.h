@@ -1,0 +1,21 @@
+#pragma once
+/* The last configuration that worked, on disk. All functions block (thread pool only).
+ *
+ *   parameters        name to value
+ *   started           this member's server has started with `parameters`
+ *   pg_hba.conf, pg_ident.conf   the last contents known to be valid
+ *   hba_unverified    other contents have been written since
+ *   fallback          {scope, rejected, reason} while the server runs on `parameters` instead
+ *
+ * The member's own copy is in the state directory. A second one in PGDATA reaches new members with
+ * their base backup. */
+#include "sidecar/postgres/datadir/place.h"
+#include "json/json.h"
+
+#define CONF_SAVED_FILE "pgvigil.last-good.json"
+
+/* New object. Without a readable copy it is made from the configuration files as they are. */
+json_t *conf_saved_read(const struct place *place);
+enum err_code conf_saved_write(const struct place *place, const char *json, struct err *err);
+/* New object with pg_hba.conf and pg_ident.conf, each only if pgvigil did not write it. */
+json_t *conf_saved_unmanaged(const struct place *place);

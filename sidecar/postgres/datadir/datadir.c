@@ -1,0 +1,162 @@
+#include "sidecar/postgres/datadir/datadir.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/clean.h"
+#include "base/text.h"
+#include "settings/settings.h"
+#include "sidecar/postgres/datadir/files.h"
+#include "sidecar/postgres/datadir/fresh.h"
+#include "sidecar/postgres/storage/spool.h"
+
+static bool exists_in(const char *directory, const char *name)
+{
+    char path[LIMIT_PATH];
+    return file_exists(path_join(path, directory, name));
+}
+
+static enum data_dir broken(struct datadir *dir, const char *what, const char *path)
+{
+    snprintf(dir->trouble, sizeof(dir->trouble), "%.200s %s", path, what);
+    return DATA_DIR_BROKEN;
+}
+
+static enum data_dir classify(const struct place *place, struct datadir *dir)
+{
+    bool empty = true;
+    struct err err = { .code = ERR_OK };
+    struct stat st;
+
+    const char *fixed = settings_why_fixed(place->data);
+    if (fixed != NULL)
+        return broken(dir, fixed, place->data);
+    if (stat(place->data, &st) != 0 && errno != ENOENT)
+        return broken(dir, "is not accessible; check its owner and permissions", place->data);
+    if (dir_is_empty(place->data, &empty, &err) != ERR_OK) {
+        snprintf(dir->trouble, sizeof(dir->trouble), "%s", err.text);
+        return DATA_DIR_BROKEN;
+    }
+    if (empty)
+        return fresh_is_complete(place, "initdb") ? DATA_DIR_FRESH : DATA_DIR_EMPTY;
+    if (!exists_in(place->data, "PG_VERSION") || !exists_in(place->data, "global/pg_control"))
+        return broken(dir,
+                      "is not empty and is not a PostgreSQL data directory; move its contents "
+                      "elsewhere",
+                      place->data);
+    if (access(place->data, R_OK | W_OK | X_OK) != 0)
+        return broken(dir, "is not writable; check its owner, permissions and mount options",
+                      place->data);
+    return DATA_DIR_VALID;
+}
+
+void datadir_look(const struct place *place, struct datadir *ret)
+{
+    struct datadir dir = { .dir = DATA_DIR_UNKNOWN };
+    dir.dir = classify(place, &dir);
+    if (dir.dir == DATA_DIR_VALID) {
+        dir.standby_signal = exists_in(place->data, "standby.signal");
+        dir.restoring =
+            exists_in(place->data, "recovery.signal") && file_exists(place->post_bootstrap);
+        dir.backup_label = exists_in(place->data, "backup_label");
+        dir.rewinding = file_exists(place->rewinding);
+        spool_newest_complete(place, dir.newest_segment);
+        conf_state_read(place, &dir.conf);
+    }
+    *ret = dir;
+}
+
+/* The number alone may be any process's by now; a postmaster works in its PGDATA. */
+enum err_code datadir_check_unused(const struct place *place, struct err *err)
+{
+    char path[LIMIT_PATH];
+    struct stat data;
+    struct stat works_in;
+    auto_text struct text pid_file = text_new(LIMIT_FILE);
+    if (file_read(path_join(path, place->data, "postmaster.pid"), &pid_file, NULL) != ERR_OK)
+        return ERR_OK;
+    long pid = labs(strtol(text_str(&pid_file), NULL, 10)); /* negative: without a postmaster */
+    (void)snprintf(path, sizeof(path), "/proc/%ld/cwd", pid);
+    if (stat(place->data, &data) != 0 || stat(path, &works_in) != 0 ||
+        data.st_dev != works_in.st_dev || data.st_ino != works_in.st_ino)
+        return ERR_OK;
+    return err_set(err, ERR_CONFLICT,
+                   "process %ld is using %s but was not started by pgvigil; stop it (a "
+                   "paused Patroni leaves PostgreSQL running)",
+                   pid, place->data);
+}
+
+char *datadir_config(const struct place *place)
+{
+    char path[LIMIT_PATH];
+    struct text text = text_new(LIMIT_FILE);
+    if (file_read(path_join(path, place->data, DATADIR_DYNAMIC), &text, NULL) == ERR_OK)
+        return text_take(&text);
+    text_done(&text);
+    return NULL;
+}
+
+enum err_code datadir_history(const struct place *place, uint32_t tli, struct timeline *ret,
+                              struct err *err)
+{
+    char name[64];
+    char path[LIMIT_PATH];
+    auto_text struct text text = text_new(LIMIT_FILE);
+    if (tli == 1)
+        return timeline_parse(1, "", ret, err);
+    snprintf(name, sizeof(name), "pg_wal/%08X.history", tli);
+    enum err_code code = file_read(path_join(path, place->data, name), &text, err);
+    return code == ERR_OK ? timeline_parse(tli, text_str(&text), ret, err) : code;
+}
+
+/* Of two timelines that share a segment the later one's file holds all of it. */
+static uint32_t timeline_of(const struct timeline *timeline, lsn_t segment_end)
+{
+    for (size_t i = 0; i < timeline->n; i++)
+        if (timeline->entries[i].switch_at >= segment_end)
+            return timeline->entries[i].tli;
+    return timeline->tli;
+}
+
+/* The name alone does not tell: PostgreSQL renames old files to those that it will need, and pg_rewind copies
+ * them. Their first page still says of which position it is. */
+static bool begins_at(const char *path, lsn_t position)
+{
+    struct {
+        uint16_t magic;
+        uint16_t info;
+        uint32_t timeline;
+        lsn_t position;
+    } page;
+    auto_close int fd = open(path, O_RDONLY | O_CLOEXEC);
+    return fd >= 0 && read(fd, &page, sizeof(page)) == (ssize_t)sizeof(page) &&
+           page.position == position;
+}
+
+static bool has_segment(const struct place *place, const struct timeline *timeline, uint64_t number,
+                        uint64_t size)
+{
+    char name[64];
+    char path[LIMIT_PATH];
+    uint64_t per_id = (UINT64_C(1) << 32) / size;
+    snprintf(name, sizeof(name), "pg_wal/%08X%08X%08X", timeline_of(timeline, (number + 1) * size),
+             (uint32_t)(number / per_id), (uint32_t)(number % per_id));
+    return begins_at(path_join(path, place->data, name), number * size);
+}
+
+enum err_code datadir_wal_end(const struct place *place, const struct controldata *control,
+                              lsn_t *ret_end, struct err *err)
+{
+    struct timeline timeline;
+    enum err_code code = datadir_history(place, controldata_timeline(control), &timeline, err);
+    uint64_t number = control->redo / control->segment_size;
+    while (code == ERR_OK && has_segment(place, &timeline, number, control->segment_size))
+        number++;
+    *ret_end = number * control->segment_size;
+    return code;
+}

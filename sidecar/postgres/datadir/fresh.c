@@ -1,0 +1,270 @@
+#include "sidecar/postgres/datadir/fresh.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "sidecar/postgres/datadir/files.h"
+
+enum { PRIVATE_FILE = 0600, PRIVATE_DIR = 0700 };
+
+static const char mark_text[] = "This directory was made by pgvigil and is deleted by it.\n";
+
+/* Ours, or nothing of anybody's. */
+static enum err_code check_owner(const struct place *place, struct err *err)
+{
+    bool empty = true;
+    if (file_exists(place->fresh_mark))
+        return ERR_OK;
+    enum err_code code = dir_is_empty(place->fresh, &empty, err);
+    if (code == ERR_OK && !empty)
+        return err_set(err, ERR_REFUSED, "%s was not created by pgvigil; move it elsewhere",
+                       place->fresh);
+    return code;
+}
+
+/* ---- what lies elsewhere ---- */
+
+static enum err_code remove_entries(const char *directory, const char *prefix, struct err *err)
+{
+    char path[LIMIT_PATH];
+    enum err_code code = ERR_OK;
+    DIR *dir = opendir(directory);
+    if (dir == NULL)
+        return errno == ENOENT ? ERR_OK : err_errno(err, errno, "cannot open %s", directory);
+    for (const struct dirent *entry = readdir(dir); entry != NULL && code == ERR_OK;
+         entry = readdir(dir))
+        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
+            text_starts_with(entry->d_name, prefix))
+            code = dir_remove(path_join(path, directory, entry->d_name), err);
+    closedir(dir);
+    return code;
+}
+
+/* Another major version may have its data in the same place: only PG_<ours>_… goes. */
+static enum err_code remove_tablespaces(const char *data, struct err *err)
+{
+    char path[LIMIT_PATH];
+    char links[LIMIT_PATH];
+    char prefix[32];
+    enum err_code code = ERR_OK;
+    auto_text struct text version = text_new(16);
+    DIR *dir = opendir(path_join(links, data, "pg_tblspc"));
+    if (dir == NULL)
+        return ERR_OK;
+    if (file_read(path_join(path, data, "PG_VERSION"), &version, NULL) == ERR_OK) {
+        (void)snprintf(prefix, sizeof(prefix), "PG_%.*s_", (int)strcspn(text_str(&version), "\n"),
+                       text_str(&version));
+        for (const struct dirent *entry = readdir(dir); entry != NULL && code == ERR_OK;
+             entry = readdir(dir))
+            if (entry->d_name[0] != '.')
+                code = remove_entries(path_join(path, links, entry->d_name), prefix, err);
+    }
+    closedir(dir);
+    return code;
+}
+
+static enum err_code remove_linked_wal(const char *data, struct err *err)
+{
+    char wal[LIMIT_PATH];
+    struct stat st;
+    bool linked = lstat(path_join(wal, data, "pg_wal"), &st) == 0 && S_ISLNK(st.st_mode);
+    return linked ? remove_entries(wal, "", err) : ERR_OK;
+}
+
+/* Initdb and pg_basebackup want the places that it has elsewhere empty. */
+static enum err_code remove_with_links(const char *data, struct err *err)
+{
+    enum err_code code = remove_tablespaces(data, err);
+    if (code == ERR_OK)
+        code = remove_linked_wal(data, err);
+    return code == ERR_OK ? dir_remove(data, err) : code;
+}
+
+static void tell_link(const char *directory, const char *name)
+{
+    char link[LIMIT_PATH];
+    char target[LIMIT_PATH];
+    bool empty = true;
+    ssize_t len = readlink(path_join(link, directory, name), target, sizeof(target));
+    if (len > 0 && dir_is_empty(link, &empty, NULL) == ERR_OK && !empty)
+        log_warn("%s pointed to %.*s, which was kept because it may belong to a backup or "
+                 "another server; remove the files of the failed copy from it manually",
+                 link, (int)len, target);
+}
+
+/* A plain copy of a backup has links to the backup's own tablespaces. */
+static enum err_code remove_without_links(const char *data, struct err *err)
+{
+    char links[LIMIT_PATH];
+    DIR *dir = opendir(path_join(links, data, "pg_tblspc"));
+    tell_link(data, "pg_wal");
+    if (dir != NULL) {
+        for (const struct dirent *entry = readdir(dir); entry != NULL; entry = readdir(dir))
+            tell_link(links, entry->d_name);
+        closedir(dir);
+    }
+    return dir_remove(data, err);
+}
+
+/* ---- <data>.new ---- */
+
+/* There while <data>.new/data is the work of initdb or pg_basebackup. In it: the tablespaces that
+ * pg_basebackup fills, which it does before it links to them. */
+static const char *own_path(char *buffer, const struct place *place)
+{
+    return path_join(buffer, place->fresh, "own");
+}
+
+/* "/space/PG_17_": what begins with PG_17_ in /space. */
+static const char *split_folder(const char *line, size_t len, char ret_directory[LIMIT_PATH])
+{
+    (void)snprintf(ret_directory, LIMIT_PATH, "%.*s", (int)len, line);
+    char *slash = strrchr(ret_directory, '/');
+    if (slash == NULL || slash == ret_directory || !text_starts_with(slash, "/PG_") ||
+        len >= LIMIT_PATH)
+        return NULL;
+    *slash = '\0';
+    return slash + 1;
+}
+
+static enum err_code remove_expected(const char *own, struct err *err)
+{
+    char directory[LIMIT_PATH];
+    auto_text struct text folders = text_new(LIMIT_FILE);
+    enum err_code code = file_read(own, &folders, err);
+    for (const char *line = text_str(&folders); *line != '\0' && code == ERR_OK;) {
+        size_t len = strcspn(line, "\n");
+        const char *prefix = split_folder(line, len, directory);
+        if (prefix != NULL)
+            code = remove_entries(directory, prefix, err);
+        line += len + (line[len] == '\n');
+    }
+    return code;
+}
+
+static enum err_code remove_fresh_data(const struct place *place, struct err *err)
+{
+    char own[LIMIT_PATH];
+    if (!file_exists(own_path(own, place)))
+        return remove_without_links(place->fresh_data, err);
+    enum err_code code = remove_expected(own, err);
+    if (code == ERR_OK)
+        code = remove_linked_wal(place->fresh_data, err);
+    if (code == ERR_OK)
+        code = remove_without_links(place->fresh_data, err);
+    return code == ERR_OK ? file_remove(own, err) : code;
+}
+
+enum err_code fresh_expect(const struct place *place, const char *folders, struct err *err)
+{
+    char path[LIMIT_PATH];
+    auto_text struct text empty_ones = text_new(LIMIT_FILE);
+    for (const char *line = folders; *line != '\0';) {
+        bool empty = false;
+        size_t len = strcspn(line, "\n");
+        if (split_folder(line, len, path) != NULL && dir_is_empty(path, &empty, NULL) == ERR_OK &&
+            empty)
+            text_addf(&empty_ones, "%.*s\n", (int)len, line);
+        line += len + (line[len] == '\n');
+    }
+    return file_replace(own_path(path, place), text_str(&empty_ones), empty_ones.len, PRIVATE_FILE,
+                        err);
+}
+
+enum err_code fresh_begin(const struct place *place, bool own, struct err *err)
+{
+    char path[LIMIT_PATH];
+    enum err_code code = remove_fresh_data(place, err);
+    return code == ERR_OK && own ? file_replace(own_path(path, place), "", 0, PRIVATE_FILE, err)
+                                 : code;
+}
+
+enum err_code fresh_remove(const struct place *place, struct err *err)
+{
+    char removed[LIMIT_PATH];
+    enum err_code code = check_owner(place, err);
+    if (code == ERR_OK)
+        code = file_remove(place->fresh_done, err);
+    if (code == ERR_OK)
+        code = remove_fresh_data(place, err);
+    if (code == ERR_OK)
+        code = remove_with_links(path_join(removed, place->fresh, "removed"), err);
+    /* The mark goes last. */
+    return code == ERR_OK ? dir_remove(place->fresh, err) : code;
+}
+
+static enum err_code make_marked(const struct place *place, struct err *err)
+{
+    enum err_code code = dir_make(place->fresh, PRIVATE_DIR, err);
+    return code == ERR_OK
+               ? file_replace(place->fresh_mark, mark_text, strlen(mark_text), PRIVATE_FILE, err)
+               : code;
+}
+
+enum err_code fresh_prepare(const struct place *place, struct err *err)
+{
+    enum err_code code = fresh_remove(place, err);
+    return code == ERR_OK ? make_marked(place, err) : code;
+}
+
+enum err_code fresh_complete(const struct place *place, const char *kind, struct err *err)
+{
+    enum err_code code = dir_fsync(place->fresh_data, err);
+    return code == ERR_OK ? file_replace(place->fresh_done, kind, strlen(kind), PRIVATE_FILE, err)
+                          : code;
+}
+
+bool fresh_is_complete(const struct place *place, const char *kind)
+{
+    struct text word = text_new(64);
+    char version[LIMIT_PATH];
+    bool complete = file_exists(place->fresh_mark) &&
+                    file_exists(path_join(version, place->fresh_data, "PG_VERSION")) &&
+                    file_read(place->fresh_done, &word, NULL) == ERR_OK &&
+                    strcmp(text_str(&word), kind) == 0;
+    text_done(&word);
+    return complete;
+}
+
+enum err_code fresh_adopt(const struct place *place, struct err *err)
+{
+    char own[LIMIT_PATH];
+    bool empty = true;
+    enum err_code code = dir_is_empty(place->data, &empty, err);
+    if (code != ERR_OK)
+        return code;
+    if (!empty && file_exists(place->fresh_data))
+        return err_set(err, ERR_REFUSED, "%s is not empty", place->data);
+    if (empty && !fresh_is_complete(place, "initdb") && !fresh_is_complete(place, "clone"))
+        return err_set(err, ERR_NOT_FOUND, "there is no complete data directory in %s",
+                       place->fresh);
+    if (empty) {
+        if (rmdir(place->data) != 0 && errno != ENOENT)
+            return err_errno(err, errno, "cannot replace %s", place->data);
+        /* First: with the rename, the tablespaces in it are in use. */
+        code = file_remove(own_path(own, place), err);
+        if (code == ERR_OK)
+            code = dir_rename(place->fresh_data, place->data, err);
+    }
+    return code == ERR_OK ? fresh_remove(place, err) : code;
+}
+
+enum err_code fresh_remove_data(const struct place *place, struct err *err)
+{
+    char removed[LIMIT_PATH];
+    if (!file_exists(place->data))
+        return fresh_remove(place, err);
+    enum err_code code = fresh_prepare(place, err);
+    if (code == ERR_OK)
+        code = dir_rename(place->data, path_join(removed, place->fresh, "removed"), err);
+    if (code == ERR_OK)
+        code = file_remove(place->rewinding, err);
+    return code == ERR_OK ? fresh_remove(place, err) : code;
+}

@@ -1,0 +1,316 @@
+#include "sidecar/postgres/slots/slots.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cluster/member.h"
+#include "sidecar/postgres/datadir/files.h"
+
+/* A member, by its slot's name. */
+struct owner {
+    char name[LIMIT_NAME];
+    bool made;            /* its slot was made here, or the member streams from it */
+    bool there;           /* the member is, now, */
+    bool seen;            /* … was since this process began, */
+    struct mono known_at; /* last at; not seen: its slot was found in our file then */
+    bool gone;            /* for good, a person says */
+};
+
+struct slots_job {
+    struct slots *slots;
+    char path[LIMIT_PATH];
+    struct text content;
+    enum err_code code;
+    struct err err;
+};
+
+struct slots {
+    struct loop *loop;
+    char *path;
+    bool read;
+    size_t n;
+    struct owner owners[LIMIT_SLOTS];
+    struct source *work;
+    slots_done_fn *done;
+    void *arg;
+};
+
+/* ---- members ---- */
+
+static struct owner *find(struct slots *slots, const char *name)
+{
+    for (size_t i = 0; i < slots->n; i++)
+        if (strcmp(slots->owners[i].name, name) == 0)
+            return &slots->owners[i];
+    return NULL;
+}
+
+/* The owner of that name, made if need be; NULL: one too many. */
+static struct owner *owner_named(struct slots *slots, const char *name, struct mono now)
+{
+    struct owner *owner = find(slots, name);
+    if (owner != NULL || slots->n == LIMIT_SLOTS)
+        return owner;
+    owner = &slots->owners[slots->n++];
+    *owner = (struct owner){ .known_at = now };
+    text_copy(owner->name, sizeof(owner->name), name);
+    return owner;
+}
+
+static bool is_expected(const struct owner *owner, struct mono now, int64_t ttl_s)
+{
+    return !owner->gone && mono_diff(now, owner->known_at) <= ttl_s * 1000;
+}
+
+static void see(struct slots *slots, const char *member, struct mono now)
+{
+    char name[LIMIT_NAME];
+    member_slot_name(member, name);
+    struct owner *owner = owner_named(slots, name, now);
+    if (owner == NULL)
+        return;
+    owner->known_at = now;
+    owner->there = owner->seen = true;
+    owner->gone = false;
+}
+
+/* After a power cut a successor may never have seen the key of who led until then; /sync still names it.
+ * (With a slash: a /sync that cannot be read.) */
+static bool led_before(const struct view *view)
+{
+    const char *leader = view->store.sync.leader;
+    return sync_in_force(&view->store.sync) && strcmp(leader, view->self) != 0 &&
+           strchr(leader, '/') == NULL;
+}
+
+/* Who is away in pause is away on purpose: its time stands still (patroni-compat 1.9). */
+static void begin_look(struct slots *slots, const struct view *view, int64_t ttl_s)
+{
+    for (size_t i = 0; i < slots->n; i++) {
+        struct owner *owner = &slots->owners[i];
+        owner->there = false;
+        if (view->policy.pause && is_expected(owner, view->now, ttl_s))
+            owner->known_at = view->now;
+    }
+}
+
+void slots_see_members(struct slots *slots, const struct view *view, int64_t ttl_s)
+{
+    const struct store_view *store = &view->store;
+    begin_look(slots, view, ttl_s);
+    for (size_t i = 0; i < store->n_peers; i++)
+        if (store->peers[i].has_key)
+            see(slots, store->peers[i].member.name, view->now);
+    if (led_before(view))
+        see(slots, store->sync.leader, view->now);
+    for (size_t i = slots->n; i-- > 0;)
+        if (!slots->owners[i].made && !is_expected(&slots->owners[i], view->now, ttl_s))
+            slots->owners[i] = slots->owners[--slots->n];
+}
+
+/* ---- the file ---- */
+
+static void remember(struct slots *slots, const char *name)
+{
+    struct owner *owner = name[0] != '\0' ? owner_named(slots, name, loop_now(slots->loop)) : NULL;
+    if (owner != NULL)
+        owner->made = true;
+}
+
+static void read_file(void *arg)
+{
+    struct slots_job *job = arg;
+    job->code = file_read(job->path, &job->content, &job->err);
+}
+
+static void free_job(void *arg)
+{
+    struct slots_job *job = arg;
+    text_done(&job->content);
+    free(job);
+}
+
+static void on_read(void *arg)
+{
+    struct slots_job *job = arg;
+    struct slots *slots = job->slots;
+    char name[LIMIT_NAME];
+    slots->work = source_free(slots->work);
+    for (const char *line = text_str(&job->content); *line != '\0';) {
+        size_t len = strcspn(line, "\n");
+        if (len < sizeof(name)) {
+            memcpy(name, line, len);
+            name[len] = '\0';
+            remember(slots, name);
+        }
+        line += len + (line[len] == '\n');
+    }
+    if (job->code != ERR_OK && job->code != ERR_NOT_FOUND)
+        log_debug("slots: %s", job->err.text);
+    slots->read = true;
+    free_job(job);
+}
+
+static void write_file(void *arg)
+{
+    struct slots_job *job = arg;
+    job->code = file_replace(job->path, text_str(&job->content), job->content.len, 0600, &job->err);
+}
+
+static void on_written(void *arg)
+{
+    struct slots_job *job = arg;
+    struct slots *slots = job->slots;
+    slots_done_fn *done = slots->done;
+    slots->work = source_free(slots->work);
+    slots->done = NULL;
+    if (done != NULL)
+        done(slots->arg, job->code, &job->err);
+    free_job(job);
+}
+
+static struct slots_job *new_job(struct slots *slots)
+{
+    struct slots_job *job = mem_struct(struct slots_job);
+    job->slots = slots;
+    job->content = text_new(LIMIT_FILE);
+    text_copy(job->path, sizeof(job->path), slots->path);
+    return job;
+}
+
+struct slots *slots_new(struct loop *loop, const char *path)
+{
+    struct slots *slots = mem_struct(struct slots);
+    slots->loop = loop;
+    slots->path = mem_strdup(path);
+    slots->work = loop_work(loop, read_file, on_read, free_job, new_job(slots));
+    return slots;
+}
+
+struct slots *slots_free(struct slots *slots)
+{
+    if (slots == NULL)
+        return NULL;
+    source_free(slots->work);
+    free(slots->path);
+    free(slots);
+    return NULL;
+}
+
+void slots_cancel(struct slots *slots)
+{
+    slots->done = NULL;
+}
+
+void slots_remember(struct slots *slots, const struct slot_plan *plan, slots_done_fn *done,
+                    void *arg)
+{
+    for (size_t i = 0; i < plan->n_create; i++)
+        remember(slots, plan->create[i]);
+    struct slots_job *job = new_job(slots);
+    for (size_t i = 0; i < slots->n; i++)
+        if (slots->owners[i].made)
+            text_addf(&job->content, "%s\n", slots->owners[i].name);
+    source_free(slots->work);
+    slots->done = done;
+    slots->arg = arg;
+    slots->work = loop_work(slots->loop, write_file, on_written, free_job, job);
+}
+
+bool slots_is_members(struct slots *slots, const char *name)
+{
+    const struct owner *owner = find(slots, name);
+    return owner != NULL && owner->made;
+}
+
+void slots_forget(struct slots *slots, const char *name)
+{
+    struct owner *owner = find(slots, name);
+    if (owner != NULL)
+        owner->made = false;
+}
+
+bool slots_drop_soon(struct slots *slots, const char *name)
+{
+    struct owner *owner = find(slots, name);
+    if (owner != NULL)
+        owner->gone = true;
+    return owner != NULL && owner->made;
+}
+
+/* ---- what to do ---- */
+
+const struct pg_slot_fact *slots_find(const struct pg_facts *facts, const char *name)
+{
+    for (size_t i = 0; i < facts->n_slots; i++)
+        if (strcmp(facts->slots[i].name, name) == 0)
+            return &facts->slots[i];
+    return NULL;
+}
+
+void slots_adopt(struct slots *slots, const struct pg_facts *facts)
+{
+    for (size_t i = 0; i < slots->n; i++) {
+        const struct pg_slot_fact *slot = slots_find(facts, slots->owners[i].name);
+        if (slots->owners[i].there && slot != NULL && slot->physical && slot->active)
+            slots->owners[i].made = true;
+    }
+}
+
+static void add_create(struct slot_plan *plan, const char *name)
+{
+    if (plan->n_create < LIMIT_MEMBERS)
+        text_copy(plan->create[plan->n_create++], LIMIT_NAME, name);
+}
+
+static void add_drop(struct slot_plan *plan, const struct pg_slot_fact *slot)
+{
+    if (!slot->active && plan->n_drop < LIMIT_MEMBERS)
+        text_copy(plan->drop[plan->n_drop++], LIMIT_NAME, slot->name);
+}
+
+static void add_drop_of_member(struct slot_plan *plan, const struct pg_slot_fact *slot)
+{
+    if (slot != NULL && slot->physical)
+        add_drop(plan, slot);
+}
+
+/* A lost slot keeps no WAL and nobody can stream with it: it goes, and the next round makes it anew. Not while
+ * its member is away: what that one needs is gone, and a new slot would fill the disk once more. */
+void slots_plan(const struct slots *slots, struct mono now, const struct pg_facts *facts,
+                int64_t ttl_s, struct slot_plan *ret_plan)
+{
+    struct slot_plan plan = { .n_create = 0 };
+    for (size_t i = 0; slots->read && i < slots->n; i++) {
+        const struct owner *owner = &slots->owners[i];
+        const struct pg_slot_fact *slot = slots_find(facts, owner->name);
+        bool expected = is_expected(owner, now, ttl_s);
+        if (slot == NULL && expected && owner->seen)
+            add_create(&plan, owner->name);
+        else if (slot != NULL && owner->made && (!expected || (slot->lost && owner->there)))
+            add_drop_of_member(&plan, slot);
+    }
+    *ret_plan = plan;
+}
+
+/* Before it streams from a new primary it may become primary again, and then nobody else has these slots. */
+static void add_stale(const struct pg_facts *facts, struct slot_plan *plan)
+{
+    for (size_t i = 0; facts->streaming && i < facts->n_slots; i++)
+        if (facts->slots[i].stale)
+            add_drop(plan, &facts->slots[i]);
+}
+
+void slots_plan_standby(const struct slots *slots, const struct pg_facts *facts,
+                        struct slot_plan *ret_plan)
+{
+    struct slot_plan plan = { .n_create = 0 };
+    for (size_t i = 0; i < slots->n; i++)
+        if (slots->owners[i].made || slots->owners[i].there)
+            add_drop_of_member(&plan, slots_find(facts, slots->owners[i].name));
+    add_stale(facts, &plan);
+    *ret_plan = plan;
+}

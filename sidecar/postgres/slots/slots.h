@@ -1,0 +1,63 @@
+#pragma once
+/* Which physical slots members should have on this primary (patroni-compat 1.9), and which of those
+ * that are there are ours to drop: slots that this node made for a member, kept by name in a file beside
+ * PGDATA, and those that another manager has made for one. A person's slot is never touched, but for a
+ * stale one that the server's slot synchronisation is to replace. */
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "base/err.h"
+#include "base/instant.h"
+#include "base/limits.h"
+#include "loop/loop.h"
+#include "sidecar/core/view.h"
+#include "sidecar/postgres/probe/facts.h"
+
+struct slots;
+
+struct slot_plan {
+    size_t n_create;
+    char create[LIMIT_MEMBERS][LIMIT_NAME];
+    size_t n_drop;
+    char drop[LIMIT_MEMBERS][LIMIT_NAME];
+};
+
+/* `path` (the file) is copied; it is read at once, in the thread pool. */
+struct slots *slots_new(struct loop *loop, const char *path);
+struct slots *slots_free(struct slots *slots);
+
+/* Who is there, noted in every cycle of every node: a standby that becomes primary makes a slot also for
+ * who was there until then, first of all the lost primary, which comes back for the WAL since the fork.
+ * `ttl_s` is member_slots_ttl; it does not run in pause. */
+void slots_see_members(struct slots *slots, const struct view *view, int64_t ttl_s);
+
+/* A slot that a member streams from is a member's, whoever has made it: Patroni, before the cluster moved. */
+void slots_adopt(struct slots *slots, const struct pg_facts *facts);
+
+/* What is to be done on a primary, at the `now` of the last slots_see_members. A member that is gone has a
+ * slot for `ttl_s`, then it is dropped when nobody uses it. Empty until the file was read. */
+void slots_plan(const struct slots *slots, struct mono now, const struct pg_facts *facts,
+                int64_t ttl_s, struct slot_plan *ret_plan);
+/* On a standby: slots that we made when it was primary, and those of members' names that Patroni keeps there,
+ * hold WAL for nobody. So do stale failover slots, and they keep the new primary's from being synchronised. */
+void slots_plan_standby(const struct slots *slots, const struct pg_facts *facts,
+                        struct slot_plan *ret_plan);
+
+/* A person says that the member of this slot is gone for good: it is dropped with the next plan of a
+ * primary instead of after `ttl_s`, unless the member is back or somebody uses it. False: no slot of
+ * this name was made here. */
+bool slots_drop_soon(struct slots *slots, const char *name);
+
+/* Remembers, durably, that these are ours; `done` runs from the loop, with an error if the file could
+ * not be written. To be called before they are created. Not called when the slots are freed. */
+typedef void slots_done_fn(void *arg, enum err_code code, const struct err *err);
+void slots_remember(struct slots *slots, const struct slot_plan *plan, slots_done_fn *done,
+                    void *arg);
+/* `done` of the last slots_remember will not be called. */
+void slots_cancel(struct slots *slots);
+/* They are gone: forgotten in memory at once, on the disk with the next write. */
+void slots_forget(struct slots *slots, const char *name);
+
+bool slots_is_members(struct slots *slots, const char *name);
+/* NULL if the server has no such slot. */
+const struct pg_slot_fact *slots_find(const struct pg_facts *facts, const char *name);

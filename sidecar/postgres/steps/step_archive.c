@@ -1,0 +1,102 @@
+/* STEP_ARCHIVE_WAL: before a rewind or clone replaces pg_wal, archives the files that are still marked
+ * .ready. What cannot be archived quickly goes to the spool, so a broken archive does not keep the
+ * member from rejoining. */
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "sidecar/postgres/datadir/files.h"
+#include "sidecar/postgres/steps/op.h"
+#include "sidecar/postgres/storage/spool.h"
+
+enum { START_WITHIN_MS = 5000, COMMAND_MS = 10000 };
+
+static void find_next(struct pg_op *op);
+
+static enum err_code save_rest(struct op_job *job, struct err *err)
+{
+    char wal[LIMIT_PATH];
+    return spool_save(&job->place, path_join(wal, job->place.data, "pg_wal"), NULL, job->name, err);
+}
+
+static void spool_rest(struct pg_op *op)
+{
+    const struct findings *found = &op->pg->look.found;
+    struct op_job *job = op_job_new(op);
+    if (found->control_known)
+        controldata_redo_file(&found->control, job->name);
+    op_work(op, job, save_rest, op_finish);
+}
+
+static void after_command(struct pg_op *op, const struct tool_result *result)
+{
+    struct err err = { .code = ERR_OK };
+    op->deadline = MONO_NEVER;
+    if (tool_verdict(result, "archive_command", &err) != ERR_OK) {
+        log_warn("archive: could not archive %s: %s; keeping the unarchived files for a retry",
+                 op->name, err.text);
+        spool_rest(op);
+        return;
+    }
+    log_info("archive: archived %s", op->name);
+    find_next(op);
+}
+
+static void run_command(struct pg_op *op, const char *command)
+{
+    char path[LIMIT_PATH];
+    auto_text struct text script = text_new(LIMIT_FILE);
+    text_add(&script, "cd \"$0\" && ");
+    archive_shell_command(command, path_join(path, "pg_wal", op->name), op->name, &script);
+    const char *const args[] = { "-c", text_str(&script), op->pg->place.data, NULL };
+    op->deadline = mono_add(loop_now(op->pg->parts.loop), COMMAND_MS);
+    op_command(op, "/bin/sh", args, NULL, NULL, after_command);
+}
+
+static void after_find(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    struct parameters parameters = { .n = 0 };
+    if (code != ERR_OK || op->name[0] == '\0') {
+        op_finish(op, code, err);
+        return;
+    }
+    postgres_parameters(op->pg, true, &parameters);
+    const char *command = parameters_get(&parameters, "archive_command");
+    if (command != NULL && command[0] != '\0' && op_elapsed_ms(op) < START_WITHIN_MS)
+        run_command(op, command);
+    else
+        spool_rest(op);
+    parameters_done(&parameters);
+}
+
+/* Marks job->name as archived and replaces it with the next file. */
+static enum err_code find(struct op_job *job, struct err *err)
+{
+    char wal[LIMIT_PATH];
+    struct spool_scan scan;
+    enum err_code code = wal_mark_done(path_join(wal, job->place.data, "pg_wal"), job->name, err);
+    spool_scan(&job->place, &(struct spool_question){ .tli = 0 }, &scan);
+    (void)text_copy(job->name, sizeof(job->name), scan.oldest_ready);
+    return code;
+}
+
+static void find_next(struct pg_op *op)
+{
+    struct op_job *job = op_job_new(op);
+    memcpy(job->name, op->name, sizeof(job->name));
+    op_work(op, job, find, after_find);
+}
+
+/* Another cluster's WAL, or a half-copied segment, must not reach the archive. */
+void pg_archive_wal(struct pg_op *op)
+{
+    const struct look *look = &op->pg->look;
+    if (!look->dir_known && op_elapsed_ms(op) < COMMAND_MS)
+        op_later(op, 10, pg_archive_wal);
+    else if (look->found.control_known && look->found.control.system_id == op->system_id &&
+             !look->found.dir.rewinding)
+        find_next(op);
+    else
+        op_done(op);
+}

@@ -1,0 +1,196 @@
+/* pg_rewind: makes a data directory that has gone its own way follow the leader's again. */
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "sidecar/postgres/datadir/files.h"
+#include "sidecar/postgres/steps/op.h"
+#include "sidecar/postgres/steps/options.h"
+#include "sidecar/postgres/storage/rewind_obstacles.h"
+#include "sidecar/postgres/storage/spool.h"
+
+enum { AS_REWIND_ROLE, AS_SUPERUSER }; /* op->index */
+
+static void write_files(struct pg_op *op);
+
+/* After this it changes the directory, and what it leaves when it fails can only be replaced. */
+static const char point_of_no_return[] = "rewinding from last common checkpoint";
+
+/* What libpq says where the source went away or did not let us in: that tells nothing of our WAL, and
+ * nothing is to be cloned for it. */
+static bool source_went_away(const char *output)
+{
+    static const char *const words[] = { "connection to server", "server closed the connection",
+                                         "terminating connection", "the database system is " };
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+        if (strstr(output, words[i]) != NULL)
+            return true;
+    return false;
+}
+
+/* Where it only recovered a crashed directory it did so without fsync, and has left it at that: the control
+ * file calls it clean, so that after a power cut nobody would write again what was lost. */
+static enum err_code end_rewind(struct op_job *job, struct err *err)
+{
+    char wal[LIMIT_PATH];
+    enum err_code code = obstacles_restore(&job->place, err);
+    /* pg_rewind copies the source's .ready files, which the source archives. */
+    if (code == ERR_OK)
+        code = wal_mark_done(path_join(wal, job->place.data, "pg_wal"), NULL, err);
+    if (code == ERR_OK)
+        code = dir_sync_system(job->place.data, err);
+    return code == ERR_OK ? file_remove(job->place.rewinding, err) : code;
+}
+
+static void after_end(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    postgres_data_changed(op->pg);
+    if (op->code != ERR_OK)
+        op_fail(op, op->code, "%s", op->err.text);
+    else if (code != ERR_OK)
+        op_fail_with(op, code, err);
+    else
+        op_done(op);
+}
+
+static void retry(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    if (code != ERR_OK)
+        op_fail_with(op, code, err);
+    else
+        write_files(op);
+}
+
+/* The rewind role is only created at bootstrap, so an adopted cluster may lack it or its grants. */
+static bool switch_to_superuser(struct pg_op *op, const char *output)
+{
+    bool denied =
+        strstr(output, "permission denied for") != NULL ||
+        (strstr(output, "connection to server") != NULL && strstr(output, "FATAL") != NULL);
+    if (!denied || op->index == AS_SUPERUSER ||
+        op->pg->parts.config->postgresql.rewind.username == NULL)
+        return false;
+    log_warn("pg_rewind: the source refused the rewind role; retrying as the superuser");
+    op->index = AS_SUPERUSER;
+    return true;
+}
+
+static void after_rewind(struct pg_op *op, const struct tool_result *result)
+{
+    struct err err = { .code = ERR_OK };
+    op->code = tool_verdict(result, "pg_rewind", &err);
+    if (op->code != ERR_OK && source_went_away(result->output))
+        err.code = op->code = ERR_UNREACHABLE;
+    op->err = err;
+    bool touched =
+        strstr(result->output, point_of_no_return) != NULL &&
+        strstr(result->output, "could not fetch file list") == NULL; /* still only reading */
+    /* Else the guard did not start it at all. */
+    bool cut_short = result->code == ERR_CANCELLED || result->code == ERR_TIMEOUT;
+    if (op->code != ERR_OK && (touched || cut_short)) {
+        postgres_data_changed(op->pg);
+        op_fail(op, op->code, "%s", err.text);
+        return;
+    }
+    bool again = op->code != ERR_OK && (switch_to_superuser(op, result->output) ||
+                                        fallback_after_recovery(op->pg, result->output));
+    op_work(op, op_job_new(op), end_rewind, again ? retry : after_end);
+}
+
+static void on_line(struct pg_op *op, const char *line)
+{
+    log_info("%s", line);
+    postgres_set_progress(op->pg, line, -1);
+}
+
+static void run_rewind(struct pg_op *op)
+{
+    const struct config_postgresql *pg = &op->pg->parts.config->postgresql;
+    bool superuser = pg->rewind.username == NULL || op->index == AS_SUPERUSER;
+    struct arguments arguments = { .n = 0 };
+    struct parameters parameters = { .n = 0 };
+    auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
+    const struct conf_target source = {
+        .login = superuser ? &pg->superuser : &pg->rewind,
+        .superuser = superuser,
+        .host = op->host,
+        .port = op->port,
+        .database = pg->database,
+        .application_name = "pgvigil_rewind",
+        .copies = true,
+        .version = postgres_version(op->pg),
+    };
+    conf_conninfo(&op->pg->place, &source, &conninfo);
+    postgres_parameters(op->pg, false, &parameters);
+    arguments_add(&arguments, "--target-pgdata=%s", op->pg->place.data);
+    arguments_add(&arguments, "--source-server=%s", text_str(&conninfo));
+    if (strcmp(op->pg->place.conf_dir, op->pg->place.data) != 0)
+        arguments_add(&arguments, "--config-file=%s/postgresql.conf", op->pg->place.conf_dir);
+    const char *restore = parameters_get(&parameters, "restore_command");
+    if (restore != NULL && restore[0] != '\0' && !op->pg->restore.bypassed)
+        arguments_add(&arguments, "--restore-target-wal");
+    op_tool(op, "pg_rewind", (const char *const *)arguments.item, NULL, on_line, after_rewind);
+    arguments_done(&arguments);
+    parameters_done(&parameters);
+}
+
+/* pg_rewind recovers an unclean directory itself, in single-user mode, which standby.signal forbids;
+ * a start as standby makes it again. Files of ours are written first: the recovery reads them.
+ *
+ * One that was cut short is never run again. It recovers without fsync, then replaces the very WAL that a
+ * second run would read, and at its end this recovery would take the leader's backup_label for its own. */
+static enum err_code prepare(struct op_job *job, struct err *err)
+{
+    static const char word[] = "pg_rewind\n";
+    if (file_exists(job->place.rewinding))
+        return err_set(err, ERR_CONFLICT,
+                       "an interrupted pg_rewind cannot be continued; clone this member again "
+                       "with \"pgvigilctl reinit\"");
+    const struct conf_write write = {
+        .place = &job->place,
+        .files = &job->files,
+        .signal = CONF_SIGNAL_NONE,
+        .starting = true,
+        .alone = job->alone,
+    };
+    enum err_code code = conf_write(&write, err);
+    if (code == ERR_OK)
+        code = obstacles_remove(&job->place, err);
+    return code == ERR_OK ? file_replace(job->place.rewinding, word, strlen(word), 0600, err)
+                          : code;
+}
+
+static void after_prepare(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    if (code != ERR_OK)
+        op_fail_with(op, code, err);
+    else
+        run_rewind(op);
+}
+
+static void write_files(struct pg_op *op)
+{
+    struct op_job *job = op_job_new(op);
+    postgres_render(op->pg, &job->files);
+    /* The checkpoints of crash recovery would remove WAL that pg_rewind then has to read. */
+    struct text conf = text_new(LIMIT_FILE);
+    text_add(&conf, job->files.conf);
+    conf_add_setting(&conf, "wal_keep_size", "1TB");
+    free(job->files.conf);
+    job->files.conf = text_take(&conf);
+    op_work(op, job, prepare, after_prepare);
+}
+
+void pg_rewind(struct pg_op *op)
+{
+    if (op_guard(op)->child != GUARD_CHILD_NONE) {
+        op_fail(op, ERR_CONFLICT, "cannot run pg_rewind while PostgreSQL is running");
+        return;
+    }
+    if (op->host[0] == '\0') {
+        op_fail(op, ERR_NOT_FOUND, "the address of member %s is unknown", op->step.name);
+        return;
+    }
+    pg_ask_version(op, write_files); /* of what the files may hold */
+}

@@ -1,0 +1,334 @@
+/* Member slots (patroni-compat 1.9): made for members, dropped only when they are ours. */
+#include "sidecar/postgres/slots/slots.h"
+
+#include <check.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/text.h"
+#include "sidecar/postgres/datadir/files.h"
+#include "tests/unit/support/suite.h"
+
+static char folder[64];
+static char path[128];
+static struct loop *loop;
+static struct slots *slots;
+static struct view view;
+static struct pg_facts facts;
+static enum err_code written;
+
+static void stop(void *arg)
+{
+    (void)arg;
+    loop_stop(loop);
+}
+
+static void run(int64_t ms)
+{
+    struct source *timer = loop_timer(loop, stop, NULL);
+    source_arm_in(timer, ms);
+    loop_run(loop);
+    source_free(timer);
+}
+
+static void setup(void)
+{
+    snprintf(folder, sizeof(folder), "/tmp/pgvigil-slots-%d", (int)getpid());
+    snprintf(path, sizeof(path), "%s/slots", folder);
+    ck_assert_int_eq(mkdir(folder, 0700), 0);
+    loop = loop_new();
+    slots = slots_new(loop, path);
+    view = (struct view){ .now = clock_mono() };
+    facts = (struct pg_facts){ .n_slots = 0 };
+    run(50);
+}
+
+static void teardown(void)
+{
+    slots_free(slots);
+    loop_free(loop);
+    ck_assert_int_eq(dir_remove(folder, NULL), ERR_OK);
+}
+
+static void add_peer(const char *name, bool has_key)
+{
+    struct peer *peer = &view.store.peers[view.store.n_peers++];
+    peer->has_key = has_key;
+    text_copy(peer->member.name, sizeof(peer->member.name), name);
+}
+
+static void add_slot(const char *name, bool active)
+{
+    struct pg_slot_fact *slot = &facts.slots[facts.n_slots++];
+    *slot = (struct pg_slot_fact){ .active = active, .physical = true };
+    text_copy(slot->name, sizeof(slot->name), name);
+}
+
+static void on_written(void *arg, enum err_code code, const struct err *err)
+{
+    (void)arg;
+    (void)err;
+    written = code;
+    loop_stop(loop);
+}
+
+static void make(const struct slot_plan *plan)
+{
+    written = ERR_MAX;
+    slots_remember(slots, plan, on_written, NULL);
+    loop_run(loop);
+    ck_assert_int_eq(written, ERR_OK);
+    for (size_t i = 0; i < plan->n_create; i++)
+        add_slot(plan->create[i], false);
+}
+
+/* A cycle: who is there is noted, then it is seen what is to be done. */
+static struct slot_plan look(int64_t ttl_s)
+{
+    struct slot_plan plan;
+    slots_see_members(slots, &view, ttl_s);
+    slots_plan(slots, view.now, &facts, ttl_s, &plan);
+    return plan;
+}
+
+static void expect_create(const struct slot_plan *plan, const char *name)
+{
+    ck_assert_uint_eq(plan->n_create, 1);
+    ck_assert_str_eq(plan->create[0], name);
+    ck_assert_uint_eq(plan->n_drop, 0);
+}
+
+static void expect_drop(const struct slot_plan *plan, const char *name)
+{
+    ck_assert_uint_eq(plan->n_create, 0);
+    ck_assert_uint_eq(plan->n_drop, 1);
+    ck_assert_str_eq(plan->drop[0], name);
+}
+
+static void expect_nothing(const struct slot_plan *plan)
+{
+    ck_assert_uint_eq(plan->n_create, 0);
+    ck_assert_uint_eq(plan->n_drop, 0);
+}
+
+/* One for each member that lives, by Patroni's spelling. */
+START_TEST(test_create)
+{
+    add_peer("node-2", true);
+    add_peer("node.3", true);
+    add_peer("gone", false);
+    add_slot("node_3", true);
+    struct slot_plan plan = look(1800);
+    expect_create(&plan, "node_2");
+}
+END_TEST
+
+/* The lost primary comes back for the WAL since the fork: who was there while this node was a standby has
+ * a slot as well, for member_slots_ttl. */
+START_TEST(test_create_for_the_lost)
+{
+    add_peer("node-1", true);
+    slots_see_members(slots, &view, 1800);
+    view.store.n_peers = 0;
+    view.now = mono_add(view.now, 1800 * 1000);
+    struct slot_plan plan = look(1800);
+    expect_create(&plan, "node_1");
+    view.now = mono_add(view.now, 1);
+    plan = look(1800);
+    expect_nothing(&plan);
+}
+END_TEST
+
+/* After a power cut only /sync tells who led. */
+START_TEST(test_create_for_who_led)
+{
+    text_copy(view.self, LIMIT_NAME, "node-2");
+    view.store.sync.exists = true;
+    text_copy(view.store.sync.leader, LIMIT_NAME, "node-1");
+    struct slot_plan plan = look(1800);
+    expect_create(&plan, "node_1");
+    text_copy(view.store.sync.leader, LIMIT_NAME, "node-2");
+    view.now = mono_add(view.now, 1800 * 1000 + 1);
+    plan = look(1800);
+    expect_nothing(&plan);
+    text_copy(view.store.sync.leader, LIMIT_NAME, "/unreadable");
+    plan = look(1800);
+    expect_nothing(&plan);
+}
+END_TEST
+
+/* A person's slot stays, whatever it is called; ours goes after member_slots_ttl, when unused. */
+START_TEST(test_drop)
+{
+    add_peer("node-2", true);
+    add_slot("archive", false);
+    struct slot_plan plan = look(1800);
+    make(&plan);
+    view.store.n_peers = 0;
+    plan = look(1800);
+    expect_nothing(&plan);
+    view.now = mono_add(view.now, 1800 * 1000 + 1);
+    plan = look(1800);
+    expect_drop(&plan, "node_2");
+    facts.slots[1].active = true;
+    plan = look(1800);
+    expect_nothing(&plan);
+}
+END_TEST
+
+/* Made by Patroni before the cluster moved: one on the primary that its member uses goes like ours, one that is
+ * kept on a standby goes at once. Another one stays. */
+START_TEST(test_adopted)
+{
+    add_peer("node-2", true);
+    add_peer("node-3", true);
+    add_slot("node_2", true);
+    add_slot("node_3", false);
+    add_slot("archive", true);
+    struct slot_plan plan = look(1800);
+    slots_adopt(slots, &facts);
+    facts.slots[0].active = facts.slots[2].active = false;
+    slots_plan_standby(slots, &facts, &plan);
+    ck_assert_uint_eq(plan.n_drop, 2);
+    view.store.n_peers = 0;
+    view.now = mono_add(view.now, 1800 * 1000 + 1);
+    plan = look(1800);
+    expect_drop(&plan, "node_2");
+}
+END_TEST
+
+/* Also when there is nothing else to drop; not while somebody reads it, or before another one is primary. */
+START_TEST(test_stale_failover_slot)
+{
+    struct slot_plan plan;
+    add_slot("feed", true);
+    add_slot("other", false);
+    facts.slots[0].physical = facts.slots[1].physical = false;
+    facts.slots[0].stale = true;
+    facts.streaming = true;
+    slots_plan_standby(slots, &facts, &plan);
+    expect_nothing(&plan);
+    facts.slots[0].active = facts.streaming = false;
+    slots_plan_standby(slots, &facts, &plan);
+    expect_nothing(&plan);
+    facts.streaming = true;
+    slots_plan_standby(slots, &facts, &plan);
+    expect_drop(&plan, "feed");
+}
+END_TEST
+
+/* A slot beyond max_slot_wal_keep_size is of no use to anybody: ours is dropped, then made anew, once its member
+ * is there. */
+START_TEST(test_lost_slot)
+{
+    add_peer("node-2", true);
+    add_peer("node-3", true);
+    add_slot("node_3", false); /* a person's */
+    facts.slots[0].lost = true;
+    struct slot_plan plan = look(1800);
+    make(&plan);
+    facts.slots[1].lost = facts.slots[1].active = true;
+    plan = look(1800);
+    expect_nothing(&plan);
+    facts.slots[1].active = false;
+    view.store.peers[0].has_key = false;
+    view.now = mono_add(view.now, 1);
+    plan = look(1800);
+    expect_nothing(&plan);
+    view.store.peers[0].has_key = true;
+    plan = look(1800);
+    expect_drop(&plan, "node_2");
+    slots_forget(slots, "node_2");
+    facts.n_slots = 1;
+    plan = look(1800);
+    expect_create(&plan, "node_2");
+}
+END_TEST
+
+/* Who is gone for good by a person's word holds no WAL any longer, unless it is back. */
+START_TEST(test_drop_soon)
+{
+    add_peer("node-2", true);
+    add_slot("archive", false);
+    struct slot_plan plan = look(1800);
+    make(&plan);
+    ck_assert(!slots_drop_soon(slots, "archive"));
+    ck_assert(slots_drop_soon(slots, "node_2"));
+    plan = look(1800);
+    expect_nothing(&plan);
+    view.store.n_peers = 0;
+    plan = look(1800);
+    expect_nothing(&plan);
+    ck_assert(slots_drop_soon(slots, "node_2"));
+    plan = look(1800);
+    expect_drop(&plan, "node_2");
+    slots_forget(slots, "node_2");
+    facts.n_slots = 1;
+    plan = look(1800);
+    expect_nothing(&plan);
+}
+END_TEST
+
+/* What is ours is known after a restart: it was written before the slot was made. */
+START_TEST(test_remembered)
+{
+    add_peer("node-2", true);
+    struct slot_plan plan = look(0);
+    make(&plan);
+    slots_free(slots);
+    slots = slots_new(loop, path);
+    facts.n_slots = 0;
+    plan = look(0);
+    expect_nothing(&plan); /* the file was not read yet */
+    add_slot("node_2", false);
+    run(50);
+    slots_plan_standby(slots, &facts, &plan);
+    expect_drop(&plan, "node_2");
+    slots_forget(slots, "node_2");
+    facts.n_slots = 0;
+    slots_plan_standby(slots, &facts, &plan);
+    expect_nothing(&plan);
+}
+END_TEST
+
+/* A name in the file alone makes no slot: its member may be gone for ever. */
+START_TEST(test_only_remembered)
+{
+    add_peer("node-2", true);
+    struct slot_plan plan = look(1800);
+    make(&plan);
+    slots_free(slots);
+    slots = slots_new(loop, path);
+    run(50);
+    view.store.n_peers = 0;
+    view.now = clock_mono();
+    plan = look(1800);
+    expect_nothing(&plan);
+    facts.n_slots = 0;
+    plan = look(1800);
+    expect_nothing(&plan);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("slots");
+    TCase *tcase = tcase_create("plans");
+    tcase_add_checked_fixture(tcase, setup, teardown);
+    tcase_add_test(tcase, test_create);
+    tcase_add_test(tcase, test_create_for_the_lost);
+    tcase_add_test(tcase, test_create_for_who_led);
+    tcase_add_test(tcase, test_drop);
+    tcase_add_test(tcase, test_adopted);
+    tcase_add_test(tcase, test_stale_failover_slot);
+    tcase_add_test(tcase, test_lost_slot);
+    tcase_add_test(tcase, test_drop_soon);
+    tcase_add_test(tcase, test_remembered);
+    tcase_add_test(tcase, test_only_remembered);
+    suite_add_tcase(suite, tcase);
+    return suite_run(suite);
+}
