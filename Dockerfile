@@ -16,9 +16,9 @@
 # Plain Dockerfile syntax throughout: an engine of 2020 without BuildKit builds
 # it. Such an engine builds all stages before the wanted one, hence the order:
 # the sources come in last, after everything that only changes with a package list.
-# deploy/setup/images.sh builds only the stages that the wanted one depends on.
+# scripts/setup/images.sh builds only the stages that the wanted one depends on.
 
-# deploy/setup/images.sh passes an image that already holds etcd when the host has built it.
+# scripts/setup/images.sh passes an image that already holds etcd when the host has built it.
 ARG ETCD_FROM=base
 
 FROM debian:trixie-slim AS base
@@ -34,11 +34,11 @@ RUN printf 'APT::Install-Recommends "false";\nAPT::Install-Suggests "false";\nAc
 FROM ${ETCD_FROM} AS etcd-build
 ARG ETCD=3.5
 COPY deploy/etcd /src/deploy/etcd
-COPY deploy/setup/common.sh deploy/setup/etcd.sh /src/deploy/setup/
+COPY scripts/setup/common.sh scripts/setup/etcd.sh /src/scripts/setup/
 RUN [ -x /usr/local/bin/etcd ] || { \
         apt-get update \
         && apt-get install -y golang-go ca-certificates \
-        && folder=$(/src/deploy/setup/etcd.sh "$ETCD") \
+        && folder=$(/src/scripts/setup/etcd.sh "$ETCD") \
         && mv "$folder"/* /usr/local/bin/ \
         && rm -rf /root/go /root/.cache /var/lib/apt/lists/*; \
     }
@@ -73,7 +73,7 @@ COPY --from=etcd-build /usr/local/bin/ /usr/local/bin/
 RUN git config --system --add safe.directory '*'
 ENV PATH=/usr/lib/postgresql/17/bin:$PATH PGVIGIL_DEV=1
 WORKDIR /src
-# For tests/lint/python. pip fetches ruff if the host could not (deploy/setup/ruff.sh).
+# For tests/lint/python. pip fetches ruff if the host could not (scripts/setup/ruff.sh).
 RUN apt-get update \
     && apt-get install -y mypy python3-pip \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/*

@@ -335,7 +335,7 @@ kube-up: kube-cluster-up
 kube-down: kube-cluster-down
 
 demo-down:
-	@deploy/demo/demo.sh down
+	@scripts/demo/demo.sh down
 
 # By the engine and the login of this machine.
 push: $(if $(REGISTRY),images)
@@ -352,16 +352,16 @@ ifeq ($(filter 1,$(PGVIGIL_NATIVE)),)
 $(if $(CASE),$(if $(filter etcd-upgrade%,$(CASE)),integration),integration): etcd-next
 endif
 etcd-next:
-	@deploy/setup/etcd.sh --optional 3.6 >/dev/null
+	@scripts/setup/etcd.sh --optional 3.6 >/dev/null
 
 INNER_MAKE = make --no-print-directory $(if $(filter -j%,$(MAKEFLAGS)),,-j$$(nproc)) $(HANDED_ON) $@
 $(PORTABLE):
-	@deploy/setup/run.sh $@ $(INNER_MAKE)
+	@scripts/setup/run.sh $@ $(INNER_MAKE)
 $(filter-out dev-shell $(PORTABLE),$(INNER)):
-	@deploy/setup/dev.sh $(INNER_MAKE)
+	@scripts/setup/dev.sh $(INNER_MAKE)
 
 dev-shell:
-	@deploy/setup/dev.sh bash
+	@scripts/setup/dev.sh bash
 
 else
 
@@ -422,7 +422,7 @@ bench: node-image
 	tests/bench/run
 
 demo: $(NODES)
-	@BUILD=$(BUILD) NODE_IMAGE=$(NODE_IMAGE) deploy/demo/demo.sh
+	@BUILD=$(BUILD) NODE_IMAGE=$(NODE_IMAGE) scripts/demo/demo.sh
 
 # The image of one node for demo and tests: what was just built here, put on top of
 # the stage node-base. The stage `node` is the same for those who have no make.
@@ -431,19 +431,19 @@ ETCD_TAG := $(addprefix etcd,$(filter-out 3.5,$(ETCD)))
 BASE_TAG := $(subst $(space),-,$(strip $(addprefix pg,$(filter-out 17,$(PG))) $(ETCD_TAG)))
 NODE_TAG := $(subst $(space),-,$(strip $(subst $(comma),-,$(SANITIZE)) $(BASE_TAG)))
 node-image: all
-	@PG=$(PG) ETCD=$(ETCD) deploy/setup/images.sh node-base
-	@deploy/setup/program_image.sh pgvigil/node-base$(addprefix :,$(BASE_TAG)) $(NODE_IMAGE) '' $(PROGRAMS)
+	@PG=$(PG) ETCD=$(ETCD) scripts/setup/images.sh node-base
+	@scripts/setup/program_image.sh pgvigil/node-base$(addprefix :,$(BASE_TAG)) $(NODE_IMAGE) '' $(PROGRAMS)
 
 # What the chart runs, tagged with the version. The Dockerfile's stages of these names are the same for those who
 # have no make. PostgreSQL is not ours: pgvigil/postgres stands in for the official image where no registry answers.
 CONTROLLER := $(filter %/pgvigil-controller,$(PROGRAMS))
 images: all
-	@deploy/setup/images.sh postgres etcd runtime
+	@scripts/setup/images.sh postgres etcd runtime
 	@docker tag pgvigil/etcd$(addprefix :,$(ETCD_TAG)) pgvigil/etcd:$(VERSION)
-	@deploy/setup/program_image.sh pgvigil/runtime pgvigil/sidecar:$(VERSION) \
+	@scripts/setup/program_image.sh pgvigil/runtime pgvigil/sidecar:$(VERSION) \
 		'USER postgres\nEXPOSE 8008\nENTRYPOINT ["pgvigil-sidecar"]\nCMD ["/etc/pgvigil/pgvigil.yml"]' \
 		$(filter-out %/pgvigil-controller,$(PROGRAMS))
-	@$(if $(CONTROLLER),deploy/setup/program_image.sh pgvigil/runtime pgvigil/controller:$(VERSION) \
+	@$(if $(CONTROLLER),scripts/setup/program_image.sh pgvigil/runtime pgvigil/controller:$(VERSION) \
 		'USER postgres\nEXPOSE 8008\nENTRYPOINT ["pgvigil-controller"]' $(CONTROLLER))
 
 # The Kubernetes of the tests; its programs are built on this machine, outside the dev container, where it has Go.

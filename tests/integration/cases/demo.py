@@ -7,7 +7,7 @@ from lab.processes import ProcessCluster
 
 from . import case
 
-DEMO = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "deploy", "demo", "demo.sh")
+DEMO = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "scripts", "demo", "demo.sh")
 
 
 def run_demo(context, native, ttl):

@@ -16,7 +16,7 @@ def collect_programs(folder):
     """Debian's etcd, which pgvigil 0.1.0 shipped, and the two pinned versions."""
     shutil.copy("/usr/bin/etcd", folder / "debian")
     shutil.copy("/usr/local/bin/etcd", folder / "3.5")
-    run("env", "ETCD=3.6", "deploy/setup/images.sh", "etcd", timeout=900)
+    run("env", "ETCD=3.6", "scripts/setup/images.sh", "etcd", timeout=900)
     container = docker("create", "pgvigil/etcd:etcd3.6")
     try:
         docker("cp", f"{container}:/usr/local/bin/etcd", str(folder / "3.6"))

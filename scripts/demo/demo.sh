@@ -3,7 +3,7 @@
 # demo.sh down  removes the cluster, whether its members are containers or processes; installs nothing
 set -eu
 cd "$(dirname -- "$0")/../.."
-[ "${1:-}" = down ] || exec python3 deploy/demo/demo.py
+[ "${1:-}" = down ] || exec python3 scripts/demo/demo.py
 
 name=${DEMO_NAME:-pgvigil-demo}
 found=
@@ -21,7 +21,7 @@ remove() {
 
 if [ -e "/var/tmp/$name.$(id -u)" ]; then
 	found=1
-	PGVIGIL_NATIVE=1 /usr/bin/python3 deploy/demo/demo.py down
+	PGVIGIL_NATIVE=1 /usr/bin/python3 scripts/demo/demo.py down
 fi
 if [ "${PGVIGIL_NATIVE:-}" != 1 ] && docker version >/dev/null 2>&1; then
 	remove container -aq -f -v

@@ -13,7 +13,7 @@ from .docker import CommandFailed, docker, run
 COMMIT = "e5b45f2a38884aa0c202d2f20bfa083c921fc829"
 TAG = COMMIT[:7]
 ETCD_VERSION = "3.5.16"
-REPOSITORY = Path(__file__).resolve().parents[2]
+REPOSITORY = Path(__file__).resolve().parents[3]
 SIDECAR = ("pgvigil-guard", "pgvigil-sidecar", "pgvigilctl")
 
 
@@ -65,7 +65,7 @@ def _image(name: str, base: str, programs: list[str]) -> str:
     image = f"pgvigil/{name}:{TAG}"
     base_id = docker("image", "inspect", "-f", "{{.Id}}", base)
     if docker("image", "inspect", "-f", '{{index .Config.Labels "pgvigil.base"}}', image, check=False) != base_id:
-        run(str(REPOSITORY / "deploy/setup/program_image.sh"), base, image, f"LABEL pgvigil.base={base_id}", *programs,
+        run(str(REPOSITORY / "scripts/setup/program_image.sh"), base, image, f"LABEL pgvigil.base={base_id}", *programs,
             timeout=600)
     return image
 

@@ -19,7 +19,7 @@ import yaml
 from .cluster import BIN, Cluster, Node, wait_for
 from .docker import CommandFailed, run
 
-REPOSITORY = Path(__file__).resolve().parents[2]
+REPOSITORY = Path(__file__).resolve().parents[3]
 PROGRAMS = ("pgvigil-guard", "pgvigil-sidecar", "pgvigilctl")
 # 40 ports for each of 256 lanes end below the range of ephemeral ports.
 FIRST_PORT = 20000

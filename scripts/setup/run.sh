@@ -4,7 +4,7 @@
 set -eu
 # shellcheck source=common.sh
 . "$(dirname -- "$0")/common.sh"
-setup=$repo/deploy/setup
+setup=$repo/scripts/setup
 
 target=$1
 shift

@@ -12,13 +12,13 @@ if [ "${PGVIGIL_DEV:-}" = 1 ]; then
 fi
 
 # On a new machine etcd compiles while the engine and the base image are installed.
-"$repo/deploy/setup/etcd.sh" --optional "${ETCD:-3.5}" >/dev/null &
+"$repo/scripts/setup/etcd.sh" --optional "${ETCD:-3.5}" >/dev/null &
 etcd_build=$!
-"$repo/deploy/setup/engine.sh"
-"$repo/deploy/setup/base.sh"
+"$repo/scripts/setup/engine.sh"
+"$repo/scripts/setup/base.sh"
 wait "$etcd_build"
 stage=${PGVIGIL_STAGE:-dev}
-"$repo/deploy/setup/images.sh" "$stage"
+"$repo/scripts/setup/images.sh" "$stage"
 
 tty=
 if [ -t 0 ] && [ -t 1 ]; then

@@ -7,7 +7,7 @@ import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tests", "harness"))
 
 from lab.cluster import Cluster, Timeout, wait_for  # noqa: E402
 from lab.docker import CommandFailed  # noqa: E402

@@ -91,8 +91,8 @@ need_go() {
 	[ -n "$(debian_version)" ] && can_be_root || return 1
 	if [ "$(debian_version)" = 12 ]; then
 		step go-install "installing Go from bookworm-backports" \
-			as_root "$repo/deploy/setup/apt.sh" --backports golang-1.23-go ca-certificates
+			as_root "$repo/scripts/setup/apt.sh" --backports golang-1.23-go ca-certificates
 	else
-		step go-install "installing Go" as_root "$repo/deploy/setup/apt.sh" golang-go ca-certificates
+		step go-install "installing Go" as_root "$repo/scripts/setup/apt.sh" golang-go ca-certificates
 	fi && find_go
 }

@@ -49,11 +49,11 @@ checksum() {
 prepare_etcd() {
 	etcd_from=base
 	has_etcd || return 0
-	folder=$(deploy/setup/etcd.sh --optional "$etcd")
+	folder=$(scripts/setup/etcd.sh --optional "$etcd")
 	[ -n "$folder" ] || return 0
 	etcd_from=pgvigil/etcd-programs:${folder##*/}
 	docker image inspect "$etcd_from" >/dev/null 2>&1 ||
-		deploy/setup/program_image.sh debian:trixie-slim "$etcd_from" '' "$folder"/*
+		scripts/setup/program_image.sh debian:trixie-slim "$etcd_from" '' "$folder"/*
 }
 
 build() {

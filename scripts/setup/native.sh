@@ -36,7 +36,7 @@ if [ -n "$missing" ]; then
 	can_be_root || fail "packages are missing. Run this as root, or install them:" \
 		"sudo apt-get install --no-install-recommends$missing"
 	# shellcheck disable=SC2086 # a list of names
-	step packages "installing Debian packages" as_root "$repo/deploy/setup/apt.sh" $missing
+	step packages "installing Debian packages" as_root "$repo/scripts/setup/apt.sh" $missing
 fi
 
 export PGVIGIL_CACHE="${PGVIGIL_CACHE:-$HOME/.cache/pgvigil}"
@@ -63,7 +63,7 @@ if [ "$target" != demo ]; then
 	[ -x "$bin/busybox" ] || step busybox "unpacking busybox" unpack busybox-static busybox
 	[ "$debian" != 12 ] || [ -x "$bin/promtool" ] || step promtool "unpacking promtool" unpack prometheus promtool
 fi
-etcd=$("$repo/deploy/setup/etcd.sh" "${ETCD:-3.5}")
+etcd=$("$repo/scripts/setup/etcd.sh" "${ETCD:-3.5}")
 
 # Separate from the dev container's cache, whose files belong to root.
 export CCACHE_DIR="${CCACHE_DIR:-$PGVIGIL_CACHE/debian-$debian/ccache}" CCACHE_MAXSIZE=1G
