@@ -20,7 +20,8 @@ FLOORS = {"sidecar/core": 100, "lib/cluster": 100,
           "guard": 34, "sidecar/observe": 81, "sidecar/postgres": 29}
 # Folders that share one floor.
 COUNTED_WITH = {"sidecar/guard_client": "guard",
-                **{f"sidecar/postgres/{part}": "sidecar/postgres" for part in ("conf", "datadir", "probe", "slots", "steps")}}
+                **{f"sidecar/postgres/{part}": "sidecar/postgres"
+                   for part in ("conf", "datadir", "probe", "slots", "steps")}}
 EXCUSE = "/* coverage:"
 
 build = pathlib.Path(sys.argv[1])
