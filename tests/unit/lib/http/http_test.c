@@ -138,13 +138,20 @@ static void on_accept(void *arg, int events)
     peer->source = loop_fd(server->loop, fd, LOOP_READ, on_peer, peer);
 }
 
+static const char *loopback = "::1";
+
 static void server_open(struct server *server, struct loop *loop)
 {
     *server = (struct server){ .loop = loop };
     struct sockaddr_in6 address = { .sin6_family = AF_INET6, .sin6_addr = in6addr_loopback };
     socklen_t len = sizeof(address);
     server->fd = socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    ck_assert_int_eq(bind(server->fd, (struct sockaddr *)&address, len), 0);
+    if (bind(server->fd, (struct sockaddr *)&address, len) != 0) {
+        /* Docker's default network has no ::1. */
+        loopback = "::ffff:127.0.0.1";
+        ck_assert_int_eq(inet_pton(AF_INET6, loopback, &address.sin6_addr), 1);
+        ck_assert_int_eq(bind(server->fd, (struct sockaddr *)&address, len), 0);
+    }
     ck_assert_int_eq(listen(server->fd, 16), 0);
     ck_assert_int_eq(getsockname(server->fd, (struct sockaddr *)&address, &len), 0);
     server->port = ntohs(address.sin6_port);
@@ -231,7 +238,7 @@ static void on_done(void *arg, const struct http_result *result)
 static const char *url_of(const char *path)
 {
     static char url[200];
-    (void)snprintf(url, sizeof(url), "http://[::1]:%d%s", server.port, path);
+    (void)snprintf(url, sizeof(url), "http://[%s]:%d%s", loopback, server.port, path);
     return url;
 }
 
