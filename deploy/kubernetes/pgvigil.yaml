@@ -344,7 +344,7 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     helm.sh/chart: pgvigil-0.2.0
   annotations:
-    pgvigil/revision: "ea2d464b2020ef6b"
+    pgvigil/revision: "e6a003aacaf4adde"
     pgvigil/bootstrap: "aa9ad06c6c69b2b7"
 data:
   config.yml: |
@@ -640,8 +640,8 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     helm.sh/chart: pgvigil-0.2.0
   annotations: 
-    pgvigil/revision: ea2d464b2020ef6b
-    pgvigil/template: a7aca22246fb1752
+    pgvigil/revision: e6a003aacaf4adde
+    pgvigil/template: d1df267c1c3ff52c
 spec:
   replicas: 1
   revisionHistoryLimit: 2
@@ -816,7 +816,7 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     helm.sh/chart: pgvigil-0.2.0
   annotations:
-    pgvigil/revision: "ea2d464b2020ef6b"
+    pgvigil/revision: "e6a003aacaf4adde"
 spec:
   serviceName: db
   replicas: 2
