@@ -5,8 +5,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "../../support/loopback.h"
-#include "../../support/pg_node.h"
+#include "../../../support/loopback.h"
+#include "../../../support/pg_node.h"
 #include "base/clean.h"
 #include "base/log.h"
 #include "sidecar/postgres/conf/conf_saved.h"

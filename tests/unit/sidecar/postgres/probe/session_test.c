@@ -10,7 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "../../support/loopback.h"
+#include "../../../support/loopback.h"
 #include "base/clock.h"
 #include "tests/unit/support/suite.h"
 

@@ -10,9 +10,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "../../support/loopback.h"
-#include "../../support/pg_node.h"
-#include "../../support/until.h"
+#include "../../../support/loopback.h"
+#include "../../../support/pg_node.h"
+#include "../../../support/until.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"

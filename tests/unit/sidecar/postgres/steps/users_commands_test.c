@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "../../support/loopback.h"
-#include "../../support/pg_node.h"
+#include "../../../support/loopback.h"
+#include "../../../support/pg_node.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
