@@ -1,6 +1,4 @@
-/* L1: "the last reply before the keepalive, the keepalive's and the read's carry the same raft_term
- * from the same endpoint". An address may lead to several members, so that "the same endpoint" is the
- * member id of the replies. */
+/* Sends the requests that cluster/lease_sequence.h asks for. */
 #include "etcd/renewal.h"
 
 #include <stdlib.h>
@@ -9,6 +7,7 @@
 #include "base/clean.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "cluster/lease_sequence.h"
 #include "etcd_internal.h"
 
 struct etcd_renewal {
@@ -21,6 +20,7 @@ struct etcd_renewal {
     int64_t lease;
     int endpoint;
     struct mono deadline;
+    struct lease_sequence sequence;
     struct etcd_renewal_result result;
 };
 
@@ -33,8 +33,16 @@ static struct etcd_how how(const struct etcd_renewal *renewal)
 static void finish(struct etcd_renewal *renewal, const struct etcd_outcome *outcome)
 {
     renewal->call = etcd_call_free(renewal->call);
-    renewal->result.outcome = *outcome;
+    const struct lease_renewal *seen = &renewal->sequence.renewal;
     struct etcd_renewal_result result = renewal->result;
+    result.outcome = *outcome;
+    result.complete = seen->complete;
+    result.sent = seen->sent;
+    result.member_id = seen->member_id;
+    result.term_before = seen->term_before;
+    result.term_keepalive = seen->term_keepalive;
+    result.term_read = seen->term_read;
+    result.keepalive_ttl_s = seen->keepalive_ttl_s;
     renewal->done(renewal->arg, &result);
 }
 
@@ -48,8 +56,6 @@ static void finish_elsewhere(struct etcd_renewal *renewal, const struct etcd_out
     finish(renewal, &broken);
 }
 
-/* --- the last step --- */
-
 static void note_key(struct etcd_renewal_result *result, const struct etcd_kv *kv)
 {
     result->key_exists = true;
@@ -59,35 +65,41 @@ static void note_key(struct etcd_renewal_result *result, const struct etcd_kv *k
     result->key_mod_revision = kv->mod_revision;
 }
 
-static void finish_last(struct etcd_renewal *renewal, const struct etcd_outcome *outcome,
-                        const struct etcd_kv *kvs, size_t n_kvs)
+static void send_next(struct etcd_renewal *renewal);
+
+/* `key`: the leader key, if the reply has it. */
+static void on_reply(struct etcd_renewal *renewal, const struct etcd_outcome *outcome,
+                     struct lease_reply reply, const struct etcd_kv *key)
 {
     if (outcome->code != ERR_OK) {
         finish(renewal, outcome);
         return;
     }
-    if (outcome->header.member_id != renewal->result.member_id) {
+    reply.member_id = outcome->header.member_id;
+    reply.term = outcome->header.raft_term;
+    lease_sequence_reply(&renewal->sequence, &reply);
+    if (renewal->sequence.stage == LEASE_OTHER_MEMBER) {
         finish_elsewhere(renewal, outcome);
-        return;
+    } else if (renewal->sequence.stage == LEASE_COMPLETE) {
+        renewal->result.revision = outcome->header.revision;
+        if (key != NULL)
+            note_key(&renewal->result, key);
+        finish(renewal, outcome);
+    } else {
+        send_next(renewal);
     }
-    renewal->result.term_read = outcome->header.raft_term;
-    renewal->result.revision = outcome->header.revision;
-    if (n_kvs > 0)
-        note_key(&renewal->result, &kvs[0]);
-    renewal->result.complete = true;
-    finish(renewal, outcome);
-}
-
-static void send_read(struct etcd_renewal *renewal, etcd_range_fn *done)
-{
-    struct etcd_range range = { .key = renewal->leader_key };
-    renewal->call = etcd_call_free(renewal->call);
-    renewal->call = etcd_range(renewal->etcd, &range, how(renewal), done, renewal);
 }
 
 static void on_read(void *arg, const struct etcd_range_result *result)
 {
-    finish_last(arg, &result->outcome, result->kvs, result->n_kvs);
+    on_reply(arg, &result->outcome, (struct lease_reply){ 0 },
+             result->n_kvs > 0 ? &result->kvs[0] : NULL);
+}
+
+static void on_keepalive(void *arg, const struct etcd_lease_result *result)
+{
+    on_reply(arg, &result->outcome,
+             (struct lease_reply){ .sent = result->sent, .ttl_s = result->ttl_s }, NULL);
 }
 
 static void on_txn(void *arg, const struct etcd_txn_result *result)
@@ -96,58 +108,29 @@ static void on_txn(void *arg, const struct etcd_txn_result *result)
     static const struct etcd_txn_response none;
     if (result->outcome.failure == ETCD_FAIL_NO_SPACE) {
         renewal->result.no_space = true;
-        send_read(renewal, on_read);
+        send_next(renewal);
         return;
     }
     renewal->result.txn_succeeded = result->succeeded;
     const struct etcd_txn_response *last =
         result->n_responses > 0 ? &result->responses[result->n_responses - 1] : &none;
-    finish_last(renewal, &result->outcome, last->kvs, last->n_kvs);
+    on_reply(renewal, &result->outcome, (struct lease_reply){ 0 },
+             last->n_kvs > 0 ? &last->kvs[0] : NULL);
 }
 
-/* --- the keepalive --- */
-
-static void on_keepalive(void *arg, const struct etcd_lease_result *result)
+static void send_next(struct etcd_renewal *renewal)
 {
-    struct etcd_renewal *renewal = arg;
-    if (result->outcome.code != ERR_OK) {
-        finish(renewal, &result->outcome);
-        return;
-    }
-    if (result->outcome.header.member_id != renewal->result.member_id) {
-        finish_elsewhere(renewal, &result->outcome);
-        return;
-    }
+    struct etcd *etcd = renewal->etcd;
+    enum lease_stage stage = renewal->sequence.stage;
+    struct etcd_range range = { .key = renewal->leader_key };
     renewal->call = etcd_call_free(renewal->call);
-    renewal->result.sent = result->sent;
-    renewal->result.term_keepalive = result->outcome.header.raft_term;
-    renewal->result.keepalive_ttl_s = result->ttl_s;
-    if (renewal->txn_body == NULL)
-        send_read(renewal, on_read);
-    else
+    if (stage == LEASE_KEEP_ALIVE)
         renewal->call =
-            txn_send_body(renewal->etcd, renewal->txn_body, how(renewal), on_txn, renewal);
-}
-
-static void send_keepalive(struct etcd_renewal *renewal)
-{
-    renewal->call =
-        etcd_lease_keepalive(renewal->etcd, renewal->lease, how(renewal), on_keepalive, renewal);
-}
-
-/* --- the first read --- */
-
-static void on_first_read(void *arg, const struct etcd_range_result *result)
-{
-    struct etcd_renewal *renewal = arg;
-    if (result->outcome.code != ERR_OK) {
-        finish(renewal, &result->outcome);
-        return;
-    }
-    renewal->call = etcd_call_free(renewal->call);
-    renewal->result.member_id = result->outcome.header.member_id;
-    renewal->result.term_before = result->outcome.header.raft_term;
-    send_keepalive(renewal);
+            etcd_lease_keepalive(etcd, renewal->lease, how(renewal), on_keepalive, renewal);
+    else if (stage == LEASE_READ_KEY && renewal->txn_body != NULL && !renewal->result.no_space)
+        renewal->call = txn_send_body(etcd, renewal->txn_body, how(renewal), on_txn, renewal);
+    else
+        renewal->call = etcd_range(etcd, &range, how(renewal), on_read, renewal);
 }
 
 struct etcd_renewal *etcd_renewal_start(struct etcd *etcd, const struct etcd_renewal_spec *spec,
@@ -165,13 +148,8 @@ struct etcd_renewal *etcd_renewal_start(struct etcd *etcd, const struct etcd_ren
         auto_text struct text body = text_new(LIMIT_HTTP_BODY);
         renewal->txn_body = mem_strdup(txn_body(spec->txn, &body));
     }
-    if (spec->known_member_id != 0 && spec->known_term != 0) {
-        renewal->result.member_id = spec->known_member_id;
-        renewal->result.term_before = spec->known_term;
-        send_keepalive(renewal);
-    } else {
-        send_read(renewal, on_first_read);
-    }
+    renewal->sequence = lease_sequence_begin(spec->known_member_id, spec->known_term);
+    send_next(renewal);
     return renewal;
 }
 

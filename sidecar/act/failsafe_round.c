@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "http/http.h"
-#include "sidecar/core/failsafe.h"
+#include "sidecar/core/failsafe_rounds.h"
 #include "json/json.h"
 
 struct question {
@@ -26,14 +26,9 @@ struct failsafe_round {
     struct source *timer;
     struct failsafe_list list;
 
-    bool under_way;
-    struct mono sent; /* before the first request of the round left */
-    int64_t ttl_ms;   /* that the members were told */
-    size_t open;      /* answers to come */
+    struct failsafe_rounds state;
     struct question questions[LIMIT_MEMBERS];
-    struct mono accepted; /* `sent` of the last round that all accepted; 0: none */
-    struct mono retry_at; /* after one that was in vain; 0: none */
-    bool active;          /* said in the log */
+    bool active; /* said in the log */
     char complaint[LIMIT_REASON];
 };
 
@@ -54,8 +49,7 @@ struct failsafe_round *failsafe_round_new(const struct failsafe_round_spec *spec
 /* What is under way is forgotten: an answer that comes later counts for nobody here. */
 static void end_round(struct failsafe_round *round)
 {
-    round->under_way = false;
-    round->open = 0;
+    failsafe_rounds_cancel(&round->state);
     for (size_t at = 0; at < LIMIT_MEMBERS; at++)
         round->questions[at].call = http_call_free(round->questions[at].call);
 }
@@ -77,17 +71,6 @@ static const struct lease *lease_of(const struct failsafe_round *round)
     return lease_keeper_lease(round->spec.keeper);
 }
 
-static struct mono due_at(const struct failsafe_round *round)
-{
-    const struct lease *lease = lease_of(round);
-    struct mono due = failsafe_due(lease);
-    if (due.ms == MONO_NEVER.ms)
-        return due;
-    if (lease_by_promise(lease))
-        due = mono_min(due, mono_add(round->accepted, round->ttl_ms / 4));
-    return mono_max(due, round->retry_at);
-}
-
 static void note_end(struct failsafe_round *round)
 {
     const struct lease *lease = lease_of(round);
@@ -103,8 +86,9 @@ static void note_end(struct failsafe_round *round)
 static void arm(struct failsafe_round *round)
 {
     note_end(round);
-    struct mono due = round->list.usable ? due_at(round) : MONO_NEVER;
-    if (round->under_way)
+    struct mono due =
+        round->list.usable ? failsafe_rounds_due(&round->state, lease_of(round)) : MONO_NEVER;
+    if (round->state.under_way)
         return;
     if (due.ms == MONO_NEVER.ms)
         source_disarm(round->timer);
@@ -122,17 +106,14 @@ static void in_vain(struct failsafe_round *round, const struct question *questio
         log_warn("failsafe: %s; retrying until the lease expires", text);
     (void)text_copy(round->complaint, sizeof(round->complaint), text);
     end_round(round);
-    round->retry_at = mono_add(clock_mono(), round->ttl_ms / 16);
     arm(round);
 }
 
 static void accepted_by_all(struct failsafe_round *round)
 {
     end_round(round);
-    round->accepted = round->sent;
-    round->retry_at = (struct mono){ 0 };
     round->complaint[0] = '\0';
-    lease_keeper_promised(round->spec.keeper, round->sent, round->ttl_ms);
+    lease_keeper_promised(round->spec.keeper, round->state.accepted, round->state.ttl_ms);
     if (!round->active && lease_by_promise(lease_of(round))) {
         round->active = true;
         log_warn("failsafe: etcd is unreachable; remaining primary because every member in "
@@ -155,11 +136,11 @@ static void on_answer(void *arg, const struct http_result *result)
         (void)snprintf(why, sizeof(why), "status %d: %.*s", (int)result->status,
                        result->body_len < 80 ? (int)result->body_len : 80, result->body);
     question->call = http_call_free(question->call); /* the body is gone with it */
-    if (why[0] != '\0') {
+    enum failsafe_progress progress =
+        failsafe_rounds_reply(&round->state, why[0] == '\0', clock_mono());
+    if (progress == FAILSAFE_FAILED)
         in_vain(round, question, why);
-        return;
-    }
-    if (--round->open == 0)
+    else if (progress == FAILSAFE_COUNTS)
         accepted_by_all(round);
 }
 
@@ -182,8 +163,8 @@ static void write_body(const struct failsafe_round *round, const char *member, s
     auto_json json_t *body =
         json_pack("{s:s,s:s,s:s,s:{},s:{s:I,s:I,s:s}}", "name", list->name, "conn_url",
                   list->conn_url, "api_url", list->api_url, "slots", "pgvigil", "create_revision",
-                  (json_int_t)lease_of(round)->create_revision, "ttl_ms", (json_int_t)round->ttl_ms,
-                  "member", member);
+                  (json_int_t)lease_of(round)->create_revision, "ttl_ms",
+                  (json_int_t)round->state.ttl_ms, "member", member);
     json_write(to, body);
 }
 
@@ -200,7 +181,7 @@ static void ask(struct failsafe_round *round, size_t at)
         .headers = headers,
         .body = text_str(&body),
         .body_len = body.len,
-        .timeout_ms = round->ttl_ms / 4,
+        .timeout_ms = failsafe_rounds_timeout_ms(&round->state),
         .tls = round->spec.tls,
         .user = round->username,
         .password = round->password,
@@ -209,30 +190,20 @@ static void ask(struct failsafe_round *round, size_t at)
     question->call = http_start(round->spec.http, &request, on_answer, question);
 }
 
-static void begin(struct failsafe_round *round)
-{
-    round->under_way = true;
-    round->sent = clock_mono();
-    round->open = round->list.n;
-    for (size_t at = 0; at < round->list.n; at++)
-        ask(round, at);
-    if (round->open == 0)
-        accepted_by_all(round);
-}
-
 static void on_timer(void *arg)
 {
     struct failsafe_round *round = arg;
-    struct mono now = clock_mono();
     int64_t ttl_ms = lease_keeper_promise_ms(round->spec.keeper);
-    if (round->under_way || !round->list.usable || ttl_ms <= 0)
-        return;
-    if (mono_before(now, due_at(round)) || !lease_holds(lease_of(round), now)) {
+    if (!round->list.usable || ttl_ms <= 0)
+        return; /* the next cycle arms the timer again */
+    enum failsafe_progress progress =
+        failsafe_rounds_begin(&round->state, lease_of(round), ttl_ms, round->list.n, clock_mono());
+    if (progress == FAILSAFE_IDLE)
         arm(round);
-        return;
-    }
-    round->ttl_ms = ttl_ms;
-    begin(round);
+    else if (progress == FAILSAFE_COUNTS)
+        accepted_by_all(round);
+    for (size_t at = 0; progress == FAILSAFE_WAITING && at < round->list.n; at++)
+        ask(round, at);
 }
 
 static bool same_list(const struct failsafe_list *a, const struct failsafe_list *b)

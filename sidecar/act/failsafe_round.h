@@ -1,9 +1,7 @@
 #pragma once
 /* L6: while renewals have no answer, a primary asks every member of /failsafe to go on acknowledging
- * it: POST /failsafe to all at once, from a timer of its own beside the cycle. Where all accept, the
- * keeper holds the lease until send time + ttl; one refusal or one silence and the round was in vain,
- * the next one begins soon. After an accepted round the next one comes ttl/4 after its begin; a
- * renewal that counts ends it all. */
+ * it: POST /failsafe to all at once, from a timer of its own beside the cycle. core/failsafe_rounds.h
+ * decides when, and whether a round counts. A renewal that counts ends the rounds. */
 #include <stdbool.h>
 #include <stddef.h>
 

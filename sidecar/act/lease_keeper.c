@@ -1,11 +1,7 @@
-/* Rounds of renewal. A round begins every ttl/4 with one sequence; each ttl/8 without a
- * good answer another one begins on the next endpoint, in the place of the older of two. The first
- * good answer ends the round. Without the key there is no holding to keep (L1), only a member key and
- * the word that etcd answers: then a round comes every 2/5 of the ttl, and a second sequence after
- * ttl/16, so that one answer that is missing does not make the store unreachable (ttl/2). */
+/* Runs core/keeper.h against etcd: feeds it the timer and the replies, carries out its effects, and logs. */
 #include "sidecar/act/lease_keeper.h"
 
-#include <stdio.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,126 +9,30 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/text.h"
+#include "cluster/claims_json.h"
+#include "cluster/keys.h"
 #include "etcd/lease.h"
-#include "sidecar/act/keeper_internal.h"
+#include "sidecar/act/renewals.h"
+#include "sidecar/act/store_txn.h"
 
-enum {
-    RETRY_MS = 50,      /* after a sequence that failed at once: elsewhere */
-    RETRY_TERM_MS = 10, /* after one that saw an election: at the same endpoint */
+struct lease_keeper {
+    struct lease_keeper_spec spec;
+    struct keeper state;
+    struct source *timer;
+    struct source *changed;
+    struct renewals *renewals;
+    struct etcd_call *grant;
+    struct etcd_call *move_grant;
+    struct store_txn *move;
+
+    struct lease_keeper_stats stats;
+    bool warned; /* an unconfirmed renewal was logged, and no confirmed one since */
+    int64_t logged_floor_ms;
+    uint64_t term; /* the highest one seen */
+    struct mono last_election_at;
 };
 
-/* Lost sequences are no news to anybody: what was under way when the key changed hands must not be
- * applied to it (cluster/lease.h). */
-void keeper_drop_sequences(struct lease_keeper *keeper)
-{
-    for (size_t at = 0; at < SEQUENCES; at++) {
-        keeper->sequences[at].renewal = etcd_renewal_free(keeper->sequences[at].renewal);
-        free(take(keeper->sequences[at].confirmed));
-    }
-}
-
-/* --- renewal --- */
-
-int64_t keeper_round_ms(const struct lease_keeper *keeper)
-{
-    int64_t ttl_ms = lease_length_ms(&keeper->lease);
-    if (keeper->lease.owns_key)
-        return ttl_ms / 4;
-    return keeper->spec.deadline != NULL ? ttl_ms * 2 / 5 : ttl_ms / 2;
-}
-
-static int64_t hedge_ms(const struct lease_keeper *keeper)
-{
-    return lease_length_ms(&keeper->lease) / (keeper->lease.owns_key ? 8 : 16);
-}
-
-static bool may_renew(const struct lease_keeper *keeper)
-{
-    return keeper->lease.id != 0 && !keeper->suspended && !keeper->stats.stalled &&
-           keeper->move.txn == NULL;
-}
-
-static struct sequence *free_sequence(struct lease_keeper *keeper)
-{
-    struct sequence *oldest = &keeper->sequences[0];
-    for (size_t at = 0; at < SEQUENCES; at++) {
-        struct sequence *sequence = &keeper->sequences[at];
-        if (sequence->renewal == NULL)
-            return sequence;
-        if (mono_before(sequence->began, oldest->began))
-            oldest = sequence;
-    }
-    oldest->renewal = etcd_renewal_free(oldest->renewal);
-    return oldest;
-}
-
-/* A round begins where all requests go, and goes on with the others. */
-static int usable_endpoint(struct lease_keeper *keeper)
-{
-    if (etcd_endpoint_url(keeper->spec.etcd, keeper->endpoint) == NULL)
-        keeper->endpoint = etcd_endpoint_current(keeper->spec.etcd);
-    return keeper->endpoint;
-}
-
-/* The first sequence of a round leaves the first read out where the endpoint's term is known. Once
- * that had no answer a raft leader may be missing: a read then waits for the new one and fails or
- * goes on with it, whereas a keepalive would hang on the former one. */
-static struct endpoint_word known_word(const struct lease_keeper *keeper, int endpoint)
-{
-    bool busy = false;
-    for (size_t at = 0; at < SEQUENCES; at++)
-        busy = busy || keeper->sequences[at].renewal != NULL;
-    return busy ? (struct endpoint_word){ 0 } : keeper->known[endpoint];
-}
-
-static void sequence_begin(struct lease_keeper *keeper)
-{
-    int endpoint = usable_endpoint(keeper);
-    if (endpoint == ETCD_ANY)
-        return;
-    struct endpoint_word known = known_word(keeper, endpoint);
-    struct sequence *sequence = free_sequence(keeper);
-    sequence->keeper = keeper;
-    sequence->endpoint = endpoint;
-    sequence->began = clock_mono();
-    struct etcd_txn *txn = keeper_renewal_txn(keeper, sequence);
-    struct etcd_renewal_spec spec = {
-        .leader_key = keeper->leader_key,
-        .lease = keeper->lease.id,
-        .endpoint = endpoint,
-        .timeout_ms = keeper->lease.ttl_ms / 2,
-        .known_member_id = known.member_id,
-        .known_term = known.term,
-        .txn = txn,
-    };
-    sequence->renewal = etcd_renewal_start(keeper->spec.etcd, &spec, keeper_on_renewal, sequence);
-    etcd_txn_free(txn);
-    keeper->endpoint = etcd_endpoint_after(keeper->spec.etcd, endpoint);
-}
-
-/* The guard kills at the end of the lease less the margin (L3). */
-static void tell_guard(struct lease_keeper *keeper)
-{
-    const struct lease *lease = &keeper->lease;
-    if (lease->owns_key) {
-        keeper->cookie_lease = lease->id;
-        keeper->cookie_create = lease->create_revision;
-    }
-    if (!(lease->owns_key || lease->keyless) || keeper->spec.deadline == NULL || keeper->keeps_lift)
-        return;
-    int64_t margin_ms = lease_margin_ms(lease->ttl_ms, keeper->spec.cpu_limited);
-    keeper->spec.deadline(keeper->spec.arg, mono_add(lease->held_until, -margin_ms),
-                          keeper->cookie_lease, keeper->cookie_create);
-}
-
-static void round_end(struct lease_keeper *keeper, const struct sequence *good)
-{
-    etcd_endpoint_prefer(keeper->spec.etcd, good->endpoint);
-    keeper_drop_sequences(keeper);
-    source_arm_at(keeper->timer, mono_add(keeper->round_began, keeper_round_ms(keeper)));
-    keeper->round_over = true;
-}
+/* --- logs and statistics --- */
 
 static void note_verdict(struct lease_keeper *keeper, enum lease_verdict verdict)
 {
@@ -141,7 +41,7 @@ static void note_verdict(struct lease_keeper *keeper, enum lease_verdict verdict
     keeper->stats.last_at = clock_mono();
     keeper->stats.counted += verdict == LEASE_COUNTS;
     keeper->stats.unanswered += verdict == LEASE_NO_ANSWER;
-    if (news && verdict != LEASE_COUNTS && keeper->lease.id != 0) {
+    if (news && verdict != LEASE_COUNTS) {
         log_warn("lease: renewal was not confirmed: %s; retrying until the lease expires",
                  lease_verdict_name(verdict));
         keeper->warned = true;
@@ -149,281 +49,292 @@ static void note_verdict(struct lease_keeper *keeper, enum lease_verdict verdict
         log_info("lease: renewals are confirmed again");
         keeper->warned = false;
     }
-}
-
-static void lease_is_gone(struct lease_keeper *keeper)
-{
-    log_warn("lease: %llx has expired or was revoked; requesting a new lease",
-             (unsigned long long)keeper->lease.id);
-    lease_keeper_forget(keeper);
-}
-
-void keeper_apply(struct lease_keeper *keeper, struct sequence *sequence,
-                  const struct lease_renewal *renewal)
-{
-    if (keeper_move_seen(keeper, renewal))
-        return;
-    if (renewal->complete && renewal->keepalive_ttl_s > 0) /* what the lease was granted for */
-        keeper_note_length(keeper, renewal->keepalive_ttl_s);
-    bool owned = keeper->lease.owns_key;
-    enum lease_verdict verdict =
-        owned ? lease_apply(&keeper->lease, renewal) : lease_prove(&keeper->lease, renewal);
-    note_verdict(keeper, verdict);
-    source_trigger(keeper->changed);
-    switch (verdict) {
-    case LEASE_COUNTS:
-        if (owned) /* else the others were told nothing new */
-            keeper->traced_ms = sequence->traced_ms;
-        tell_guard(keeper);
-        round_end(keeper, sequence);
-        keeper_move_consider(keeper);
-        return;
-    case LEASE_KEY_LOST:
+    if (verdict == LEASE_KEY_LOST)
         log_error("lease: this member no longer holds the leader key");
-        round_end(keeper, sequence);
-        source_arm_in(keeper->timer, 0); /* does the lease itself still live? */
+}
+
+/* Part 3: "Elections more often than the ttl postpone expiry without limit: that raises an alarm." */
+static void note_term(struct lease_keeper *keeper, uint64_t term)
+{
+    if (term <= keeper->term)
         return;
-    case LEASE_GONE:
-        if (owned)
-            break; /* the read that says that the key is gone, too, comes next */
-        lease_is_gone(keeper);
+    bool first = keeper->term == 0;
+    keeper->term = term;
+    if (first)
         return;
-    case LEASE_LATE:
-        round_end(keeper, sequence);
-        return;
-    case LEASE_TERM_MOVED:
-        keeper->endpoint = sequence->endpoint; /* it answers, and its term is known now */
-        source_arm_in(keeper->timer, RETRY_TERM_MS);
-        return;
-    case LEASE_NO_ANSWER:
-    case LEASE_VERDICT_MAX:
-        break;
+    struct mono now = clock_mono();
+    keeper->stats.elections++;
+    if (keeper->last_election_at.ms != INT64_MAX &&
+        mono_diff(now, keeper->last_election_at) < keeper->state.policy.ttl_ms) {
+        keeper->stats.elections_too_fast++;
+        log_warn(
+            "lease: etcd elected a Raft leader twice within one ttl; each election extends "
+            "all leases and delays failover. Check etcd's disk and network latency. term=%" PRIu64,
+            term);
     }
-    source_arm_in(keeper->timer, RETRY_MS);
+    keeper->last_election_at = now;
 }
 
-void keeper_round_begin(struct lease_keeper *keeper)
+static void note_changes(struct lease_keeper *keeper, const struct keeper_effects *effects)
 {
-    bool may = may_renew(keeper);
-    keeper->round_began = clock_mono();
-    keeper->round_over = !may;
-    keeper->endpoint = etcd_endpoint_current(keeper->spec.etcd);
-    if (may)
-        sequence_begin(keeper);
-    source_arm_in(keeper->timer, hedge_ms(keeper));
-}
-
-/* Design part 2: "renewal stops when neither a cycle nor a local probe has completed for
- * stall_limit". */
-static bool is_stalled(const struct lease_keeper *keeper, struct mono now)
-{
-    int64_t limit_ms =
-        keeper->spec.stall_limit_ms != 0 ? keeper->spec.stall_limit_ms : keeper->spec.ttl_ms;
-    return mono_diff(now, keeper->alive_at) > limit_ms;
-}
-
-static void stall(struct lease_keeper *keeper)
-{
-    if (!keeper->stats.stalled)
+    const struct keeper *state = &keeper->state;
+    if (state->floor_ms != 0 && state->floor_ms != keeper->logged_floor_ms)
+        log_error("lease: etcd's minimum lease is %d s (1.5 election timeouts) but ttl is %d s, "
+                  "so failover takes longer; raise ttl or lower etcd's --election-timeout",
+                  (int)(state->floor_ms / 1000), (int)(state->policy.ttl_ms / 1000));
+    keeper->logged_floor_ms = state->floor_ms;
+    if (state->stalled && !keeper->stats.stalled)
         log_error("lease: the control loop or the local PostgreSQL probe has stalled; suspending "
                   "lease renewal");
-    keeper->stats.stalled = true;
-    keeper_drop_sequences(keeper);
+    if (!state->stalled && keeper->stats.stalled)
+        log_warn("lease: the stall has ended; resuming lease renewal");
+    keeper->stats.stalled = state->stalled;
+    if (effects->expired != 0)
+        log_warn("lease: %llx has expired or was revoked; requesting a new lease",
+                 (unsigned long long)effects->expired);
+    if (effects->moved)
+        log_info("lease: the leader key moved to a lease of %d s", (int)(state->granted_ms / 1000));
+    if (state->lease.id != 0)
+        keeper->stats.problem[0] = '\0';
+}
+
+static void note_problem(struct lease_keeper *keeper, const char *text)
+{
+    if (keeper->stats.problem[0] == '\0') /* the endpoints take turns: one message is enough */
+        log_warn("lease: could not obtain a lease: %s; retrying", text);
+    text_copy(keeper->stats.problem, sizeof(keeper->stats.problem), text);
     source_trigger(keeper->changed);
 }
+
+/* --- events --- */
 
 static void on_timer(void *arg)
 {
     struct lease_keeper *keeper = arg;
-    if (keeper->lease.id == 0) {
-        keeper_grant(keeper);
-        return;
-    }
-    if (!keeper->lease.owns_key && keeper->granted_ms != keeper_length_ms(keeper)) {
-        lease_keeper_forget(keeper); /* the setting has changed */
-        return;
-    }
-    if (is_stalled(keeper, clock_mono()))
-        stall(keeper);
-    if (!may_renew(keeper)) {
-        source_arm_in(keeper->timer, keeper_round_ms(keeper));
-        return;
-    }
-    if (keeper->round_over) {
-        keeper_round_begin(keeper);
-        return;
-    }
-    etcd_sign(keeper->spec.etcd); /* the sequence before had no good answer in time */
-    sequence_begin(keeper);
-    source_arm_in(keeper->timer, hedge_ms(keeper));
+    keeper_timer(&keeper->state, clock_mono());
+    lease_keeper_run(keeper);
 }
+
+static struct keeper_grant grant_of(const struct etcd_lease_result *result)
+{
+    if (result->outcome.code != ERR_OK)
+        return (struct keeper_grant){ .id = 0 };
+    return (struct keeper_grant){ .id = result->id, .ttl_s = result->ttl_s, .sent = result->sent };
+}
+
+static void on_grant(void *arg, const struct etcd_lease_result *result)
+{
+    struct lease_keeper *keeper = arg;
+    struct keeper_grant grant = grant_of(result);
+    keeper->grant = etcd_call_free(keeper->grant);
+    if (result->outcome.code == ERR_OK)
+        cluster_heard(keeper->spec.cluster, result->sent, result->outcome.header.revision,
+                      result->outcome.header.raft_term);
+    else
+        note_problem(keeper, result->outcome.error);
+    keeper_granted(&keeper->state, &grant, clock_mono());
+    lease_keeper_run(keeper);
+}
+
+/* An unreadable record counts as absent. */
+static struct lease_holder holder_record(const struct lease_keeper *keeper)
+{
+    struct cluster_key key;
+    struct lease_holder holder = { .exists = false };
+    if (cluster_get(keeper->spec.cluster, KEY_RELEASE, &key))
+        (void)lease_holder_from_json(key.value, key.len, key.mod_revision, &holder, NULL);
+    return holder;
+}
+
+static void on_renewal(void *arg, const struct keeper_reply *reply)
+{
+    struct lease_keeper *keeper = arg;
+    struct lease_holder holder = holder_record(keeper);
+    if (reply->renewal.complete)
+        note_term(keeper, reply->renewal.term_read);
+    enum lease_verdict verdict = keeper_renewed(&keeper->state, reply, &holder, clock_mono());
+    if (verdict != LEASE_VERDICT_MAX)
+        note_verdict(keeper, verdict);
+    lease_keeper_run(keeper);
+}
+
+static void on_move_grant(void *arg, const struct etcd_lease_result *result)
+{
+    struct lease_keeper *keeper = arg;
+    struct keeper_grant grant = grant_of(result);
+    keeper->move_grant = etcd_call_free(keeper->move_grant);
+    keeper_move_granted(&keeper->state, &grant);
+    lease_keeper_run(keeper);
+}
+
+static void on_moved(void *arg, enum err_code code, const struct err *err, int64_t revision)
+{
+    struct lease_keeper *keeper = arg;
+    if (code != ERR_OK)
+        log_warn("lease: could not move the leader key to a lease with the new ttl: %s; retrying",
+                 err->text);
+    keeper->move = store_txn_free(keeper->move);
+    keeper_move_ended(&keeper->state, code, revision, clock_mono());
+    lease_keeper_run(keeper);
+}
+
+/* --- effects --- */
+
+/* S7: "with each renewal the leader publishes the lowest flush position confirmed by /sync, in a
+ * transaction that compares /sync's mod_revision". False: there is nothing new to publish. */
+static bool add_confirmed(const struct lease_keeper *keeper, struct txn *txn, struct text *value)
+{
+    int64_t sync_revision = 0;
+    if (keeper->state.skips_confirmed || keeper->spec.confirmed == NULL ||
+        !keeper->spec.confirmed(keeper->spec.arg, value, &sync_revision) || value->overflow)
+        return false;
+    struct cluster_key present;
+    bool exists = cluster_get(keeper->spec.cluster, KEY_CONFIRMED, &present);
+    if (exists && strcmp(present.value, text_str(value)) == 0)
+        return false;
+    txn_confirm(txn, sync_revision, exists ? present.mod_revision : 0);
+    return true;
+}
+
+static void start_renewal(struct lease_keeper *keeper, bool first)
+{
+    const struct lease *lease = &keeper->state.lease;
+    auto_text struct text confirmed = text_new(LIMIT_FILE);
+    bool confirms = false;
+    struct txn txn;
+    txn_init(&txn, cluster_self(keeper->spec.cluster));
+    if (lease->owns_key) {
+        txn_renew(&txn, lease, clock_mono());
+        confirms = add_confirmed(keeper, &txn, &confirmed);
+    }
+    renewals_start(keeper->renewals, first, lease, &txn, confirms ? text_str(&confirmed) : NULL);
+}
+
+static void start_move(struct lease_keeper *keeper)
+{
+    const struct keeper *state = &keeper->state;
+    struct txn txn;
+    txn_init(&txn, cluster_self(keeper->spec.cluster));
+    lease_move_txn(&state->move, &state->lease, &txn);
+    keeper->move = store_txn_new(keeper->spec.loop, keeper->spec.etcd, keeper->spec.cluster);
+    store_txn_add(keeper->move, &txn, NULL);
+    store_txn_send(keeper->move, mono_add(clock_mono(), state->lease.ttl_ms / 4), on_moved, keeper);
+}
+
+static struct etcd_how within(int64_t timeout_ms)
+{
+    return (struct etcd_how){ .timeout_ms = timeout_ms, .endpoint = ETCD_ANY };
+}
+
+static void cancel_requests(struct lease_keeper *keeper, const struct keeper_effects *effects)
+{
+    if (effects->cancel_renewals)
+        renewals_cancel(keeper->renewals);
+    if (effects->cancel_grant)
+        keeper->grant = etcd_call_free(keeper->grant);
+    if (effects->cancel_move_grant)
+        keeper->move_grant = etcd_call_free(keeper->move_grant);
+    if (effects->cancel_move)
+        keeper->move = store_txn_free(keeper->move);
+}
+
+static void send_requests(struct lease_keeper *keeper, const struct keeper_effects *effects)
+{
+    struct etcd *etcd = keeper->spec.etcd;
+    int64_t ttl_ms = keeper->state.policy.ttl_ms;
+    if (effects->prefer_endpoint)
+        renewals_prefer_endpoint(keeper->renewals);
+    if (effects->retry_endpoint)
+        renewals_retry_endpoint(keeper->renewals);
+    if (effects->revoke != 0)
+        etcd_call_release(etcd_lease_revoke(etcd, effects->revoke, within(ttl_ms), NULL, NULL));
+    if (effects->grant)
+        keeper->grant = etcd_lease_grant(etcd, ttl_ms / 1000, within(ttl_ms / 4), on_grant, keeper);
+    if (effects->move_grant)
+        keeper->move_grant = etcd_lease_grant(
+            etcd, ttl_ms / 1000, within(keeper->state.lease.ttl_ms / 4), on_move_grant, keeper);
+    if (effects->move)
+        start_move(keeper);
+    if (effects->renew != KEEPER_NO_RENEWAL)
+        start_renewal(keeper, effects->renew == KEEPER_FIRST_ATTEMPT);
+}
+
+void lease_keeper_run(struct lease_keeper *keeper)
+{
+    struct keeper *state = &keeper->state;
+    if (state->effects.grant && etcd_endpoint_current(keeper->spec.etcd) == ETCD_ANY) {
+        state->effects.grant = false; /* there is no endpoint to ask yet */
+        keeper_granted(state, &(struct keeper_grant){ .id = 0 }, clock_mono());
+    }
+    const struct keeper_effects effects = keeper_take_effects(state);
+    note_changes(keeper, &effects);
+    if (effects.offer)
+        keeper->spec.deadline(keeper->spec.arg, effects.deadline, state->cookie_lease,
+                              state->cookie_create);
+    cancel_requests(keeper, &effects);
+    send_requests(keeper, &effects);
+    if (effects.arm)
+        source_arm_at(keeper->timer, effects.timer);
+    if (effects.changed)
+        source_trigger(keeper->changed);
+}
+
+/* --- from the control loop --- */
 
 void lease_keeper_alive(struct lease_keeper *keeper, struct mono now)
 {
-    keeper->alive_at = mono_max(keeper->alive_at, now);
-    if (!keeper->stats.stalled)
-        return;
-    log_warn("lease: the stall has ended; resuming lease renewal");
-    keeper->stats.stalled = false;
-    keeper->round_over = true;
-    source_arm_in(keeper->timer, 0);
+    keeper_alive(&keeper->state, now);
+    lease_keeper_run(keeper);
 }
 
 void lease_keeper_suspend(struct lease_keeper *keeper, bool suspended)
 {
-    if (keeper->suspended == suspended)
-        return;
-    keeper->suspended = suspended;
-    keeper_drop_sequences(keeper);
-    keeper->round_over = true;
-    source_arm_in(keeper->timer, 0);
+    keeper_suspend(&keeper->state, suspended, clock_mono());
+    lease_keeper_run(keeper);
 }
-
-/* --- round the lease: L6, L8 --- */
 
 void lease_keeper_set_lift(struct lease_keeper *keeper, bool lifted, bool keep)
 {
-    bool over = keeper->keeps_lift && !keep;
-    keeper->lease.lifted = lifted;
-    keeper->keeps_lift = keep;
-    if (!over)
-        return;
-    keeper_drop_sequences(keeper);
-    keeper->round_over = true;
-    source_arm_in(keeper->timer, 0);
-}
-
-int64_t lease_keeper_promise_ms(const struct lease_keeper *keeper)
-{
-    int64_t ttl_ms = keeper->lease.ttl_ms;
-    return ttl_ms < keeper->traced_ms ? ttl_ms : keeper->traced_ms;
-}
-
-void lease_keeper_promised(struct lease_keeper *keeper, struct mono sent, int64_t ttl_ms)
-{
-    /* ttl was lowered since the members were asked: the traces tell the present one (L7). */
-    int64_t most_ms = lease_keeper_promise_ms(keeper);
-    if (keeper->suspended || keeper->stats.stalled ||
-        !lease_promised(&keeper->lease, sent, ttl_ms < most_ms ? ttl_ms : most_ms))
-        return;
-    tell_guard(keeper);
-    source_trigger(keeper->changed);
-}
-
-/* --- for the steps --- */
-
-void lease_keeper_tries(struct lease_keeper *keeper)
-{
-    keeper->lease.tried = keeper->lease.id;
-}
-
-/* A key that is taken anew goes on where the former one was held (L6, L8). */
-bool lease_keeper_took(struct lease_keeper *keeper, int64_t lease_id,
-                       const struct lease_taken *taken)
-{
-    if (keeper->lease.id != lease_id)
-        return false; /* it was lost meanwhile: the key goes with it */
-    keeper_drop_sequences(keeper);
-    keeper_move_stop(keeper);
-    lease_take(&keeper->lease, taken);
-    if (keeper->lease.held_once) {
-        keeper->traced_ms = keeper->lease.ttl_ms;
-        tell_guard(keeper);
-    }
-    keeper_round_begin(keeper);
-    source_trigger(keeper->changed);
-    return true;
-}
-
-void lease_keeper_adopted(struct lease_keeper *keeper, const struct lease_adoption *adoption)
-{
-    keeper_drop_sequences(keeper);
-    keeper_move_stop(keeper);
-    keeper->grant = etcd_call_free(keeper->grant);
-    /* The least margin that the former process can have kept back. */
-    int64_t margin_ms = lease_margin_ms(0, false);
-    bool running = adoption->guard_deadline.ms != INT64_MAX;
-    /* The lease that was granted at our start is left to run out: the member key moves away first.
-     * */
-    keeper->lease = (struct lease){
-        .id = adoption->lease_id,
-        .ttl_ms = keeper_wanted_ms(keeper),
-        .owns_key = true,
-        .inherited = true,
-        .create_revision = adoption->create_revision,
-        .mod_revision = adoption->mod_revision,
-        .held_once = running,
-        .held_until = running ? mono_add(adoption->guard_deadline, margin_ms) : (struct mono){ 0 },
-        .held_ms = LEASE_TTL_MIN_MS, /* the least that the former process can have counted with */
-        .lifted = keeper->lease.lifted,
-        .tried = keeper->lease.tried,
-    };
-    keeper->stats.problem[0] = '\0';
-    keeper_round_begin(keeper);
-    source_trigger(keeper->changed);
-}
-
-void lease_keeper_repeat(struct lease_keeper *keeper)
-{
-    const struct lease *lease = &keeper->lease;
-    if (lease->owns_key && lease->held_once && mono_before(clock_mono(), lease->held_until))
-        tell_guard(keeper);
-}
-
-void lease_keeper_let_go(struct lease_keeper *keeper)
-{
-    keeper_drop_sequences(keeper);
-    keeper_move_stop(keeper);
-    keeper->lease.owns_key = false;
-    keeper->lease.keyless = false;
-    keeper->lease.held_once = false;
-    keeper->lease.promised_until = (struct mono){ 0 };
-    keeper->round_over = true;
-    source_arm_at(keeper->timer, mono_add(keeper->round_began, keeper_round_ms(keeper)));
-    source_trigger(keeper->changed);
-}
-
-void lease_keeper_forget(struct lease_keeper *keeper)
-{
-    keeper_drop_sequences(keeper);
-    keeper_move_stop(keeper);
-    lease_forget_id(&keeper->lease);
-    keeper->round_over = true;
-    source_arm_in(keeper->timer, 0);
-    source_trigger(keeper->changed);
-}
-
-void lease_keeper_give_up(struct lease_keeper *keeper)
-{
-    struct etcd_how how = { .timeout_ms = keeper->spec.ttl_ms, .endpoint = ETCD_ANY };
-    if (keeper->lease.id != 0)
-        etcd_call_release(etcd_lease_revoke(keeper->spec.etcd, keeper->lease.id, how, NULL, NULL));
-    lease_keeper_forget(keeper);
-}
-
-void lease_keeper_missed(struct lease_keeper *keeper, int64_t lease_id)
-{
-    if (lease_id == 0 || keeper->lease.id != lease_id)
-        return;
-    if (!keeper->lease.owns_key) {
-        lease_is_gone(keeper);
-        return;
-    }
-    keeper_drop_sequences(keeper); /* what became of the key is the renewal's word */
-    keeper->round_over = true;
-    source_arm_in(keeper->timer, 0);
+    keeper_set_lift(&keeper->state, lifted, keep, clock_mono());
+    lease_keeper_run(keeper);
 }
 
 void lease_keeper_set_ttl(struct lease_keeper *keeper, int64_t ttl_ms)
 {
-    if (keeper->spec.ttl_ms == ttl_ms)
-        return;
-    keeper->spec.ttl_ms = ttl_ms;
-    /* What is under way was asked for the former one. */
-    keeper->grant = etcd_call_free(keeper->grant);
-    keeper->move.grant = etcd_call_free(keeper->move.grant);
-    if (!keeper->lease.owns_key)
-        lease_keeper_forget(keeper);
+    keeper_set_ttl(&keeper->state, ttl_ms, clock_mono());
+    lease_keeper_run(keeper);
+}
+
+void lease_keeper_promised(struct lease_keeper *keeper, struct mono sent, int64_t ttl_ms)
+{
+    keeper_promised(&keeper->state, sent, ttl_ms);
+    lease_keeper_run(keeper);
+}
+
+void lease_keeper_missed(struct lease_keeper *keeper, int64_t lease_id)
+{
+    keeper_missed(&keeper->state, lease_id, clock_mono());
+    lease_keeper_run(keeper);
+}
+
+int64_t lease_keeper_promise_ms(const struct lease_keeper *keeper)
+{
+    return keeper_promise_ms(&keeper->state);
+}
+
+const struct lease *lease_keeper_lease(const struct lease_keeper *keeper)
+{
+    return &keeper->state.lease;
+}
+
+const struct lease_keeper_stats *lease_keeper_stats(const struct lease_keeper *keeper)
+{
+    return &keeper->stats;
+}
+
+struct keeper *lease_keeper_state(struct lease_keeper *keeper)
+{
+    return &keeper->state;
 }
 
 /* --- life --- */
@@ -432,19 +343,19 @@ struct lease_keeper *lease_keeper_new(const struct lease_keeper_spec *spec)
 {
     struct lease_keeper *keeper = mem_struct(struct lease_keeper);
     keeper->spec = *spec;
-    struct text key = text_new(LIMIT_PATH);
-    text_add(&key, cluster_prefix(spec->cluster));
-    text_add(&key, "leader");
-    keeper->leader_key = text_take(&key);
     keeper->timer = loop_timer(spec->loop, on_timer, keeper);
     keeper->changed = loop_defer(spec->loop, spec->changed, spec->arg);
-    keeper->endpoint = ETCD_ANY;
+    keeper->renewals = renewals_new(spec->etcd, spec->cluster, on_renewal, keeper);
     keeper->last_election_at = MONO_NEVER;
-    keeper->alive_at = clock_mono();
     keeper->stats.last = LEASE_NO_ANSWER;
     keeper->stats.last_at = MONO_NEVER;
-    keeper->round_over = true;
-    keeper_grant(keeper);
+    keeper_init(&keeper->state,
+                &(struct keeper_policy){ .ttl_ms = spec->ttl_ms,
+                                         .cpu_limited = spec->cpu_limited,
+                                         .stall_limit_ms = spec->stall_limit_ms,
+                                         .witness = spec->deadline == NULL },
+                clock_mono());
+    lease_keeper_run(keeper);
     return keeper;
 }
 
@@ -452,22 +363,12 @@ struct lease_keeper *lease_keeper_free(struct lease_keeper *keeper)
 {
     if (keeper == NULL)
         return NULL;
-    keeper_drop_sequences(keeper);
-    keeper_move_stop(keeper);
+    renewals_free(keeper->renewals);
     etcd_call_free(keeper->grant);
+    etcd_call_free(keeper->move_grant);
+    store_txn_free(keeper->move);
     source_free(keeper->timer);
     source_free(keeper->changed);
-    free(keeper->leader_key);
     free(keeper);
     return NULL;
-}
-
-const struct lease *lease_keeper_lease(const struct lease_keeper *keeper)
-{
-    return &keeper->lease;
-}
-
-const struct lease_keeper_stats *lease_keeper_stats(const struct lease_keeper *keeper)
-{
-    return &keeper->stats;
 }

@@ -1,12 +1,7 @@
 #pragma once
-/* The lease of this process, kept alive beside the cycle on timers of its own (design part 3: L1,
- * L2, L3, L5, L7). Owns struct lease; nobody else writes it. It does not decide about the key:
- * taking, adopting and releasing are steps (act/steps_store.h), which tell it here what they did.
- *
- * Every ttl/4 one sequence (read, keepalive, read or transaction on the leader key) goes to one
- * endpoint; without an answer after ttl/8 a second one starts on another endpoint beside it. Each
- * renewal that counts moves the guard's deadline to held_until - margin. Members that do not lead
- * keep their lease alive in the same way: members/<name> lies under it.
+/* The lease of this process, kept alive beside the cycle on a timer of its own. The decisions are
+ * core/keeper.h's; this module sends the requests. Each renewal that counts moves the guard's deadline to
+ * held_until - margin. Members that do not lead renew their lease too: members/<name> is attached to it.
  *
  * It is the owner's duty to call lease_keeper_alive() whenever a cycle or a local probe completes:
  * without that for stall_limit renewal stops (a dead head never holds the key for ever). */
@@ -18,6 +13,7 @@
 #include "base/text.h"
 #include "cluster/lease.h"
 #include "loop/loop.h"
+#include "sidecar/core/keeper.h"
 #include "sidecar/observe/cluster.h"
 
 struct lease_keeper;
@@ -66,39 +62,12 @@ void lease_keeper_suspend(struct lease_keeper *keeper, bool suspended);
  * former at once. With the key in hand the key is moved to it by a rewriting; a shorter ttl is
  * first counted with, until the guard's deadline does not lie beyond it any more. */
 void lease_keeper_set_ttl(struct lease_keeper *keeper, int64_t ttl_ms);
-
-/* --- for the steps --- */
-
-/* A transaction that takes the key is about to be sent under our lease. */
-void lease_keeper_tries(struct lease_keeper *keeper);
-/* The key was created by us under this lease (lease_take). A renewal begins at once. False: it is not
- * our lease any more. */
-bool lease_keeper_took(struct lease_keeper *keeper, int64_t lease_id,
-                       const struct lease_taken *taken);
-/* The key was rewritten under the lease that it had (L7): that of a former process of this name,
- * whose Postgres runs under the guard's deadline, or our own after its renewal came too late. */
-struct lease_adoption {
-    int64_t lease_id;
-    int64_t create_revision;
-    int64_t mod_revision;       /* of the rewriting */
-    struct mono guard_deadline; /* the guard's word that the lease was held until a bit later;
-                                   MONO_NEVER: nothing of Postgres runs, or it runs without a deadline
-                                   (L8): the holding begins anew */
-};
-void lease_keeper_adopted(struct lease_keeper *keeper, const struct lease_adoption *adoption);
-/* The guard is told again what the last renewal that counted gave it: it forgets a deadline with its child,
- * and the next renewal may be ttl/4 away. Nothing where that is over. */
-void lease_keeper_repeat(struct lease_keeper *keeper);
-/* Before a release is sent (L7): nothing is held from here on, whatever the reply. */
-void lease_keeper_let_go(struct lease_keeper *keeper);
-/* The lease was revoked, or it is not known what lies under it: forgotten, not renewed any more,
- * and another one is granted. */
-void lease_keeper_forget(struct lease_keeper *keeper);
-/* As forget, and it is revoked (nobody waits for the answer). Nothing of Postgres may run as
- * primary: what lies under the lease goes with it. */
-void lease_keeper_give_up(struct lease_keeper *keeper);
 /* A write said that this lease does not exist. */
 void lease_keeper_missed(struct lease_keeper *keeper, int64_t lease_id);
+
+/* For the steps (core/store_step.h): pass the state to the core, then run the effects that it left. */
+struct keeper *lease_keeper_state(struct lease_keeper *keeper);
+void lease_keeper_run(struct lease_keeper *keeper);
 
 /* What metrics and people want to know. */
 struct lease_keeper_stats {

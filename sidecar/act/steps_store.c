@@ -1,76 +1,54 @@
+/* Sends what core/store_step.h builds, and reports the result back to it. */
 #include "sidecar/act/steps_store.h"
 
-#include <stdio.h>
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 
 #include "base/clean.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "cluster/keys.h"
 #include "etcd/lease.h"
-#include "sidecar/act/steps_store_internal.h"
+#include "sidecar/act/store_txn.h"
+#include "sidecar/core/store_step.h"
 
-enum { STEP_MS = 3000 }; /* where the step has no deadline of its own */
+struct steps_store {
+    struct steps_store_spec spec;
+    int64_t plan_revision; /* the store's revision when the plan began; 0: not said */
+};
+
+struct store_op {
+    struct step_op base;
+    const struct steps_store_spec *spec;
+    struct store_step step;
+    struct plan_memory *memory;
+    step_done_fn *done;
+    void *arg;
+    struct source *soon;
+    struct err err;        /* reported by `soon` */
+    struct store_txn *txn; /* sent and not answered */
+    struct etcd_call *revoke;
+};
 
 bool steps_store_has(enum step_kind kind)
 {
-    return store_op_builder(kind) != NULL;
+    return store_step_handles(kind);
 }
 
 /* --- results --- */
 
-static void finish(struct store_op *op, enum err_code code, const struct err *err)
+static void finish(struct store_op *op, const struct err *err)
 {
-    op->done(op->arg, code, err); /* may free it */
+    op->done(op->arg, err->code, err->code == ERR_OK ? NULL : err); /* may free it */
 }
 
 /* For what is known already: never from inside the start. */
 static void on_soon(void *arg)
 {
     struct store_op *op = arg;
-    finish(op, op->err.code, op->err.code == ERR_OK ? NULL : &op->err);
-}
-
-/* What a step leaves behind when nobody knows whether it happened. */
-static void on_doubt(struct store_op *op)
-{
-    struct lease_keeper *keeper = op->steps->spec.keeper;
-    cluster_resync(op->steps->spec.cluster);
-    if (op->kind == STEP_TAKE_KEY && lease_keeper_lease(keeper)->id == op->lease)
-        lease_keeper_give_up(keeper); /* a key that nobody knows to be ours goes with the lease */
-}
-
-/* L7: "A release that was sent ends the holding, whatever the reply". The lease is not renewed any
- * more, so that the key ends in any case; it is not revoked either: another process of our name may
- * have adopted the key under it. */
-static void on_lost_release(struct store_op *op)
-{
-    struct lease_keeper *keeper = op->steps->spec.keeper;
-    if (op->kind == STEP_RELEASE_KEY && lease_keeper_lease(keeper)->id == op->lease)
-        lease_keeper_forget(keeper);
-}
-
-static bool took(struct store_op *op, int64_t revision)
-{
-    struct store_txn_reply reply = store_txn_reply(op->txn);
-    struct lease_taken taken = { revision, clock_mono(), reply.term, reply.member_id };
-    return lease_keeper_took(op->steps->spec.keeper, op->lease, &taken);
-}
-
-static enum err_code on_success(struct store_op *op, int64_t revision, struct err *err)
-{
-    struct lease_keeper *keeper = op->steps->spec.keeper;
-    if (op->kind == STEP_TAKE_KEY && !took(op, revision))
-        return err_set(err, ERR_CONFLICT, "the lease was lost while acquiring the leader key");
-    if (op->kind == STEP_ADOPT_KEY) {
-        op->adoption.mod_revision = revision;
-        lease_keeper_adopted(keeper, &op->adoption);
-    }
-    if (op->kind == STEP_WRITE_SYNC)
-        op->memory->sync_mod_revision = revision;
-    if (op->kind == STEP_WRITE_CONFIG)
-        op->memory->config_mod_revision = revision;
-    return ERR_OK;
+    finish(op, &op->err);
 }
 
 /* Gone already is what was wanted; without an answer it runs out. */
@@ -82,50 +60,52 @@ static void on_revoked(void *arg, const struct etcd_lease_result *result)
     if (code != ERR_OK && code != ERR_NOT_FOUND)
         err_set(&err, code, "could not revoke the lease: %s", result->outcome.error);
     op->revoke = etcd_call_free(op->revoke);
-    cluster_resync(op->steps->spec.cluster);
-    finish(op, err.code, err.code == ERR_OK ? NULL : &err);
+    cluster_resync(op->spec->cluster);
+    finish(op, &err);
 }
 
-static int64_t left_ms(const struct store_op *op)
-{
-    int64_t left = mono_diff(op->deadline, clock_mono());
-    return left > 1 ? left : 1;
-}
-
-/* From its sending on the lease is not used any more, whatever the reply. */
 static void start_revoke(struct store_op *op)
 {
-    struct etcd_how how = { .timeout_ms = left_ms(op), .endpoint = ETCD_ANY };
-    op->revoke = etcd_lease_revoke(op->steps->spec.etcd, op->lease, how, on_revoked, op);
-    if (lease_keeper_lease(op->steps->spec.keeper)->id == op->lease)
-        lease_keeper_forget(op->steps->spec.keeper);
+    struct mono now = clock_mono();
+    int64_t left_ms = mono_diff(op->step.deadline, now);
+    struct etcd_how how = { .timeout_ms = left_ms > 1 ? left_ms : 1, .endpoint = ETCD_ANY };
+    op->revoke = etcd_lease_revoke(op->spec->etcd, op->step.lease, how, on_revoked, op);
+    store_step_revoking(&op->step, lease_keeper_state(op->spec->keeper), now);
+    lease_keeper_run(op->spec->keeper);
+}
+
+static void failed(struct store_op *op, enum err_code code)
+{
+    if (code == ERR_TIMEOUT)
+        cluster_resync(op->spec->cluster);
+    store_step_failed(&op->step, lease_keeper_state(op->spec->keeper), code, clock_mono());
+    lease_keeper_run(op->spec->keeper);
+}
+
+static void applied(struct store_op *op, int64_t revision, struct err *err)
+{
+    struct store_txn_reply reply = store_txn_reply(op->txn);
+    struct lease_taken taken = { revision, clock_mono(), reply.term, reply.member_id };
+    (void)store_step_applied(&op->step, lease_keeper_state(op->spec->keeper), op->memory, &taken,
+                             err);
+    lease_keeper_run(op->spec->keeper);
 }
 
 static void on_txn(void *arg, enum err_code code, const struct err *err, int64_t revision)
 {
     struct store_op *op = arg;
-    struct err own = { .code = ERR_OK };
-    op->in_doubt = false;
+    struct err result = { .code = ERR_OK };
     if (code == ERR_OK) {
-        code = on_success(op, revision, &own);
+        applied(op, revision, &result);
     } else {
-        own = *err;
-        on_lost_release(op);
+        result = *err;
+        failed(op, code);
     }
-    if (code == ERR_NOT_FOUND)
-        lease_keeper_missed(op->steps->spec.keeper, op->lease);
-    if (code == ERR_TIMEOUT)
-        on_doubt(op);
     op->txn = store_txn_free(op->txn); /* `err` is gone with it */
-    if (op->revokes)
-        start_revoke(op); /* whatever became of the mark */
+    if (op->step.revokes)
+        start_revoke(op);
     else
-        finish(op, code, code == ERR_OK ? NULL : &own);
-}
-
-static void on_written(void *arg)
-{
-    finish(arg, ERR_OK, NULL);
+        finish(op, &result);
 }
 
 /* --- start --- */
@@ -133,27 +113,60 @@ static void on_written(void *arg)
 static void free_op(struct step_op *base)
 {
     struct store_op *op = (struct store_op *)base;
-    if (op->waits_for_publish)
-        publish_when_written(op->steps->spec.publish, NULL, NULL);
-    op->txn = store_txn_free(op->txn);
+    bool in_doubt = op->txn != NULL;
+    if (op->step.asks_out)
+        publish_when_written(op->spec->publish, NULL, NULL);
+    store_txn_free(op->txn);
     etcd_call_free(op->revoke);
     source_free(op->soon);
-    if (op->in_doubt) {
-        on_doubt(op);
-        on_lost_release(op);
-    }
+    if (in_doubt)
+        failed(op, ERR_TIMEOUT);
     free(op);
 }
 
-static void start(struct store_op *op)
+static bool new_history(const struct steps_store_spec *spec, struct text *value)
 {
-    if (op->txn != NULL) {
-        op->in_doubt = true;
-        store_txn_send(op->txn, op->deadline, on_txn, op);
-    } else if (op->revokes) {
+    if (!spec->history(spec->arg, value) || value->overflow)
+        return false;
+    const char *present = cluster_value(spec->cluster, KEY_HISTORY);
+    return present == NULL || strcmp(present, text_str(value)) != 0;
+}
+
+/* What the step needs besides the view. `value` gets the text of a key that the sender supplies. */
+static enum err_code gather(const struct steps_store_spec *spec, struct store_step_input *input,
+                            struct text *value, struct err *err)
+{
+    enum step_kind kind = input->step->kind;
+    struct cluster_key key;
+    if (cluster_get(spec->cluster, KEY_INITIALIZE, &key)) {
+        input->initialize.value = key.value;
+        input->initialize.create_revision = key.create_revision;
+        input->initialize.lease = key.lease;
+    }
+    input->config_exists = cluster_value(spec->cluster, KEY_CONFIG) != NULL;
+    if (kind == STEP_WRITE_CONFIG && !input->config_exists)
+        input->has_value = spec->config(spec->arg, value) && !value->overflow;
+    if (kind == STEP_WRITE_HISTORY)
+        input->has_value = new_history(spec, value);
+    size_t size = sizeof(input->data_id);
+    if (kind == STEP_WRITE_DATA_ID &&
+        getrandom(&input->data_id, size, GRND_NONBLOCK) != (ssize_t)size)
+        return err_errno(err, errno, "could not generate a data ID");
+    return ERR_OK;
+}
+
+static void start(struct store_op *op, const char *value)
+{
+    const struct steps_store_spec *spec = op->spec;
+    if (op->step.txn.n_writes > 0) {
+        op->txn = store_txn_new(spec->loop, spec->etcd, spec->cluster);
+        store_txn_add(op->txn, &op->step.txn, value);
+        store_txn_send(op->txn, op->step.deadline, on_txn, op);
+    } else if (op->step.revokes) {
         start_revoke(op);
-    } else if (op->waits_for_publish) {
-        publish_when_written(op->steps->spec.publish, on_written, op);
+    } else if (op->step.asks_out) {
+        publish_ask_out(spec->publish, true);
+        publish_when_written(spec->publish, on_soon, op);
     } else {
         source_trigger(op->soon);
     }
@@ -161,22 +174,30 @@ static void start(struct store_op *op)
 
 struct step_op *steps_store_start(struct steps_store *steps, const struct step_call *call)
 {
+    const struct steps_store_spec *spec = &steps->spec;
     struct store_op *op = mem_struct(struct store_op);
     op->base.free = free_op;
-    op->steps = steps;
-    op->kind = call->step->kind;
+    op->spec = spec;
     op->memory = call->memory;
-    op->deadline = mono_min(call->deadline, mono_add(clock_mono(), STEP_MS));
     op->done = call->done;
     op->arg = call->arg;
-    op->soon = loop_defer(steps->spec.loop, on_soon, op);
-    op->lease = lease_keeper_lease(steps->spec.keeper)->id;
-    if (store_op_builder(op->kind)(op, call, &op->err) == ERR_OK) {
-        start(op);
-    } else {
-        op->txn = store_txn_free(op->txn);
+    op->soon = loop_defer(spec->loop, on_soon, op);
+    struct store_step_input input = { .step = call->step,
+                                      .view = call->view,
+                                      .memory = call->memory,
+                                      .self = cluster_self(spec->cluster),
+                                      .now = clock_mono(),
+                                      .deadline = call->deadline,
+                                      .plan_revision = steps->plan_revision };
+    auto_text struct text value = text_new(LIMIT_FILE);
+    enum err_code code = gather(spec, &input, &value, &op->err);
+    if (code == ERR_OK)
+        code = store_step_begin(&op->step, lease_keeper_state(spec->keeper), &input, &op->err);
+    lease_keeper_run(spec->keeper);
+    if (code == ERR_OK)
+        start(op, text_str(&value));
+    else
         source_trigger(op->soon);
-    }
     return &op->base;
 }
 
@@ -198,5 +219,5 @@ struct steps_store *steps_store_free(struct steps_store *steps)
 void steps_store_begin(struct steps_store *steps, const struct view *view)
 {
     (void)view;
-    steps->begun_at = cluster_revision(steps->spec.cluster);
+    steps->plan_revision = cluster_revision(steps->spec.cluster);
 }

@@ -10,15 +10,10 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "sidecar/act/txn_wire.h"
+#include "sidecar/core/txn_result.h"
 
-enum {
-    EXPECT_MAX = LIMIT_MEMBERS + 8,
-    WRITE_MAX = 4,
-    KEYS_MAX = EXPECT_MAX + WRITE_MAX,
-    TRY_MS = 1000, /* one try on one endpoint */
-    TRY_MIN_MS = 100,
-    PAUSE_MS = 50,
-};
+enum { KEYS_MAX = TXN_COMPARES_MAX + TXN_WRITES_MAX };
 
 struct expectation {
     char *name;
@@ -45,16 +40,15 @@ struct store_txn {
     struct etcd_txn *txn;
     struct etcd_call *call;
     struct source *again;
-    struct mono deadline;
+    struct txn_attempts attempts;
     struct mono sent;
-    bool doubtful; /* an earlier try may have happened */
     struct store_txn_reply reply;
     store_txn_fn *done;
     void *arg;
     size_t n_expected;
-    struct expectation expected[EXPECT_MAX];
+    struct expectation expected[TXN_COMPARES_MAX];
     size_t n_writes;
-    struct write writes[WRITE_MAX];
+    struct write writes[TXN_WRITES_MAX];
 };
 
 static void try_once(struct store_txn *txn);
@@ -103,7 +97,7 @@ static struct text full_key(const struct store_txn *txn, const char *name)
 
 static void expect(struct store_txn *txn, const char *name, struct expectation expectation)
 {
-    assert(txn->n_expected < EXPECT_MAX);
+    assert(txn->n_expected < TXN_COMPARES_MAX);
     expectation.name = mem_strdup(name);
     txn->expected[txn->n_expected++] = expectation;
     auto_text struct text key = full_key(txn, name);
@@ -118,15 +112,9 @@ void store_txn_expect(struct store_txn *txn, const char *name, enum etcd_target 
     expect(txn, name, (struct expectation){ .target = target, .number = number });
 }
 
-void store_txn_expect_until(struct store_txn *txn, const char *name, int64_t revision)
-{
-    expect(txn, name,
-           (struct expectation){ .target = ETCD_MOD_REVISION, .until = true, .number = revision });
-}
-
 static struct write *write_new(struct store_txn *txn, const char *name)
 {
-    assert(txn->n_writes < WRITE_MAX);
+    assert(txn->n_writes < TXN_WRITES_MAX);
     struct write *own = &txn->writes[txn->n_writes++];
     own->name = mem_strdup(name);
     return own;
@@ -144,11 +132,35 @@ void store_txn_put(struct store_txn *txn, const char *name, const char *value, i
             .key = text_str(&key), .value = value, .value_len = strlen(value), .lease = lease });
 }
 
-void store_txn_delete(struct store_txn *txn, const char *name)
+static void add_delete(struct store_txn *txn, const char *name)
 {
     (void)write_new(txn, name);
     auto_text struct text key = full_key(txn, name);
     etcd_txn_delete(txn->txn, ETCD_THEN, &(struct etcd_delete){ .key = text_str(&key) });
+}
+
+void store_txn_add(struct store_txn *txn, const struct txn *built, const char *given)
+{
+    char name[TXN_NAME_MAX];
+    for (size_t at = 0; at < built->n_compares; at++) {
+        const struct txn_compare *compare = &built->compares[at];
+        txn_compare_name(built, compare, name);
+        expect(txn, name,
+               (struct expectation){ .target = txn_compare_target(compare),
+                                     .until = compare->at_most,
+                                     .number = compare->number });
+    }
+    for (size_t at = 0; at < built->n_writes; at++) {
+        const struct txn_write *write = &built->writes[at];
+        txn_write_name(built, write, name);
+        if (write->deletes) {
+            add_delete(txn, name);
+            continue;
+        }
+        auto_text struct text value = text_new(LIMIT_FILE);
+        txn_write_value(built, write, given, &value);
+        store_txn_put(txn, name, text_str(&value), write->lease);
+    }
 }
 
 /* The names whose present values a failed compare brings: each once, in a fixed order. */
@@ -220,26 +232,25 @@ static void tell_cluster(struct store_txn *txn, const struct seen *seen, size_t 
     }
 }
 
-/* The revision at which all that we wanted to write was written; 0: it is not there. */
-static int64_t written_at(const struct store_txn *txn, const struct seen *seen, size_t n)
+static bool is_same(const struct write *wanted, const struct etcd_kv *kv)
 {
-    int64_t revision = 0;
+    return wanted->value != NULL && kv->lease == wanted->lease &&
+           kv->value_len == strlen(wanted->value) &&
+           memcmp(kv->value, wanted->value, kv->value_len) == 0;
+}
+
+static int64_t applied_at(const struct store_txn *txn, const struct seen *seen, size_t n)
+{
+    struct txn_found found[TXN_WRITES_MAX] = { 0 };
     for (size_t at = 0; at < txn->n_writes; at++) {
         const struct write *wanted = &txn->writes[at];
         const struct etcd_kv *kv = seen_kv(seen, n, wanted->name);
-        if (wanted->value == NULL) {
-            if (kv != NULL)
-                return 0;
-            continue;
-        }
-        if (kv == NULL || kv->lease != wanted->lease || kv->value_len != strlen(wanted->value) ||
-            memcmp(kv->value, wanted->value, kv->value_len) != 0)
-            return 0;
-        if (revision != 0 && revision != kv->mod_revision)
-            return 0;
-        revision = kv->mod_revision;
+        found[at] = (struct txn_found){ .deletes = wanted->value == NULL,
+                                        .exists = kv != NULL,
+                                        .same = kv != NULL && is_same(wanted, kv),
+                                        .mod_revision = kv != NULL ? kv->mod_revision : 0 };
     }
-    return revision;
+    return txn_applied_at(&txn->attempts, found, txn->n_writes);
 }
 
 static int64_t number_of(const struct etcd_kv *kv, enum etcd_target target)
@@ -323,7 +334,7 @@ static void on_lost_compare(struct store_txn *txn, const struct etcd_txn_result 
     struct seen seen[KEYS_MAX];
     size_t n = gather(txn, result, seen);
     tell_cluster(txn, seen, n, result->outcome.header.revision);
-    int64_t revision = txn->doubtful ? written_at(txn, seen, n) : 0;
+    int64_t revision = applied_at(txn, seen, n);
     if (revision != 0) {
         finish(txn, ERR_OK, NULL, revision);
         return;
@@ -334,17 +345,15 @@ static void on_lost_compare(struct store_txn *txn, const struct etcd_txn_result 
 
 static void on_failure(struct store_txn *txn, const struct etcd_outcome *outcome)
 {
-    bool lost = outcome->code == ERR_TIMEOUT;
-    txn->doubtful = txn->doubtful || lost;
-    struct mono next = mono_add(clock_mono(), PAUSE_MS);
-    if ((lost || outcome->code == ERR_UNREACHABLE) && mono_before(next, txn->deadline)) {
+    struct mono next = txn_attempt_failed(&txn->attempts, outcome->code, clock_mono());
+    if (next.ms != MONO_NEVER.ms) {
         if (outcome->endpoint != ETCD_ANY)
             etcd_endpoint_prefer(txn->etcd, etcd_endpoint_after(txn->etcd, outcome->endpoint));
         source_arm_at(txn->again, next);
         return;
     }
     struct err err;
-    enum err_code code = txn->doubtful ? ERR_TIMEOUT : outcome->code;
+    enum err_code code = txn_failure(&txn->attempts, outcome->code);
     finish(txn, err_set(&err, code, "%s", outcome->error), &err, 0);
 }
 
@@ -358,7 +367,7 @@ static void on_result(void *arg, const struct etcd_txn_result *result)
     }
     cluster_heard(txn->cluster, txn->sent, result->outcome.header.revision,
                   result->outcome.header.raft_term);
-    if (result->succeeded && !txn->doubtful)
+    if (result->succeeded && !txn->attempts.in_doubt)
         txn->reply = (struct store_txn_reply){ result->outcome.header.raft_term,
                                                result->outcome.header.member_id };
     if (result->succeeded)
@@ -370,10 +379,8 @@ static void on_result(void *arg, const struct etcd_txn_result *result)
 static void try_once(struct store_txn *txn)
 {
     txn->sent = clock_mono();
-    int64_t left_ms = mono_diff(txn->deadline, txn->sent);
-    int64_t timeout_ms = left_ms < TRY_MS ? left_ms : TRY_MS;
     struct etcd_how how = {
-        .timeout_ms = timeout_ms > TRY_MIN_MS ? timeout_ms : TRY_MIN_MS,
+        .timeout_ms = txn_attempt_ms(&txn->attempts, txn->sent),
         .endpoint = ETCD_ANY,
     };
     txn->call = etcd_txn_send(txn->etcd, txn->txn, how, on_result, txn);
@@ -387,7 +394,7 @@ struct store_txn_reply store_txn_reply(const struct store_txn *txn)
 void store_txn_send(struct store_txn *txn, struct mono deadline, store_txn_fn *done, void *arg)
 {
     assert(txn->done == NULL && txn->n_writes > 0);
-    txn->deadline = deadline;
+    txn->attempts.deadline = deadline;
     txn->done = done;
     txn->arg = arg;
     add_else(txn);

@@ -49,7 +49,8 @@ START_TEST(the_member_key_follows_the_lease)
     ck_assert_int_eq(key_of(&a, "members/a").mod_revision, key.mod_revision);
 
     int64_t former = key.lease;
-    lease_keeper_give_up(a.keeper);
+    keeper_give_up(lease_keeper_state(a.keeper), clock_mono());
+    lease_keeper_run(a.keeper);
     store_node_wait(&a, store_node_ready, 1000);
     publish_member(a.publish, "{\"state\":\"running\"}");
     run_for(loop, 200);

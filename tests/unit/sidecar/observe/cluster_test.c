@@ -145,7 +145,8 @@ START_TEST(a_silent_endpoint_is_left)
         etcd_server_kill(&servers, server);
         etcd_server_start(&servers, server);
         lease_keeper_suspend(b.keeper, false);
-        lease_keeper_give_up(b.keeper);
+        keeper_give_up(lease_keeper_state(b.keeper), clock_mono());
+        lease_keeper_run(b.keeper);
         etcd_server_wait(&servers, b.etcd, server);
     }
     store_node_stop(&b);

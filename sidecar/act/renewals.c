@@ -1,0 +1,250 @@
+#include "sidecar/act/renewals.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "cluster/keys.h"
+#include "etcd/renewal.h"
+#include "sidecar/act/txn_wire.h"
+
+enum { ATTEMPTS = 2 };
+
+struct attempt {
+    struct renewals *renewals;
+    struct etcd_renewal *renewal; /* NULL: not under way */
+    int endpoint;
+    struct mono began;
+    char *confirmed; /* what its transaction writes (S7); NULL: nothing */
+    int64_t traced_ms;
+};
+
+/* The last reply of an endpoint, for the first of L1's three terms. */
+struct last_reply {
+    uint64_t member_id;
+    uint64_t term;
+};
+
+struct renewals {
+    struct etcd *etcd;
+    struct cluster *cluster;
+    renewals_fn *done;
+    void *arg;
+    int next_endpoint;
+    int replied_endpoint;
+    bool denied; /* etcd last rejected our user, password or role; it was logged */
+    struct last_reply last[LIMIT_ENDPOINTS];
+    struct attempt attempts[ATTEMPTS];
+};
+
+/* --- replies --- */
+
+/* The reply is linearizable, so what it says about the keys updates the table. */
+static void tell_cluster(const struct attempt *attempt, const struct etcd_renewal_result *result)
+{
+    struct cluster *cluster = attempt->renewals->cluster;
+    cluster_heard(cluster, attempt->began, result->revision, result->term_read);
+    if (result->key_exists)
+        cluster_saw(cluster, &(struct cluster_key){
+                                 .name = KEY_LEADER,
+                                 .value = result->key_value,
+                                 .len = strlen(result->key_value),
+                                 .create_revision = result->key_create_revision,
+                                 .mod_revision = result->key_mod_revision,
+                                 .lease = result->key_lease,
+                             });
+    else
+        cluster_saw_none(cluster, KEY_LEADER, result->revision);
+    if (attempt->confirmed != NULL && result->txn_succeeded)
+        cluster_saw(cluster, &(struct cluster_key){ .name = KEY_CONFIRMED,
+                                                    .value = attempt->confirmed,
+                                                    .len = strlen(attempt->confirmed),
+                                                    .mod_revision = result->revision });
+}
+
+static void log_denial(struct renewals *renewals, const struct etcd_outcome *outcome)
+{
+    bool denied = outcome->failure == ETCD_FAIL_LOGIN || outcome->failure == ETCD_FAIL_PERMISSION;
+    if (denied && !renewals->denied)
+        log_error("lease: etcd denied access: %s; check etcd3.username, etcd3.password and that "
+                  "user's role",
+                  outcome->error);
+    renewals->denied = denied;
+}
+
+static void on_result(void *arg, const struct etcd_renewal_result *result)
+{
+    struct attempt *attempt = arg;
+    struct renewals *renewals = attempt->renewals;
+    const struct keeper_reply reply = {
+        .renewal = { .complete = result->complete,
+                     .sent = result->sent,
+                     .term_before = result->term_before,
+                     .term_keepalive = result->term_keepalive,
+                     .term_read = result->term_read,
+                     .member_id = result->member_id,
+                     .keepalive_ttl_s = result->keepalive_ttl_s,
+                     .traced_ms = attempt->traced_ms,
+                     .key_exists = result->key_exists,
+                     .key_lease = result->key_lease,
+                     .key_create_revision = result->key_create_revision,
+                     .key_mod_revision = result->key_mod_revision },
+        .txn_succeeded = result->txn_succeeded,
+        .no_space = result->no_space,
+    };
+    renewals->replied_endpoint = attempt->endpoint;
+    renewals->last[attempt->endpoint] = (struct last_reply){ 0 };
+    log_denial(renewals, &result->outcome);
+    if (result->complete) {
+        renewals->last[attempt->endpoint] =
+            (struct last_reply){ .member_id = result->member_id, .term = result->term_read };
+        tell_cluster(attempt, result);
+    } else {
+        log_debug("lease: renewal on endpoint %d failed: %s", attempt->endpoint,
+                  result->outcome.error);
+    }
+    attempt->renewal = etcd_renewal_free(attempt->renewal); /* `result` is gone with it */
+    renewals->done(renewals->arg, &reply);
+}
+
+/* --- requests --- */
+
+static struct text full_key(const struct renewals *renewals, const char *name)
+{
+    struct text key = text_new(LIMIT_PATH);
+    text_add(&key, cluster_prefix(renewals->cluster));
+    text_add(&key, name);
+    return key;
+}
+
+/* A renewal compares for equality and only puts. Both branches end with a read of the leader key. */
+static struct etcd_txn *encode(const struct renewals *renewals, const struct txn *txn,
+                               const char *confirmed, const char *leader_key)
+{
+    struct etcd_txn *encoded = etcd_txn_new();
+    char name[TXN_NAME_MAX];
+    for (size_t at = 0; at < txn->n_compares; at++) {
+        const struct txn_compare *compare = &txn->compares[at];
+        txn_compare_name(txn, compare, name);
+        auto_text struct text key = full_key(renewals, name);
+        etcd_txn_compare(encoded, text_str(&key), txn_compare_target(compare), ETCD_EQUAL,
+                         compare->number);
+    }
+    for (size_t at = 0; at < txn->n_writes; at++) {
+        txn_write_name(txn, &txn->writes[at], name);
+        auto_text struct text key = full_key(renewals, name);
+        auto_text struct text value = text_new(LIMIT_FILE);
+        txn_write_value(txn, &txn->writes[at], confirmed, &value);
+        etcd_txn_put(encoded, ETCD_THEN,
+                     &(struct etcd_put){ .key = text_str(&key),
+                                         .value = text_str(&value),
+                                         .value_len = value.len });
+    }
+    struct etcd_range leader = { .key = leader_key };
+    etcd_txn_range(encoded, ETCD_THEN, &leader);
+    etcd_txn_range(encoded, ETCD_ELSE, &leader);
+    return encoded;
+}
+
+static void cancel(struct attempt *attempt)
+{
+    attempt->renewal = etcd_renewal_free(attempt->renewal);
+    free(take(attempt->confirmed));
+}
+
+static struct attempt *free_or_oldest(struct renewals *renewals)
+{
+    struct attempt *oldest = &renewals->attempts[0];
+    for (size_t at = 0; at < ATTEMPTS; at++) {
+        struct attempt *attempt = &renewals->attempts[at];
+        if (attempt->renewal == NULL)
+            return attempt;
+        if (mono_before(attempt->began, oldest->began))
+            oldest = attempt;
+    }
+    return oldest;
+}
+
+/* An attempt skips its first read if the endpoint's term is known, unless another attempt is still
+ * unanswered. etcd may have no Raft leader then: a read waits for the new one and fails or continues with
+ * it, whereas a keepalive would hang on the previous one. */
+static struct last_reply known_reply(const struct renewals *renewals, int endpoint)
+{
+    for (size_t at = 0; at < ATTEMPTS; at++) {
+        if (renewals->attempts[at].renewal != NULL)
+            return (struct last_reply){ 0 };
+    }
+    return renewals->last[endpoint];
+}
+
+void renewals_start(struct renewals *renewals, bool first, const struct lease *lease,
+                    const struct txn *txn, const char *confirmed)
+{
+    if (!first)
+        etcd_sign(renewals->etcd); /* the previous attempt had no good reply in time */
+    if (first || etcd_endpoint_url(renewals->etcd, renewals->next_endpoint) == NULL)
+        renewals->next_endpoint = etcd_endpoint_current(renewals->etcd);
+    int endpoint = renewals->next_endpoint;
+    if (endpoint == ETCD_ANY)
+        return;
+    struct last_reply known = known_reply(renewals, endpoint);
+    struct attempt *attempt = free_or_oldest(renewals);
+    cancel(attempt);
+    *attempt = (struct attempt){ .renewals = renewals,
+                                 .endpoint = endpoint,
+                                 .began = clock_mono(),
+                                 .confirmed = mem_strdup(confirmed),
+                                 .traced_ms = txn->trace.lease.ttl_ms };
+    auto_text struct text leader_key = full_key(renewals, KEY_LEADER);
+    struct etcd_txn *encoded =
+        txn->n_writes > 0 ? encode(renewals, txn, confirmed, text_str(&leader_key)) : NULL;
+    struct etcd_renewal_spec spec = {
+        .leader_key = text_str(&leader_key),
+        .lease = lease->id,
+        .endpoint = endpoint,
+        .timeout_ms = lease->ttl_ms / 2,
+        .known_member_id = known.member_id,
+        .known_term = known.term,
+        .txn = encoded,
+    };
+    attempt->renewal = etcd_renewal_start(renewals->etcd, &spec, on_result, attempt);
+    etcd_txn_free(encoded);
+    renewals->next_endpoint = etcd_endpoint_after(renewals->etcd, endpoint);
+}
+
+void renewals_cancel(struct renewals *renewals)
+{
+    for (size_t at = 0; at < ATTEMPTS; at++)
+        cancel(&renewals->attempts[at]);
+}
+
+void renewals_prefer_endpoint(struct renewals *renewals)
+{
+    etcd_endpoint_prefer(renewals->etcd, renewals->replied_endpoint);
+}
+
+void renewals_retry_endpoint(struct renewals *renewals)
+{
+    renewals->next_endpoint = renewals->replied_endpoint;
+}
+
+struct renewals *renewals_new(struct etcd *etcd, struct cluster *cluster, renewals_fn *done,
+                              void *arg)
+{
+    struct renewals *renewals = mem_struct(struct renewals);
+    *renewals = (struct renewals){
+        .etcd = etcd, .cluster = cluster, .done = done, .arg = arg, .next_endpoint = ETCD_ANY
+    };
+    return renewals;
+}
+
+struct renewals *renewals_free(struct renewals *renewals)
+{
+    if (renewals != NULL)
+        renewals_cancel(renewals);
+    free(renewals);
+    return NULL;
+}

@@ -1,0 +1,17 @@
+#pragma once
+/* The key names and stored values of a transaction that the core has built (core/txn.h). */
+#include "base/text.h"
+#include "etcd/kv.h"
+#include "sidecar/core/txn.h"
+
+enum { TXN_NAME_MAX = 32 + LIMIT_NAME };
+
+/* Names are without the cluster's prefix. */
+void txn_compare_name(const struct txn *txn, const struct txn_compare *compare,
+                      char ret_name[TXN_NAME_MAX]);
+enum etcd_target txn_compare_target(const struct txn_compare *compare);
+void txn_write_name(const struct txn *txn, const struct txn_write *write,
+                    char ret_name[TXN_NAME_MAX]);
+/* `given`: the value for a key whose value the sender supplies. */
+void txn_write_value(const struct txn *txn, const struct txn_write *write, const char *given,
+                     struct text *to);

@@ -1,0 +1,88 @@
+#pragma once
+/* An etcd transaction as data: comparisons, and writes that apply if all of them hold. The sidecar
+ * encodes it for etcd (act/txn_wire.h); the simulated store evaluates it directly. */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/instant.h"
+#include "base/limits.h"
+#include "cluster/lease.h"
+#include "cluster/sync_state.h"
+
+/* Each key, with the field of struct txn that holds the value written to it. */
+enum txn_key {
+    TXN_LEADER,     /* self */
+    TXN_HOLDER,     /* holder */
+    TXN_RENEWED,    /* trace */
+    TXN_SYNC,       /* self and standbys */
+    TXN_INITIALIZE, /* system_id; empty while that is 0 */
+    TXN_FAILOVER,   /* self and candidate; cleared if there is no candidate */
+    TXN_DATA_ID,    /* data_id. A write is to our own key, a comparison on a standby's */
+    /* The sender supplies the value of these. A transaction writes at most one of them. */
+    TXN_CONFIG,
+    TXN_FAILSAFE,
+    TXN_CONFIRMED,
+    TXN_HISTORY,
+};
+
+enum txn_field { TXN_CREATE_REVISION, TXN_MOD_REVISION, TXN_LEASE };
+
+struct txn_compare {
+    enum txn_key key;
+    enum txn_field field; /* 0 for an absent key */
+    bool at_most;         /* otherwise equal */
+    size_t standby;       /* TXN_DATA_ID: index into txn.standbys */
+    int64_t number;
+};
+
+struct txn_write {
+    enum txn_key key;
+    bool deletes;
+    int64_t lease; /* 0: none */
+};
+
+enum { TXN_COMPARES_MAX = LIMIT_MEMBERS + 8, TXN_WRITES_MAX = 4 };
+
+struct txn {
+    size_t n_compares;
+    struct txn_compare compares[TXN_COMPARES_MAX];
+    size_t n_writes; /* 0: there is nothing to send */
+    struct txn_write writes[TXN_WRITES_MAX];
+
+    char self[LIMIT_NAME];
+    struct lease_holder holder;
+    struct {
+        struct lease lease;
+        struct mono at;
+    } trace; /* the arguments of lease_trace_s */
+    struct names standbys;
+    uint64_t system_id;
+    char candidate[LIMIT_NAME];
+    uint64_t data_id;
+};
+
+/* Starts an empty transaction sent by the member `self`. */
+void txn_init(struct txn *txn, const char *self);
+void txn_add_compare(struct txn *txn, struct txn_compare compare);
+void txn_expect(struct txn *txn, enum txn_key key, enum txn_field field, int64_t number);
+void txn_put(struct txn *txn, enum txn_key key, int64_t lease);
+void txn_delete(struct txn *txn, enum txn_key key);
+
+enum txn_mark { TXN_UNMARKED, TXN_RELEASED, TXN_LIFTED };
+/* L7, L8: the holder record names this member and `lease_id`. */
+void txn_put_holder(struct txn *txn, int64_t lease_id, enum txn_mark mark);
+/* I1: everything that counts as a renewal leaves a trace that the others see before the key can vanish.
+ * A lease may end early: a Raft leader that was frozen for longer than the ttl revokes leases that its
+ * successor has renewed (measured with etcd 3.5.16: 3 of 25 times). A member that finds the key gone
+ * therefore waits until ttl after the last trace. After a normal expiry that time has already passed. */
+void txn_put_trace(struct txn *txn, const struct lease *lease, struct mono now);
+
+/* Adds the last request of a renewal (L1) by the holder of the leader key. */
+void txn_renew(struct txn *txn, const struct lease *lease, struct mono now);
+/* S7: adds the confirmed position to a renewal. It was computed with /sync at `sync_revision`, and
+ * replaces the one at `confirmed_revision`, so that a delayed request cannot move it back. */
+void txn_confirm(struct txn *txn, int64_t sync_revision, int64_t confirmed_revision);
+/* L6: adds the leader's write of /failsafe over `failsafe_revision`. A delayed request must not undo a
+ * later one, nor apply after another process has adopted the key (L7). */
+void txn_name_failsafe(struct txn *txn, const struct lease *lease, int64_t failsafe_revision);

@@ -1,0 +1,35 @@
+#pragma once
+/* What the replies to a transaction mean. A request without a reply is sent again until the deadline.
+ * That is safe: once one attempt has applied, the comparisons fail every other one, and the keys that
+ * come back with the failure show that our own write is there. */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/err.h"
+#include "base/instant.h"
+
+struct txn_attempts {
+    struct mono deadline;
+    bool in_doubt; /* an earlier attempt had no reply and may have applied */
+};
+
+/* The timeout of an attempt that is sent now. */
+int64_t txn_attempt_ms(const struct txn_attempts *attempts, struct mono now);
+/* An attempt failed with `code`. Returns when to send the next one; MONO_NEVER: give up. */
+struct mono txn_attempt_failed(struct txn_attempts *attempts, enum err_code code, struct mono now);
+/* The result after giving up: ERR_TIMEOUT if the transaction may have applied, otherwise `code`. */
+enum err_code txn_failure(const struct txn_attempts *attempts, enum err_code code);
+
+/* The state in which a failed comparison found one of the keys to be written. */
+struct txn_found {
+    bool deletes; /* the write is a deletion */
+    bool exists;
+    bool same; /* it has the value and the lease to be written */
+    int64_t mod_revision;
+};
+
+/* After a failed comparison: the revision at which an earlier attempt applied all `n` writes. 0: none
+ * did, and the result is ERR_CONFLICT. */
+int64_t txn_applied_at(const struct txn_attempts *attempts, const struct txn_found *found,
+                       size_t n);
