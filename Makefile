@@ -59,7 +59,7 @@ MUSL_CC ?= musl-gcc
 CCACHE  := $(shell command -v ccache)
 
 # What runs in the dev container. The PORTABLE targets also run without one.
-PORTABLE := check check-all check-kube unit fuzz sim mutations lint format coverage integration demo manifests
+PORTABLE := check check-all check-kube unit fuzz sim mutations mutation-seeds lint format coverage integration demo manifests
 INNER := $(PORTABLE) soak cross bench images node-image kube-check bench-kube \
 	kube-cluster-up kube-cluster-down dev-shell
 # What this machine does itself, or hands on under another name.
@@ -381,10 +381,7 @@ endif
 sim: $(BUILD)/pgvigil-sim
 	$(BUILD)/pgvigil-sim --seeds $(SEEDS)
 
-# Deliberate breaches of the rules, each caught by its invariant; one that nobody catches fails. QUICK=1:
-# one that its known seed does not catch any more (the tree has changed) is soon given up, one of which none is known left open.
-mutations: $(BUILD)/pgvigil-sim
-	$(BUILD)/pgvigil-sim $(if $(QUICK),--quick-mutations,--mutations)
+include tests/sim/mutations.mk
 
 lint:
 	@tests/lint/run $(CHECKS)

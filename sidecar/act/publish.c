@@ -142,17 +142,18 @@ static void write_notice(struct notice *notice)
         notice->not_before = mono_add(now, STATUS_MS);
     notice->lease = wanted_lease(notice);
     notice->txn = store_txn_new(spec->loop, spec->etcd, spec->cluster);
-    if (notice->leader_only)
-        store_txn_expect(notice->txn, "leader", ETCD_CREATE_REVISION, lease->create_revision);
     if (notice->topic == TOPIC_FAILSAFE) {
-        /* A late one must not undo a later one: the round asks whom the last one names. Nor may one of
-         * a former process, whose doubts are forgotten: adopting rewrites the leader key (L7). */
+        struct txn txn;
         notice->compared = revision_of(notice);
         notice->in_doubt = true;
-        store_txn_expect(notice->txn, notice->name, ETCD_MOD_REVISION, notice->compared);
-        store_txn_expect(notice->txn, "leader", ETCD_MOD_REVISION, lease->mod_revision);
+        txn_init(&txn, cluster_self(spec->cluster));
+        txn_name_failsafe(&txn, lease, notice->compared);
+        store_txn_add(notice->txn, &txn, notice->value);
+    } else {
+        if (notice->leader_only)
+            store_txn_expect(notice->txn, "leader", ETCD_CREATE_REVISION, lease->create_revision);
+        store_txn_put(notice->txn, notice->name, notice->value, notice->lease);
     }
-    store_txn_put(notice->txn, notice->name, notice->value, notice->lease);
     store_txn_send(notice->txn, mono_add(now, WRITE_MS), on_notice, notice);
 }
 

@@ -196,7 +196,7 @@ void check_promoting(struct sim *sim, int node)
 /* L2: a healthy holding does not look as if it ran out, whatever became of the settings. */
 void check_demoted(struct sim *sim, int node)
 {
-    const struct lease *lease = &sim->node[node].lease;
+    const struct lease *lease = &sim->node[node].keeper.lease;
     int64_t left_ms = lease_left_ms(lease, node_clock(sim, node));
     if (left_ms > lease->held_ms / 2)
         check_broken(sim, "L2", "%s demotes with %lld of %lld ms left", node_name(node),
@@ -251,13 +251,13 @@ void check_forgive(struct sim *sim, int node)
     }
 }
 
-void check_taken(struct sim *sim, const struct txn *txn)
+void check_taken(struct sim *sim, const struct request *request)
 {
-    int node = txn->node;
+    int node = request->node;
     const struct kv *kv = store_now(sim);
     /* L6, L8: a primary takes anew what vanished. As it was sent: nothing calls it back on its way,
      * and where the guard ends Postgres meanwhile nobody has raced, if it was the last leader. */
-    bool anew = txn->anew && sim->last_leader == node;
+    bool anew = request->given.retake && sim->last_leader == node;
     sim->counters.retakes += anew;
     if (kv->config.exists && kv->config.setting[SETTING_PAUSE] && !kv->failover.exists && !anew)
         check_broken(sim, "L8", "%s takes the key while the cluster is paused", node_name(node));
@@ -307,13 +307,14 @@ static bool waits_in_vain(const struct sim *sim, const struct pg *pg)
     return pg->n_waiters > 0 && pg->ssn.kind == SSN_NAMES && pg->ssn.names == standbys;
 }
 
-/* A sidecar that has the key. It does one thing at a time, and only a checkpoint gives way. */
+/* A sidecar that has the key. It does one thing at a time, and only a checkpoint gives way. After a
+ * stop request the handover comes first: commits then wait for the walsender's next keepalive or the stop. */
 static bool may_wake(const struct sim *sim, int i)
 {
     const struct node *node = &sim->node[i];
     const struct step *step = run_step(&node->machine.run);
-    bool busy = step != NULL && step->kind != STEP_CHECKPOINT;
-    return node->alive && sim_lives(sim, i, PROC_SIDECAR) && node->lease.owns_key && !busy;
+    bool busy = step != NULL && (step->kind != STEP_CHECKPOINT || node->view.guard.stop_requested);
+    return node->alive && sim_lives(sim, i, PROC_SIDECAR) && node->keeper.lease.owns_key && !busy;
 }
 
 /* S5: a standby that returns and "has every waiting commit already is asked for a new answer". The

@@ -1,5 +1,5 @@
-/* L6 as sidecar/act/failsafe_round and sidecar_failsafe run it: /failsafe as leader, rounds beside the
- * cycle while renewals have no answer, and the answer to one. Verdicts are core/failsafe's. */
+/* L6 on the models: writing /failsafe, and the messages of a round. The decisions are core/failsafe.h's
+ * and core/failsafe_rounds.h's. */
 #include "sidecar/core/failsafe.h"
 
 #include <string.h>
@@ -8,131 +8,76 @@
 
 /* ---- /failsafe ------------------------------------------------------------------------ */
 
-static void on_written(struct sim *sim, int i, int64_t ctx, const struct reply *reply)
+static void on_written(struct sim *sim, int i, enum err_code code,
+                       const struct lease_taken *applied)
 {
-    struct node *node = &sim->node[i];
-    (void)ctx;
-    node->round.writing = false;
-    if (reply->code != ERR_OK)
+    const struct lease *lease = &sim->node[i].keeper.lease;
+    if (code != ERR_OK)
         return;
-    node->round.in_doubt = false;
-    if (reply->txn_ok)
-        observe_store(sim, i, reply->rev);
+    sim->node[i].requests.failsafe_in_doubt = false;
+    if (lease->inherited || mono_before(applied->now, lease->promised_until))
+        fault_moment(sim, i, AFTER_NAMING);
 }
 
 bool failsafe_committed(const struct node *node)
 {
-    return !node->round.in_doubt || node->cache.failsafe.mod != node->round.compared;
-}
-
-static void write_members(struct sim *sim, int i, node_set members)
-{
-    struct node *node = &sim->node[i];
-    struct request request = { .kind = REQ_TXN,
-                               .node = i,
-                               .member = node->endpoint,
-                               .txn = txn_make(TXN_FAILSAFE, i),
-                               .timeout_us = SECONDS(1),
-                               .done = on_written };
-    request.txn.cmp_leader_create = node->lease.create_revision;
-    request.txn.cmp_leader_mod = node->lease.mod_revision;
-    request.txn.cmp_failsafe_mod = node->cache.failsafe.mod;
-    request.txn.standbys = members;
-    node->round.compared = node->cache.failsafe.mod;
-    node->round.in_doubt = true;
-    node->round.writing = true;
-    store_send(sim, &request);
+    return !node->requests.failsafe_in_doubt ||
+           node->cache.failsafe.mod != node->requests.failsafe_compared;
 }
 
 static void publish_members(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
-    if (node->round.writing || !view_is_primary(&node->view) || !view_self_leads(&node->view) ||
-        !node->view.store.reachable)
+    if (node->requests.call[SLOT_FAILSAFE].id != 0 || !view_is_primary(&node->view) ||
+        !view_self_leads(&node->view) || !node->view.store.reachable)
         return;
-    if (sim->mutation == MUT_ADOPT_FORGETS)
-        node->view.lease.inherited = false;
-    if (sim->mutation == MUT_NAMED_UNPROMISED)
-        node->view.lease.promised_until = (struct mono){ 0 };
     struct names names = failsafe_members(&node->view);
     if (set_of(&names) == node->cache.failsafe.names && failsafe_committed(node))
         return;
-    write_members(sim, i, set_of(&names));
+    struct txn txn;
+    txn_init(&txn, node_name(i));
+    txn_name_failsafe(&txn, &node->keeper.lease, node->cache.failsafe.mod);
+    node->requests.failsafe_compared = node->cache.failsafe.mod;
+    node->requests.failsafe_in_doubt = true;
+    struct request request = { .purpose = FOR_FAILSAFE,
+                               .txn = &txn,
+                               .given = { .failsafe = set_of(&names) } };
+    txn_send(sim, i, SLOT_FAILSAFE, &request, mono_add(node_clock(sim, i), 2000), on_written);
     node->view.store.failsafe_committed = failsafe_committed(node);
 }
 
 /* ---- the round ------------------------------------------------------------------------ */
 
-static struct mono due_at(const struct node *node)
-{
-    const struct round *round = &node->round;
-    struct mono due = failsafe_due(&node->lease);
-    if (due.ms == MONO_NEVER.ms)
-        return due;
-    if (lease_by_promise(&node->lease))
-        due = mono_min(due, mono_add(round->accepted, round->ttl_ms / 4));
-    return mono_max(due, round->retry_at);
-}
-
-static void end_round(struct round *round)
-{
-    round->under_way = false;
-    round->id++;
-    round->open = 0;
-}
-
-/* What the traces tell everybody. */
-static int64_t promise_ms(const struct node *node)
-{
-    return node->lease.ttl_ms < node->traced_ms ? node->lease.ttl_ms : node->traced_ms;
-}
-
 static void accepted_by_all(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
-    struct round *round = &node->round;
-    struct mono sent = sim->mutation == MUT_ROUND_FROM_REPLY ? node_clock(sim, i) : round->sent;
-    end_round(round);
-    round->accepted = round->sent;
-    round->retry_at = (struct mono){ 0 };
-    int64_t most_ms = promise_ms(node);
-    if (!lease_promised(&node->lease, sent, round->ttl_ms < most_ms ? round->ttl_ms : most_ms))
-        return;
-    sim->counters.rounds++;
-    say_line(sim, i, "failsafe: all of /failsafe accept");
-    renew_offer(sim, i);
-    node_wake(sim, i);
+    keeper_promised(&node->keeper, node->requests.rounds.accepted, node->requests.rounds.ttl_ms);
+    if (node->keeper.effects.changed) {
+        sim->counters.rounds++;
+        say_line(sim, i, "failsafe: all of /failsafe accept");
+    }
+    keeper_run(sim, i);
+    fault_moment(sim, i, AFTER_ROUND);
 }
 
-static void in_vain(struct sim *sim, int i)
-{
-    struct round *round = &sim->node[i].round;
-    end_round(round);
-    round->retry_at = mono_add(node_clock(sim, i), round->ttl_ms / 16);
-}
-
-/* arg: who answers, the round's id, accepted or not. */
+/* arg: the round's id, accepted or not. A timeout arrives as a refusal. */
 static void on_answer(struct sim *sim, const struct event *event)
 {
     int i = event->host;
-    struct round *round = &sim->node[i].round;
-    if (!round->under_way || round->id != (uint32_t)event->arg[1])
-        return;
-    if (event->arg[2] == 0) {
-        in_vain(sim, i);
-        return;
-    }
-    round->open &= (node_set) ~(1u << event->arg[0]);
-    bool some_will_do = sim->mutation == MUT_ROUND_OF_SOME;
-    if (round->open == 0 || some_will_do)
+    struct requests *requests = &sim->node[i].requests;
+    if (requests->rounds.under_way && requests->round == event->arg[0] &&
+        failsafe_rounds_reply(&requests->rounds, event->arg[1] != 0, node_clock(sim, i)) ==
+            FAILSAFE_COUNTS)
         accepted_by_all(sim, i);
 }
 
-static void on_round_timeout(struct sim *sim, const struct event *event)
+/* arg: as for on_answer, then who asked and who answers. */
+static void send_answer(struct sim *sim, const struct event *event)
 {
-    const struct round *round = &sim->node[event->host].round;
-    if (round->under_way && round->id == (uint32_t)event->arg[0])
-        in_vain(sim, event->host);
+    struct event answer = *event;
+    answer.fn = on_answer;
+    answer.host = (int)event->arg[2];
+    net_send(sim, (int)event->arg[3], &answer);
 }
 
 /* arg: who asks, the round's id, the asker's create_revision, its ttl. */
@@ -146,47 +91,41 @@ static void on_asked(struct sim *sim, const struct event *event)
     struct failsafe_ask ask = { .create_revision = event->arg[2], .ttl_ms = event->arg[3] };
     memcpy(ask.name, node_name(asker), sizeof("n1"));
     node->view.now = node_clock(sim, self);
-    node->view.lease = node->lease;
+    node->view.lease = node->keeper.lease;
     enum action running = run_action(&node->machine.run);
     bool yes = failsafe_judge(&node->view, running, &ask, why) == FAILSAFE_ACCEPTED;
     if (yes)
         node_send(
             sim, self,
             &(struct machine_event){ MACHINE_PROMISED, .promised = { node->view.now, &ask } });
-    struct event answer = {
-        .fn = on_answer, .host = asker, .proc = PROC_SIDECAR, .arg = { self, event->arg[1], yes }
-    };
-    net_send(sim, self, &answer);
+    int late_ms = sim->focus != NULL ? sim->focus->late_answer_ms : 0;
+    struct event answer = { .fn = send_answer,
+                            .host = HOST_NONE,
+                            .proc = PROC_SIDECAR,
+                            .arg = { event->arg[1], yes, asker, self } };
+    sim_at(sim, late_ms > 0 ? rng_range(&sim->rng, 0, MS(late_ms)) : 0, &answer);
+    if (yes)
+        fault_moment(sim, self, AFTER_PROMISE);
 }
 
-static void begin(struct sim *sim, int i)
+static void ask_others(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
-    struct round *round = &node->round;
-    int64_t ttl_ms = promise_ms(node);
-    if (ttl_ms <= 0)
-        return;
-    end_round(round);
-    round->ttl_ms = ttl_ms;
-    round->under_way = true;
-    round->sent = node_clock(sim, i);
-    round->open = round->others;
+    struct requests *requests = &node->requests;
+    requests->round = ++requests->last_id;
     for (int p = 0; p < sim->n; p++) {
-        if (!(round->others >> p & 1))
-            continue;
         struct event ask = { .fn = on_asked,
                              .host = p,
                              .proc = PROC_SIDECAR,
-                             .arg = { i, round->id, sim->node[i].lease.create_revision,
-                                      round->ttl_ms } };
-        net_send(sim, i, &ask);
+                             .arg = { i, requests->round, node->keeper.lease.create_revision,
+                                      requests->rounds.ttl_ms } };
+        if (requests->others >> p & 1)
+            net_send(sim, i, &ask);
     }
-    struct event over = {
-        .fn = on_round_timeout, .host = i, .proc = PROC_SIDECAR, .arg = { round->id }
+    struct event timeout = {
+        .fn = on_answer, .host = i, .proc = PROC_SIDECAR, .arg = { requests->round, false }
     };
-    sim_at(sim, MS(round->ttl_ms / 4), &over);
-    if (round->open == 0)
-        accepted_by_all(sim, i);
+    sim_at(sim, MS(failsafe_rounds_timeout_ms(&requests->rounds)), &timeout);
 }
 
 /* The timer beside the cycle. */
@@ -194,11 +133,17 @@ static void on_look(struct sim *sim, const struct event *event)
 {
     int i = event->host;
     struct node *node = &sim->node[i];
-    struct mono now = node_clock(sim, i);
-    if (node->round.usable && !node->round.under_way && !mono_before(now, due_at(node)) &&
-        lease_holds(&node->lease, now) && !node->machine.guard.suspended)
-        begin(sim, i);
+    struct requests *requests = &node->requests;
     sim_at(sim, MS(node->view.policy.ttl_ms / 32), event);
+    if (!requests->may_ask)
+        return;
+    enum failsafe_progress progress = failsafe_rounds_begin(
+        &requests->rounds, &node->keeper.lease, keeper_promise_ms(&node->keeper),
+        (size_t)__builtin_popcount(requests->others), node_clock(sim, i));
+    if (progress == FAILSAFE_WAITING)
+        ask_others(sim, i);
+    if (progress == FAILSAFE_COUNTS)
+        accepted_by_all(sim, i);
 }
 
 void failsafe_start(struct sim *sim, int i)
@@ -211,20 +156,15 @@ void failsafe_start(struct sim *sim, int i)
 void failsafe_cycle(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
-    struct round *round = &node->round;
-    struct names others;
+    struct requests *requests = &node->requests;
+    struct names names;
     if (!sim->failsafe)
         return;
     publish_members(sim, i);
-    bool usable = view_is_primary(&node->view) && failsafe_others(&node->view, &others);
-    if (sim->mutation == MUT_ROUND_UNWRITTEN && node->cache.failsafe.mod != 0) {
-        others = failsafe_members(&node->view);
-        names_remove(&others, node->view.self);
-        usable = view_is_primary(&node->view);
-    }
-    node_set wanted = usable ? set_of(&others) : 0;
-    if (usable != round->usable || wanted != round->others)
-        end_round(round);
-    round->usable = usable;
-    round->others = wanted;
+    bool may_ask = view_is_primary(&node->view) && failsafe_others(&node->view, &names);
+    node_set others = may_ask ? set_of(&names) : 0;
+    if (may_ask != requests->may_ask || others != requests->others)
+        failsafe_rounds_cancel(&requests->rounds);
+    requests->may_ask = may_ask;
+    requests->others = others;
 }

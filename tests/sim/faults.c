@@ -222,6 +222,17 @@ const struct fault_kind fault_kinds[] = {
     { "leader key deleted by hand", 3, 0, 0, fault_key_deleted, NULL },
     { "cluster paused", 3, 2000, 25000, fault_pause, fault_resume },
     { "restart, reload or reinit asked for", 3, 0, 0, fault_orders, NULL },
+    { "standby reinitialised as /sync grows", 1, 0, 0, fault_reinit_in_growth, NULL },
+    { "primary's keepalives lost", 1, 5000, 20000, fault_keepalives_lost, fault_requests_arrive },
+    { "lease revoked while promises hold it", 1, 5000, 10000, fault_promised_revoked,
+      fault_requests_arrive },
+    { "member returns while promises hold the lease", 1, 10000, 20000, fault_member_returns,
+      fault_requests_arrive },
+    { "watches miss that /sync shrinks", 1, 15000, 40000, fault_sync_missed, fault_sync_seen },
+    { "watches miss that /failsafe shrinks", 1, 15000, 40000, fault_failsafe_missed,
+      fault_watches_resume },
+    { "watches miss renewals, then the lease ends early", 1, 15000, 30000, fault_renewals_missed,
+      fault_watches_resume },
 };
 
 int fault_kinds_n(void)
@@ -318,7 +329,7 @@ static void on_begin(struct sim *sim, const struct event *event)
         return;
     }
     begin_fault(sim, &fault, event->arg[0]);
-    if (sim->focus == NULL || !sim->focus->kills_promised ||
+    if (sim->focus == NULL || !sim->focus->cuts_killed ||
         fault_kinds[fault.kind].begin != fault_sidecar_killed)
         return;
     struct event cut_off = { .fn = on_cut_off,

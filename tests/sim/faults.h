@@ -49,14 +49,26 @@ fault_end_fn fault_witness_back, fault_etcd_back, fault_etcd_goes_on;
 void host_down(struct sim *sim, int host);
 void host_up(struct sim *sim, int host);
 
+/* faults_promise.c */
+fault_begin_fn fault_keepalives_lost, fault_promised_revoked, fault_member_returns;
+fault_end_fn fault_requests_arrive;
+
+/* faults_watch.c */
+struct request;
+fault_begin_fn fault_sync_missed, fault_failsafe_missed, fault_renewals_missed;
+fault_end_fn fault_sync_seen, fault_watches_resume;
+/* The store calls it when a transaction has applied, before the watches hear of it. */
+void fault_watch_applied(struct sim *sim, const struct request *request);
+
 /* faults_data.c: Postgres, volumes, people */
+void fault_cut_standby(struct sim *sim, int node, int by); /* its replication; by +1 and -1 */
 bool fault_lifted(const struct sim *sim);
 void fault_person_looks(struct sim *sim); /* some time after everything was healed */
 fault_begin_fn fault_postmaster_killed, fault_backend_crashed, fault_backend_hung, fault_slow_disk;
 fault_begin_fn fault_sync_lost, fault_tagged, fault_disk_set_back, fault_store_restored,
     fault_sync_off, fault_failsafe_off, fault_ttl_changed;
 fault_begin_fn fault_checkpointer_busy, fault_disk_lost, fault_disk_bad, fault_switchover;
-fault_begin_fn fault_failover, fault_key_deleted, fault_pause, fault_orders;
+fault_begin_fn fault_failover, fault_key_deleted, fault_pause, fault_orders, fault_reinit_in_growth;
 fault_end_fn fault_sync_back, fault_untagged, fault_sync_on, fault_failsafe_on, fault_ttl_back;
 fault_end_fn fault_store_accepted;
 fault_end_fn fault_disk_fast, fault_resume, fault_disk_mended;

@@ -136,14 +136,6 @@ void fault_disk_mended(struct sim *sim, const struct fault *fault)
 
 /* ---- people ----------------------------------------------------------------------------- */
 
-static void person_writes(struct sim *sim, const struct txn *txn)
-{
-    struct request request = { .kind = REQ_TXN, .node = NODE_NONE, .txn = *txn };
-    request.member = store_raft_leader(sim);
-    if (request.member != NODE_NONE)
-        store_send(sim, &request);
-}
-
 static bool is_set(const struct sim *sim, enum setting setting)
 {
     return store_now(sim)->config.setting[setting] != 0;
@@ -151,10 +143,7 @@ static bool is_set(const struct sim *sim, enum setting setting)
 
 static void set(struct sim *sim, enum setting setting, int64_t value)
 {
-    struct txn txn = txn_make(TXN_SETTING, NODE_NONE);
-    txn.setting = setting;
-    txn.value = value;
-    person_writes(sim, &txn);
+    operator_put(sim, TXN_CONFIG, (struct given){ .setting = setting, .value = value });
 }
 
 bool fault_switchover(struct sim *sim, struct fault *fault)
@@ -162,13 +151,10 @@ bool fault_switchover(struct sim *sim, struct fault *fault)
     const struct kv *kv = store_now(sim);
     if (!kv->leader.exists || kv->failover.exists)
         return false;
-    struct txn txn = txn_make(TXN_FAILOVER, NODE_NONE);
-    txn.former = kv->leader.owner;
-    if (rng_chance(&sim->rng, 600))
-        txn.candidate = (int)rng_range(&sim->rng, 0, sim->n - 1);
-    if (rng_chance(&sim->rng, 200))
-        txn.former = fault->target;
-    person_writes(sim, &txn);
+    int candidate =
+        rng_chance(&sim->rng, 600) ? (int)rng_range(&sim->rng, 0, sim->n - 1) : NODE_NONE;
+    operator_failover(sim, rng_chance(&sim->rng, 200) ? fault->target : kv->leader.owner,
+                      candidate);
     return true;
 }
 
@@ -177,7 +163,7 @@ static void on_tag(struct sim *sim, const struct event *event)
 {
     int i = (int)event->arg[0];
     const struct node *node = &sim->node[i];
-    bool takes = run_action(&node->machine.run) == ACT_TAKE && node->lease.owns_key;
+    bool takes = run_action(&node->machine.run) == ACT_TAKE && node->keeper.lease.owns_key;
     if (!takes && sim->now_us < event->arg[1] && !sim->no_failover[i]) {
         sim_at(sim, MS(5), event);
         return;
@@ -225,9 +211,7 @@ static void on_nobody_leads(struct sim *sim, const struct event *event)
         sim_at(sim, MS(150), event);
         return;
     }
-    struct txn txn = txn_make(TXN_FAILOVER, NODE_NONE);
-    txn.candidate = (int)event->arg[0];
-    person_writes(sim, &txn);
+    operator_failover(sim, NODE_NONE, (int)event->arg[0]);
 }
 
 static void person_waits(struct sim *sim, int candidate)
@@ -253,10 +237,8 @@ static void on_mark_left(struct sim *sim, const struct event *event)
             (best == NODE_NONE || sim->pg[i].flush > sim->pg[best].flush))
             best = i;
     }
-    struct txn txn = txn_make(TXN_FAILOVER, NODE_NONE);
-    txn.candidate = best;
     if (best != NODE_NONE)
-        person_writes(sim, &txn);
+        operator_failover(sim, NODE_NONE, best);
     sim_at(sim, SECONDS(5), event);
 }
 
@@ -287,7 +269,7 @@ bool fault_failover(struct sim *sim, struct fault *fault)
     return true;
 }
 
-static void cut_standby(struct sim *sim, int node, int by)
+void fault_cut_standby(struct sim *sim, int node, int by)
 {
     for (int i = 0; i < sim->n; i++) {
         if (i == node)
@@ -324,7 +306,7 @@ bool fault_sync_lost(struct sim *sim, struct fault *fault)
     if (left == sim->n)
         return false;
     fault->a = left;
-    cut_standby(sim, left, 1);
+    fault_cut_standby(sim, left, 1);
     struct event event = { .fn = on_sync_lost, .host = HOST_NONE, .arg = { left } };
     sim_at(sim, MS(sim->ttl_ms / 2) + SECONDS(1), &event);
     return true;
@@ -332,7 +314,7 @@ bool fault_sync_lost(struct sim *sim, struct fault *fault)
 
 void fault_sync_back(struct sim *sim, const struct fault *fault)
 {
-    cut_standby(sim, (int)fault->a, -1);
+    fault_cut_standby(sim, (int)fault->a, -1);
     for (int i = 0; i < sim->n; i++)
         host_up(sim, i);
 }
@@ -342,8 +324,7 @@ bool fault_key_deleted(struct sim *sim, struct fault *fault)
     (void)fault;
     if (!store_now(sim)->leader.exists)
         return false;
-    struct txn txn = txn_make(TXN_DELETE_LEADER, NODE_NONE);
-    person_writes(sim, &txn);
+    operator_delete(sim, TXN_LEADER);
     return true;
 }
 
@@ -447,5 +428,33 @@ bool fault_orders(struct sim *sim, struct fault *fault)
     else if (spare(sim, fault->target))
         node_send(sim, fault->target, &(struct machine_event){ .kind = MACHINE_REINIT });
     node_wake(sim, fault->target);
+    return true;
+}
+
+/* An operator waits until a write that adds the standby to /sync is under way. arg: standby, until. */
+static void on_growth(struct sim *sim, const struct event *event)
+{
+    int i = (int)event->arg[0];
+    const struct kv *kv = store_now(sim);
+    if (sim->now_us > event->arg[1] || sim->healed_us != 0 || !kv->leader.exists)
+        return;
+    const struct txn_call *call = &sim->node[kv->leader.owner].requests.call[SLOT_STEP];
+    bool joins = call->id != 0 && (set_of(&call->txn.standbys) & ~kv->sync.standbys) >> i & 1;
+    if (!joins || !sim->node[i].alive || !spare(sim, i)) {
+        sim_at(sim, MS(20), event);
+        return;
+    }
+    node_send(sim, i, &(struct machine_event){ .kind = MACHINE_REINIT });
+    node_wake(sim, i);
+}
+
+bool fault_reinit_in_growth(struct sim *sim, struct fault *fault)
+{
+    if (!spare(sim, fault->target))
+        return false;
+    struct event event = { .fn = on_growth,
+                           .host = HOST_NONE,
+                           .arg = { fault->target, sim->now_us + SECONDS(30) } };
+    sim_at(sim, 0, &event);
     return true;
 }

@@ -41,7 +41,7 @@ bool fault_witness_killed(struct sim *sim, struct fault *fault)
     member->log = 0;
     member->rev = 1;
     member->term = 0;
-    member->learner = sim->mutation != MUT_EMPTY_VOTES;
+    member->learner = true;
     return true;
 }
 
@@ -257,24 +257,17 @@ bool fault_store_restored(struct sim *sim, struct fault *fault)
     return true;
 }
 
-static void person_sends(struct sim *sim, int member, const struct txn *txn)
-{
-    struct request request = { .kind = REQ_TXN, .node = NODE_NONE, .member = member, .txn = *txn };
-    store_send(sim, &request);
-}
-
 /* "Where every member that /failsafe names is lost for good and the primary is known to be down: delete
  * the key /failsafe" (docs/operations.md). */
-static void forget_failsafe(struct sim *sim, int member)
+static void forget_failsafe(struct sim *sim)
 {
     const struct kv *kv = store_now(sim);
     for (int i = 0; i < sim->n; i++)
         if (((kv->failsafe.names >> i & 1) && sim->pg[i].state == PG_UP) ||
             pg_writable(&sim->pg[i]))
             return;
-    struct txn txn = txn_make(TXN_FAILSAFE, NODE_NONE);
     if (kv->failsafe.names != 0)
-        person_sends(sim, member, &txn);
+        operator_put(sim, TXN_FAILSAFE, (struct given){ .failsafe = 0 });
 }
 
 /* Where /sync of yesterday names nobody who can lead, the person chooses who has most. */
@@ -292,10 +285,8 @@ static void on_chosen(struct sim *sim, const struct event *event)
     int member = store_raft_leader(sim);
     if (kv->leader.exists || best == NODE_NONE || member == NODE_NONE || fault_lifted(sim))
         return;
-    forget_failsafe(sim, member);
-    struct txn txn = txn_make(TXN_FAILOVER, NODE_NONE);
-    txn.candidate = best;
-    person_sends(sim, member, &txn);
+    forget_failsafe(sim);
+    operator_failover(sim, NODE_NONE, best);
 }
 
 /* What i hears of j; a silent one a person looks at. */
@@ -306,7 +297,7 @@ static struct accept_answer answer_of(const struct sim *sim, int i, int j)
     struct accept_answer answer = { .known_dead = !runs };
     (void)text_copy(answer.name, LIMIT_NAME, node_name(j));
     if (link_up(sim, i, j) && link_up(sim, j, i) && sim_lives(sim, j, PROC_SIDECAR) && node->alive)
-        answer.leading = leading_of(&node->view, &node->lease, node_clock(sim, j));
+        answer.leading = leading_of(&node->view, &node->keeper.lease, node_clock(sim, j));
     return answer;
 }
 

@@ -84,79 +84,72 @@ bool fault_sidecar_killed(struct sim *sim, struct fault *fault)
     if (!node->alive || sim->host[fault->target].frozen[PROC_GUARD] ||
         !sim->guard[fault->target].alive)
         return false;
-    if (sim->focus != NULL && sim->focus->kills_promised && !lease_by_promise(&node->lease))
-        return false;
     sidecar_crash(sim, fault->target, rng_tail(&sim->rng, MS(100), SECONDS(2)));
     return true;
 }
 
+void fault_moment(struct sim *sim, int node, enum moment moment)
+{
+    if (sim->focus == NULL || !(sim->focus->kills & moment) || sim->healed_us != 0)
+        return;
+    say_line(sim, node, "FAULT: sidecar killed at the worst moment");
+    sidecar_crash(sim, node, moment == AFTER_PROMISE ? MS(100) : MS(sim->ttl_ms) * 3 / 2);
+}
+
 /* What a former process of this name still has in mind, with the revisions that it knew. */
 enum ghost { GHOST_RELEASE, GHOST_SYNC, GHOST_KEEPALIVE, GHOST_FAILSAFE, GHOST_KINDS };
-
-static void ghost_ignores(struct sim *sim, int node, int64_t ctx, const struct reply *reply)
-{
-    (void)sim;
-    (void)node;
-    (void)ctx;
-    (void)reply;
-}
 
 static node_set any_members(struct sim *sim)
 {
     return (node_set)(rng_next(&sim->rng) & ((1u << sim->n) - 1));
 }
 
-/* arg: what and who, the key's create and mod revision, that of /sync or /failsafe. */
+/* arg: who, what, the key's create revision, the transaction's place in sim.ghost or the lease. */
 static void on_ghost(struct sim *sim, const struct event *event)
 {
-    int i = (int)(event->arg[0] >> 32);
+    int i = (int)event->arg[0];
     const struct node *node = &sim->node[i];
-    enum ghost what = (enum ghost)(event->arg[0] & 0xff);
+    enum ghost what = (enum ghost)event->arg[1];
     /* Whoever leads by then has adopted the key, or taken it anew. */
-    if (what != GHOST_KEEPALIVE && !(node->alive && node->lease.owns_key)) {
-        if (store_now(sim)->leader.exists && store_now(sim)->leader.create == event->arg[1])
+    if (what != GHOST_KEEPALIVE && !(node->alive && node->keeper.lease.owns_key)) {
+        if (store_now(sim)->leader.exists && store_now(sim)->leader.create == event->arg[2])
             sim_at(sim, MS(200), event);
         return;
     }
-    struct request request = { .node = i,
-                               .member = (int)rng_range(&sim->rng, 0, ETCD_MEMBERS - 1),
-                               .timeout_us = SECONDS(1),
-                               .done = ghost_ignores };
-    request.txn = txn_make(TXN_RELEASE, i);
-    request.txn.cmp_leader_create = event->arg[1];
-    request.txn.cmp_leader_mod = event->arg[2];
-    switch (what) {
-    case GHOST_RELEASE:
-        request.kind = REQ_TXN;
-        if (sim->mutation == MUT_RELEASE_BY_NAME) {
-            request.txn.cmp_leader_create = request.txn.cmp_leader_mod = CMP_NONE;
-            request.txn.cmp_leader_owner = i;
-        }
-        break;
-    case GHOST_SYNC:
-        request.kind = REQ_TXN;
-        request.txn.kind = TXN_SYNC;
-        request.txn.cmp_sync_mod = event->arg[3];
-        request.txn.cmp_leader_create = CMP_NONE;
-        request.txn.standbys = any_members(sim) & (node_set) ~(1u << i);
-        if (sim->mutation == MUT_SYNC_NO_COMPARE)
-            request.txn.cmp_sync_mod = request.txn.cmp_leader_mod = CMP_NONE;
-        break;
-    case GHOST_KEEPALIVE:
+    struct request request = { .node = i, .member = store_any_member(sim) };
+    if (what == GHOST_KEEPALIVE) {
         request.kind = REQ_KEEPALIVE;
-        request.lease = event->arg[1];
-        break;
-    case GHOST_FAILSAFE:
+        request.lease = event->arg[3];
+    } else {
         request.kind = REQ_TXN;
-        request.txn.kind = TXN_FAILSAFE;
-        request.txn.cmp_failsafe_mod = event->arg[3];
-        request.txn.standbys = any_members(sim) | (node_set)(1u << i);
-        break;
-    case GHOST_KINDS:
-        return;
+        request.txn = &sim->ghost[event->arg[3]];
+        request.given.failsafe = any_members(sim) | (node_set)(1u << i);
     }
     if (sim->host[i].alive)
         store_send(sim, &request);
+}
+
+/* Builds the transaction with the product's code, from what the process knew. Returns its place. */
+static int64_t make_ghost(struct sim *sim, int i, enum ghost what)
+{
+    const struct node *node = &sim->node[i];
+    int place = sim->ghosts++ % GHOSTS_MAX;
+    struct txn *txn = &sim->ghost[place];
+    if (what == GHOST_FAILSAFE) {
+        txn_init(txn, node_name(i));
+        txn_name_failsafe(txn, &node->keeper.lease, node->cache.failsafe.mod);
+        return place;
+    }
+    struct step step = { .kind = what == GHOST_SYNC ? STEP_WRITE_SYNC : STEP_RELEASE_KEY };
+    node_set standbys = any_members(sim);
+    for (int p = 0; what == GHOST_SYNC && p < sim->n; p++)
+        if (p != i && (standbys >> p & 1))
+            names_add(&step.names, node_name(p));
+    struct keeper keeper = node->keeper;
+    struct store_step op;
+    (void)step_store_build(sim, i, &step, &keeper, &op);
+    *txn = op.txn;
+    return place;
 }
 
 /* Two processes of one name: a second one takes over, and the first goes on for a while with what it
@@ -166,22 +159,19 @@ bool fault_two_of_one_name(struct sim *sim, struct fault *fault)
     int i = fault->target;
     const struct node *node = &sim->node[i];
     const struct kv *kv = &node->cache;
-    if (!node->lease.owns_key || !node->lease.held_once || !kv->leader.exists ||
-        kv->leader.mod != node->lease.mod_revision || sim->host[i].frozen[PROC_SIDECAR])
+    if (!node->keeper.lease.owns_key || !node->keeper.lease.held_once || !kv->leader.exists ||
+        kv->leader.mod != node->keeper.lease.mod_revision || sim->host[i].frozen[PROC_SIDECAR])
         return false;
-    int64_t lease = node->lease.id;
+    int64_t lease = node->keeper.lease.id;
     if (!fault_sidecar_killed(sim, fault))
         return false;
     for (int64_t n = rng_range(&sim->rng, 1, 4); n > 0; n--) {
-        int64_t what = rng_range(&sim->rng, 0, GHOST_KINDS - 1 - !sim->failsafe);
-        int64_t list = what == GHOST_FAILSAFE ? kv->failsafe.mod
-                       : kv->sync.exists      ? kv->sync.mod
-                                              : 0;
+        enum ghost what = (enum ghost)rng_range(&sim->rng, 0, GHOST_KINDS - 1 - !sim->failsafe);
         struct event event = {
             .fn = on_ghost,
             .host = HOST_NONE,
-            .arg = { (int64_t)i << 32 | what, what == GHOST_KEEPALIVE ? lease : kv->leader.create,
-                     kv->leader.mod, list },
+            .arg = { i, what, kv->leader.create,
+                     what == GHOST_KEEPALIVE ? lease : make_ghost(sim, i, what) },
         };
         sim_at(sim, rng_tail(&sim->rng, MS(50), SECONDS(8)), &event);
     }

@@ -6,106 +6,175 @@
 
 enum { FAULTS_PERMILLE = 750 };
 
-static const struct focus focuses[MUT_MAX] = {
-    /* A raft leader that was deposed keeps a lease alive which its successor lets end. */
-    [MUT_NO_READ] = { .faults = { "etcd's raft leader hangs and answers keepalives",
-                                  "raft leadership moved to the primary",
-                                  "node partitioned from everything" } },
-    /* The key is read of the successor, where it still is. */
-    [MUT_TERMS] = { .faults = { "etcd's raft leader hangs and answers keepalives",
-                                "raft leadership moved to the primary",
-                                "node partitioned from etcd only" } },
+static const struct focus focuses[] = {
+    /* A deposed Raft leader answers a keepalive, and its successor the read that follows. Only the first
+     * attempt of a round can meet this, so the election has to fit between two rounds. */
+    { .name = "deposed-leader",
+      .ttl_ms = 30000,
+      .faults = { "etcd's raft leader hangs and answers keepalives" },
+      .exact_expiry = true,
+      .kills = AFTER_ELECTION },
     /* An answer that took long makes a lease longer than etcd's. */
-    [MUT_LEASE_FROM_REPLY] = { .faults = { "node partitioned from etcd only",
-                                           "sidecar killed for long" },
-                               .late = REQ_TXN,
-                               .late_txn = TXN_RENEW,
-                               .late_permille = 500,
-                               .late_ms = 2500 },
+    { .name = "slow-renewal",
+      .exact_expiry = true,
+      .faults = { "node partitioned from etcd only", "sidecar killed for long" },
+      .late = REQ_TXN,
+      .late_purpose = FOR_RENEWAL,
+      .late_permille = 500,
+      .late_ms = 2500 },
     /* A raft leader that stood still ends by its own clock what its successor has renewed. */
-    [MUT_NO_TRACE] = { .faults = { "etcd's raft leader hangs and answers keepalives",
-                                   "etcd frozen everywhere", "node frozen and thawed",
-                                   "raft leadership moved to the primary" } },
-    [MUT_TTL_AT_ONCE] = { .faults = { "ttl changed for a while" } },
+    { .name = "early-expiry",
+      .faults = { "etcd's raft leader hangs and answers keepalives", "etcd frozen everywhere",
+                  "node frozen and thawed", "raft leadership moved to the primary" } },
+    { .name = "ttl-changes", .faults = { "ttl changed for a while" } },
     /* Nobody but the guard can end Postgres in time, and it was told of the longer lease. */
-    [MUT_MOVED_EARLY] = { .faults = { "ttl changed for a while", "sidecar killed for long",
-                                      "sidecar stopped (SIGSTOP)",
-                                      "node partitioned from etcd only" } },
-    [MUT_ANY_STORE] = { .faults = { "etcd set back to an older state", "switchover asked for" } },
+    { .name = "ttl-changes-unattended",
+      .faults = { "ttl changed for a while", "sidecar killed for long", "sidecar stopped (SIGSTOP)",
+                  "node partitioned from etcd only" } },
+    { .name = "restored", .faults = { "etcd set back to an older state", "switchover asked for" } },
     /* What a former process of this name had in mind arrives late. */
-    [MUT_SYNC_NO_COMPARE] = { .faults = { "two processes of one name", "data of a standby lost",
-                                          "node dead and back" } },
-    /* The release is still on its way when its holder, that nobody can replace, has gone on. */
-    [MUT_RELEASE_KEPT] = { .faults = { "postmaster killed", "sidecar killed and restarted",
-                                       "node partitioned from other Postgres only" },
-                           .late = REQ_TXN,
-                           .late_txn = TXN_RELEASE,
-                           .late_permille = 800,
-                           .late_ms = 12000 },
+    { .name = "two-processes",
+      .faults = { "two processes of one name", "data of a standby lost", "node dead and back" } },
+    /* A release arrives after its sender, whom nobody could replace, has started again. */
+    { .name = "held-release",
+      .faults = { "postmaster killed", "switchover asked for",
+                  "node partitioned from other Postgres only", "node dead and back" },
+      .sync_off = true,
+      .late = REQ_TXN,
+      .late_purpose = FOR_STEP(STEP_RELEASE_KEY),
+      .late_permille = 1000,
+      .least_ms = 15000,
+      .late_ms = 30000,
+      .holds = true },
     /* A key that vanished is given up with its lease, and taken again before the revocation arrives. */
-    [MUT_REVOKED_REUSED] = { .faults = { "leader key deleted by hand" },
-                             .late = REQ_REVOKE,
-                             .late_permille = 800,
-                             .late_ms = 20000 },
-    /* The guard hears late, and nobody but the guard can end Postgres in time. */
-    [MUT_GUARD_COUNTS_ANEW] = { .faults = { "sidecar stopped (SIGSTOP)",
-                                            "sidecar killed for long" },
-                                .late = REQ_TXN,
-                                .late_txn = TXN_RENEW,
-                                .late_permille = 500,
-                                .late_ms = 2500 },
-    /* Whoever has promised forgets it while the store that would tell is away. */
-    [MUT_YOUNG_RACES] = { .faults = { "etcd frozen everywhere", "sidecar killed and restarted",
-                                      "etcd stopped everywhere" },
-                          .failsafe = true },
-    /* The answers took long, and nobody but the guard can end Postgres in time. */
-    [MUT_ROUND_FROM_REPLY] = { .faults = { "network slow", "sidecar killed for long",
-                                           "sidecar stopped (SIGSTOP)" },
-                               .failsafe = true },
-    /* A member comes back while etcd answers now and then, and the primary goes on by promises. */
-    [MUT_NAMED_UNPROMISED] = { .faults = { "node dead and back", "node partitioned from etcd only",
-                                           "node partitioned from everything",
-                                           "etcd frozen everywhere" },
-                               .failsafe = true,
-                               .sync_off = true,
-                               .late = REQ_KEEPALIVE,
-                               .late_permille = 500,
-                               .late_ms = 20000 },
-    /* A member comes back just as a sidecar is replaced that had gone on by promises; the first renewals
-     * after that come to nothing, and the watch does not tell it that the key is gone. */
-    [MUT_ADOPT_FORGETS] = { .faults = { "sidecar killed and restarted", "node dead and back",
-                                        "node partitioned from etcd only",
-                                        "node partitioned from everything" },
-                            .failsafe = true,
-                            .sync_off = true,
-                            .kills_promised = true,
-                            .late = REQ_KEEPALIVE,
-                            .late_permille = 500,
-                            .late_ms = 20000 },
+    { .name = "late-revoke",
+      .exact_expiry = true,
+      .faults = { "leader key deleted by hand" },
+      .late = REQ_REVOKE,
+      .late_permille = 800,
+      .late_ms = 20000 },
+    /* A member forgets its promise while the primary's deadline rests on it. */
+    { .name = "promise-forgotten",
+      .faults = { "primary's keepalives lost" },
+      .failsafe = true,
+      .exact_expiry = true,
+      .kills = AFTER_ROUND | AFTER_PROMISE },
+    /* The replies of a round take long. */
+    { .name = "slow-round",
+      .faults = { "primary's keepalives lost" },
+      .failsafe = true,
+      .kills = AFTER_ROUND,
+      .late_answer_ms = 2000 },
+    /* Without /sync to keep it out, a member that has promised nothing is added to /failsafe. */
+    { .name = "member-returns",
+      .faults = { "member returns while promises hold the lease" },
+      .failsafe = true,
+      .sync_off = true,
+      .kills = AFTER_NAMING },
     /* Without /sync to keep it out, a member comes back that /failsafe has not dropped yet. */
-    [MUT_ROUND_UNWRITTEN] = { .faults = { "node partitioned from everything", "node dead and back",
-                                          "etcd frozen everywhere" },
-                              .failsafe = true,
-                              .sync_off = true,
-                              .late = REQ_TXN,
-                              .late_txn = TXN_FAILSAFE,
-                              .late_permille = 800,
-                              .late_ms = 30000 },
+    { .name = "late-failsafe-write",
+      .faults = { "node partitioned from everything", "node dead and back",
+                  "etcd frozen everywhere" },
+      .failsafe = true,
+      .sync_off = true,
+      .late = REQ_TXN,
+      .late_purpose = FOR_FAILSAFE,
+      .late_permille = 800,
+      .late_ms = 30000 },
     /* The sidecar ends between the mark's end and the deadline that the next renewal brings. */
-    [MUT_UNMARKED_EARLY] = { .faults = { "cluster paused", "sidecar killed for long",
-                                         "node partitioned from etcd only" } },
+    { .name = "pause-unattended",
+      .kills = AFTER_UNMARKING,
+      .faults = { "cluster paused", "sidecar killed for long",
+                  "node partitioned from etcd only" } },
     /* The data are lost while the primary, or its checkpointer, cannot shrink /sync. */
-    [MUT_CLONE_IN_SYNC] = { .faults = { "data of a standby lost", "node dead and back",
-                                        "checkpointer busy" } },
+    { .name = "data-lost",
+      .faults = { "data of a standby lost", "node dead and back", "checkpointer busy" } },
     /* The witness helps a member to lead that lacks what was committed with the former witness. */
-    [MUT_EMPTY_VOTES] = { .faults = { "witness dead and back with an empty disk",
-                                      "node partitioned from everything", "node dead and back" } },
+    { .name = "empty-witness",
+      .faults = { "witness dead and back with an empty disk", "node partitioned from everything",
+                  "node dead and back" } },
+    /* A take arrives long after it was sent. */
+    { .name = "held-take",
+      .faults = { "switchover asked for", "leader key deleted by hand", "node dead and back" },
+      .late = REQ_TXN,
+      .late_purpose = FOR_STEP(STEP_TAKE_KEY),
+      .late_permille = 400,
+      .late_ms = 20000,
+      .holds = true },
+    /* The same for a primary that takes its vanished key again, which does not compare the trace. */
+    { .name = "held-retake",
+      .faults = { "etcd frozen everywhere", "switchover asked for", "leader key deleted by hand",
+                  "lease revoked while promises hold it" },
+      .failsafe = true,
+      .sync_off = true,
+      .late = REQ_TXN,
+      .late_purpose = FOR_STEP(STEP_TAKE_KEY),
+      .late_permille = 500,
+      .late_ms = 40000,
+      .holds = true },
+    /* The cluster is paused while a take is on its way. */
+    { .name = "pause-during-take",
+      .faults = { "cluster paused", "node dead and back", "leader key deleted by hand" },
+      .late = REQ_TXN,
+      .late_purpose = FOR_STEP(STEP_TAKE_KEY),
+      .late_permille = 800,
+      .late_ms = 3000 },
+    /* A write of /sync arrives after later ones. */
+    { .name = "held-sync",
+      .faults = { "node partitioned from other Postgres only", "node dead and back" },
+      .late = REQ_TXN,
+      .late_purpose = FOR_STEP(STEP_WRITE_SYNC),
+      .late_permille = 400,
+      .late_ms = 30000,
+      .holds = true },
+    /* A standby replaces its data while the write that adds it to /sync is on its way. */
+    { .name = "reclone-during-growth",
+      .faults = { "standby reinitialised as /sync grows",
+                  "node partitioned from other Postgres only" },
+      .late = REQ_TXN,
+      .late_purpose = FOR_STEP(STEP_WRITE_SYNC),
+      .late_permille = 800,
+      .late_ms = 3000 },
+    /* A candidate decides on a table in which only the leader key is up to date. */
+    { .name = "sync-missed", .faults = { "watches miss that /sync shrinks" } },
+    { .name = "failsafe-missed",
+      .faults = { "watches miss that /failsafe shrinks" },
+      .failsafe = true,
+      .sync_off = true },
+    { .name = "renewals-missed", .faults = { "watches miss renewals, then the lease ends early" } },
+    /* The primary reaches some members but not etcd. */
+    { .name = "failsafe-partition",
+      .faults = { "node partitioned from etcd only", "node's network flapping" },
+      .failsafe = true },
+    /* A restarted sidecar cannot reach etcd to adopt the key. */
+    { .name = "restart-cut-off",
+      .faults = { "sidecar killed and restarted", "sidecar stopped (SIGSTOP)" },
+      .cuts_killed = true },
+    /* A standby that /sync names comes back with older data as the primary is lost. */
+    { .name = "volume-set-back",
+      .faults = { "volume of a standby set back", "node dead and back" } },
+    /* A stop that no sidecar carries out. */
+    { .name = "stop-unattended",
+      .faults = { "node stopped in order", "sidecar killed for long",
+                  "sidecar stopped (SIGSTOP)" } },
+    /* Backends outlive their postmaster. */
+    { .name = "orphaned-backends",
+      .faults = { "postmaster killed", "backend does not end when told" } },
+    /* A reinit is requested while the keys of a dead leader remain. */
+    { .name = "reinit-without-leader",
+      .faults = { "data directory broken or foreign", "restart, reload or reinit asked for",
+                  "node dead and back" } },
+    /* /sync grows again and again while the primary is slow to apply settings. */
+    { .name = "slow-growth",
+      .faults = { "checkpointer busy", "disk slow", "node partitioned from other Postgres only" } },
 };
 
-const struct focus *focus_of(enum mutation mutation)
+const struct focus *focus_named(const char *name)
 {
-    const struct focus *focus = &focuses[mutation];
-    return focus->faults[0] != NULL ? focus : NULL;
+    for (size_t at = 0; at < sizeof(focuses) / sizeof(focuses[0]); at++)
+        if (strcmp(focuses[at].name, name) == 0)
+            return &focuses[at];
+    return NULL;
 }
 
 int focus_draw_fault(const struct focus *focus, struct rng *rng)
@@ -125,8 +194,8 @@ int focus_draw_fault(const struct focus *focus, struct rng *rng)
 int64_t focus_late_us(const struct focus *focus, struct rng *rng, const struct request *request)
 {
     if (focus == NULL || focus->late_ms == 0 || request->kind != focus->late ||
-        (request->kind == REQ_TXN && request->txn.kind != focus->late_txn) ||
+        (request->kind == REQ_TXN && request->purpose != focus->late_purpose) ||
         !rng_chance(rng, focus->late_permille))
-        return request->late_us;
-    return rng_range(rng, 0, MS(focus->late_ms));
+        return 0;
+    return rng_range(rng, MS(focus->least_ms) + 1, MS(focus->late_ms));
 }

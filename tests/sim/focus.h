@@ -1,28 +1,47 @@
 #pragma once
-/* Lives in which a mutation's situation is frequent: what the common dice bring together once in a
- * hundred thousand seeds. The unmutated cores pass the very same lives, with the same seeds. */
+/* Named mixes of faults. Each makes a situation frequent that the default mix brings about once in a
+ * hundred thousand seeds. `pgvigil-sim --focus NAME` selects one; mutations.toml refers to them. */
 #include <stdbool.h>
 
-#include "tests/sim/mutate.h"
 #include "tests/sim/rng.h"
 #include "tests/sim/store_request.h"
 
 enum { FOCUS_FAULTS = 4 };
 
-struct focus {
-    const char *faults[FOCUS_FAULTS]; /* by name; most of a life's faults are of these */
-    bool failsafe, sync_off;
-    /* A sidecar is killed only while promises hold its lease, and its node is cut off soon after. */
-    bool kills_promised;
-    int late_permille; /* of the requests of that kind: long on their way */
-    enum request_kind late;
-    enum txn_kind late_txn; /* where it is a transaction */
-    int late_ms;
+/* Moments at which a focus kills a sidecar. Afterwards only the guard can stop its PostgreSQL. */
+enum moment {
+    AFTER_ELECTION = 1 << 0,  /* the leader's renewal spanned two Raft terms */
+    AFTER_ROUND = 1 << 1,     /* a failsafe round counted */
+    AFTER_NAMING = 1 << 2,    /* /failsafe was written while promises may hold the lease */
+    AFTER_PROMISE = 1 << 3,   /* the member acknowledged a primary; it is restarted at once */
+    AFTER_UNMARKING = 1 << 4, /* the holder record no longer says that fencing is suspended */
 };
 
-/* NULL: the common dice are enough. */
-const struct focus *focus_of(enum mutation mutation);
-/* The kind of the next fault; -1: the common dice decide. */
+struct focus {
+    const char *name;
+    const char *faults[FOCUS_FAULTS]; /* by name; most of a run's faults are of these */
+    bool failsafe, sync_off;
+    int ttl_ms; /* 0: drawn as usual */
+    /* etcd never ends a lease early, so the rules must hold without the trace of renewals. */
+    bool exact_expiry;
+    unsigned kills; /* enum moment */
+    /* The node of a killed sidecar is cut off soon after. */
+    bool cuts_killed;
+
+    /* Some requests of one kind are delayed by least_ms to late_ms. */
+    enum request_kind late;
+    int late_purpose; /* REQ_TXN: FOR_RENEWAL, FOR_STEP(...) and so on */
+    int late_permille;
+    int least_ms, late_ms;
+    /* After that delay a transaction is held back further, until its comparisons hold. That is the worst
+     * moment for it to arrive. */
+    bool holds;
+    int late_answer_ms; /* replies in a failsafe round are delayed by up to this */
+};
+
+/* NULL: there is none of that name. */
+const struct focus *focus_named(const char *name);
+/* The kind of the next fault; -1: the default mix decides. */
 int focus_draw_fault(const struct focus *focus, struct rng *rng);
-/* How much longer this request is on its way. */
+/* How much longer this request is on its way; 0: the focus does not delay it. */
 int64_t focus_late_us(const struct focus *focus, struct rng *rng, const struct request *request);

@@ -4,29 +4,6 @@
 
 #include "tests/sim/formation_world.h"
 
-/* ---- mutations ------------------------------------------------------------------------ */
-
-static void mutate(const struct sim *sim, struct member_view *view)
-{
-    for (size_t at = 0; at < view->n; at++) {
-        struct member_peer *peer = &view->peers[at];
-        if (at == view->self || peer->answered)
-            continue;
-        if (sim->mutation == MUT_FOUND_ALONE) {
-            peer->answered = true;
-            memset(&peer->word, 0, sizeof(peer->word));
-        }
-        if (sim->mutation == MUT_REPLACE_ABSENT) {
-            peer->answered = true;
-            memset(&peer->word, 0, sizeof(peer->word));
-            peer->word.wants = true;
-        }
-    }
-    for (size_t at = 0; sim->mutation == MUT_REPLACE_ABSENT && at < view->n; at++)
-        for (size_t k = 0; k < view->peers[at].word.n_heard; k++)
-            view->peers[at].word.heard[k].ago_ms += MEMBER_UNHEARD_MS;
-}
-
 /* ---- what is done ----------------------------------------------------------------------- */
 
 /* E1: "used once in a cluster's life": nothing of a cluster is left anywhere. */
@@ -238,7 +215,6 @@ static void turn(struct sim *sim, struct formation *f, int node)
     view->peers[node].word.wants = place->word.wants;
     if (view->order == MEMBER_ORDER_FOUND && !view->unasked && member_others_vote(view))
         place->order = view->order = MEMBER_ORDER_NONE; /* as membership_agree() does */
-    mutate(sim, view);
     struct member_decision decision = member_decide(view);
     bool news = place->rule != decision.rule || decision.action != MEMBER_WAIT;
     if (place->rule != decision.rule)

@@ -18,8 +18,7 @@ void guard_heard(struct sim *sim, int i)
     if (!node->alive || !node->guard_connected)
         return;
     const struct pg *pg = &sim->pg[i];
-    bool gone = sim->mutation == MUT_GONE_EARLY ? !pg->postmaster : !pg_tree_alive(pg);
-    gone = gone || guard->blind;
+    bool gone = !pg_tree_alive(pg) || guard->blind;
     node->guard_seen = (struct guard_view){
         .connected = guard->alive,
         .tree_alive = !gone,
@@ -31,7 +30,6 @@ void guard_heard(struct sim *sim, int i)
         .stop_requested = guard->stop.requested,
     };
     node->guard_seen_dying = !gone && (guard->killing || !pg->postmaster);
-    node->lease.lifted = node->guard_seen.lifted;
     node_wake(sim, i);
 }
 
@@ -52,8 +50,6 @@ void guard_tell(struct sim *sim, int node)
 static bool passed(struct sim *sim, int node)
 {
     struct guard *guard = &sim->guard[node];
-    if (sim->mutation == MUT_GUARD_SLEEPS || sim->mutation == MUT_NO_DEMOTE)
-        return false;
     if (!deadline_check(&guard->deadline, node_clock(sim, node)))
         return false;
     if (!guard->killing) {
@@ -86,11 +82,6 @@ static void on_offer(struct sim *sim, const struct event *event)
         return;
     struct mono at = { event->arg[0] };
     struct guard_cookie cookie = { event->arg[1], event->arg[2] };
-    if (sim->mutation == MUT_GUARD_LATE)
-        at = mono_add(at, 2000 + lease_margin_ms(sim->ttl_ms, false));
-    if (sim->mutation == MUT_GUARD_COUNTS_ANEW)
-        at = mono_add(node_clock(sim, event->host),
-                      sim->ttl_ms - lease_margin_ms(sim->ttl_ms, false));
     (void)passed(sim, event->host);
     if (deadline_offer(&guard->deadline, node_clock(sim, event->host), at, cookie) == DEADLINE_OK)
         guard_arm(sim, event->host);
@@ -128,8 +119,6 @@ static void on_connect(struct sim *sim, const struct event *event)
     guard->conn++;
     guard->connected = sim->node[event->host].alive;
     deadline_new_sidecar(&guard->deadline);
-    if (sim->mutation == MUT_CONNECT_LIFTS)
-        guard->deadline.has = false;
     sim->node[event->host].guard_connected = true;
     step_postgres_cut(sim, event->host);
     guard_tell(sim, event->host);
@@ -168,8 +157,7 @@ static enum stop_step due(struct sim *sim, int node, bool etcd)
 static void stop_postgres(struct sim *sim, int node)
 {
     struct guard *guard = &sim->guard[node];
-    bool left_alone = sim->mutation == MUT_STOP_LEFT_ALONE && !guard->stop.handed_over;
-    switch (left_alone ? STOP_WAIT : due(sim, node, false)) {
+    switch (due(sim, node, false)) {
     case STOP_WAIT:
         break;
     case STOP_FAST:

@@ -1,4 +1,4 @@
-/* pgvigil-sim: seeds and mutations. The failing seed is printed first, then what it broke, then its
+/* pgvigil-sim: runs seeds. The failing seed is printed first, then what it broke, then its
  * transcript. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,8 +11,6 @@
 
 enum {
     COVERAGE_SEEDS = 5000,
-    MUTATION_SEEDS = 20000,
-    QUICK_SEEDS = 2000,
     FAILURES_SHOWN = 5,
     FAULTS_LEAST = 5 /* of a life that proves something */
 };
@@ -20,9 +18,9 @@ enum {
 struct options {
     uint64_t first, seeds, at_least;
     double seconds;
-    bool one, mutations;
-    bool quick; /* of the mutations: what is not caught by its known seed is soon given up */
-    enum mutation only, focus;
+    bool one;
+    const char *find; /* an invariant, or "any" */
+    const struct focus *focus;
 };
 
 static double seconds_now(void)
@@ -34,9 +32,9 @@ static double seconds_now(void)
 
 /* ---- one seed --------------------------------------------------------------------------- */
 
-static bool run(struct sim *sim, uint64_t seed, enum mutation mutation, enum mutation focus)
+static bool run(struct sim *sim, uint64_t seed, const struct focus *focus)
 {
-    sim_init(sim, seed, mutation, focus);
+    sim_init(sim, seed, focus);
     sim_run(sim);
     return sim->broken == NULL;
 }
@@ -48,12 +46,11 @@ static void print_trace(const struct sim *sim)
         (void)puts(sim->trace[i % TRACE_LINES]);
 }
 
-static void print_failure(struct sim *sim, uint64_t seed, enum mutation mutation,
-                          enum mutation focus)
+static void print_failure(struct sim *sim, uint64_t seed, const struct focus *focus)
 {
     struct counters kept = sim->counters;
     sim->tracing = true;
-    (void)run(sim, seed, mutation, focus);
+    (void)run(sim, seed, focus);
     sim->tracing = false;
     sim->counters = kept;
     (void)printf("seed %llu\nbroke %s: %s\n", (unsigned long long)seed,
@@ -165,18 +162,20 @@ static uint64_t run_regressions(struct sim *sim)
 {
     uint64_t failed = 0;
     for (size_t i = 0; i < REGRESSIONS; i++) {
-        if (run(sim, regressions[i].seed, MUT_NONE, regressions[i].focus))
+        const char *name = regressions[i].focus;
+        const struct focus *focus = name != NULL ? focus_named(name) : NULL;
+        if (run(sim, regressions[i].seed, focus))
             continue;
         failed++;
         (void)printf("FAIL it once showed: %s\n", regressions[i].showed);
-        print_failure(sim, regressions[i].seed, MUT_NONE, regressions[i].focus);
+        print_failure(sim, regressions[i].seed, focus);
     }
     return failed;
 }
 
 static int run_seeds(struct sim *sim, const struct options *options)
 {
-    bool common = options->only == MUT_NONE && options->focus == MUT_NONE;
+    bool common = options->focus == NULL;
     uint64_t failed = common ? run_regressions(sim) : 0;
     uint64_t passed = common ? REGRESSIONS - failed : 0;
     uint64_t tame = 0;
@@ -195,14 +194,14 @@ static int run_seeds(struct sim *sim, const struct options *options)
             said = now;
         }
         uint64_t begun = faults(&sim->counters);
-        if (run(sim, seed, options->only, options->focus)) {
+        if (run(sim, seed, options->focus)) {
             tame += faults(&sim->counters) - begun < FAULTS_LEAST;
             passed++;
             continue;
         }
         failed++;
         if (failed <= FAILURES_SHOWN)
-            print_failure(sim, seed, options->only, options->focus);
+            print_failure(sim, seed, options->focus);
         else
             (void)printf("seed %llu broke %s: %s\n", (unsigned long long)seed, sim->broken,
                          sim->broken_why);
@@ -218,99 +217,36 @@ static int run_seeds(struct sim *sim, const struct options *options)
 
 static int run_one(struct sim *sim, const struct options *options)
 {
-    print_failure(sim, options->first, options->only, options->focus);
+    print_failure(sim, options->first, options->focus);
     bool ok = sim->broken == NULL;
     (void)printf("%d passed, %d failed, 0 skipped\n", ok, !ok);
     return !ok;
 }
 
-/* It breaks its invariant, in a life that is whole without it. */
-static bool catches(struct sim *sim, uint64_t seed, enum mutation mutation)
+/* For mutate.py: prints the first seed that breaks the invariant, or nothing. */
+static int run_find(struct sim *sim, const struct options *options)
 {
-    if (seed == 0 || run(sim, seed, mutation, mutation) ||
-        strcmp(sim->broken, mutation_breaks(mutation)) != 0 || !run(sim, seed, MUT_NONE, mutation))
-        return false;
-    return !run(sim, seed, mutation, mutation);
-}
-
-/* Nobody has time to look for a life that nobody knows while a change is checked. */
-static bool is_open(enum mutation mutation, const struct options *options)
-{
-    if (!options->quick || mutation_seeds[mutation] != 0)
-        return false;
-    (void)printf(
-        "open   %-3s %-17s %s: no life is known that breaks %s; make mutations looks for one\n",
-        mutation_rule(mutation), mutation_name(mutation), mutation_text(mutation),
-        mutation_breaks(mutation));
-    return true;
-}
-
-/* 0: none of them. */
-static uint64_t catching_seed(struct sim *sim, enum mutation mutation,
-                              const struct options *options)
-{
-    if (catches(sim, mutation_seeds[mutation], mutation))
-        return mutation_seeds[mutation];
-    uint64_t most = options->quick ? QUICK_SEEDS : MUTATION_SEEDS;
-    for (uint64_t n = 0; n < most; n++)
-        if (catches(sim, options->first + n, mutation))
-            return options->first + n;
-    return 0;
-}
-
-static bool run_mutation(struct sim *sim, enum mutation mutation, const struct options *options)
-{
-    uint64_t seed = catching_seed(sim, mutation, options);
-    if (seed != 0)
-        (void)printf("caught %-3s %-17s %s: seed %llu broke %s: %s\n", mutation_rule(mutation),
-                     mutation_name(mutation), mutation_text(mutation), (unsigned long long)seed,
-                     sim->broken, sim->broken_why);
-    else
-        (void)printf("FAIL uncaught %-3s %s %s: %s is not broken\n", mutation_rule(mutation),
-                     mutation_name(mutation), mutation_text(mutation), mutation_breaks(mutation));
-    if (seed != 0 && seed != mutation_seeds[mutation])
-        (void)printf("    regress.h: [MUT_%s] = %llu,\n", mutation_name(mutation),
-                     (unsigned long long)seed);
-    (void)fflush(stdout);
-    return seed != 0;
-}
-
-static int run_mutations(struct sim *sim, const struct options *options)
-{
-    int caught = 0, uncaught = 0;
-    double began = seconds_now();
-    for (int m = MUT_NONE + 1; m < MUT_MAX; m++) {
-        if ((options->only != MUT_NONE && (enum mutation)m != options->only) ||
-            is_open((enum mutation)m, options))
+    bool any = strcmp(options->find, "any") == 0;
+    for (uint64_t seed = options->first; seed - options->first < options->seeds; seed++) {
+        if (run(sim, seed, options->focus) || !(any || strcmp(sim->broken, options->find) == 0))
             continue;
-        if (run_mutation(sim, (enum mutation)m, options))
-            caught++;
-        else
-            uncaught++;
+        (void)printf("seed %llu broke %s: %s\n", (unsigned long long)seed, sim->broken,
+                     sim->broken_why);
+        break;
     }
-    (void)printf("%d mutations in %.1f s\n%d passed, %d failed, 0 skipped\n", caught + uncaught,
-                 seconds_now() - began, caught, uncaught);
-    return uncaught > 0;
+    return 0;
 }
 
 static int usage(void)
 {
-    (void)fprintf(
-        stderr,
-        "usage: pgvigil-sim [--seeds N] [--first S] [--seed S] [--seconds T "
-        "--at-least N] [--mutations | --quick-mutations] [--mutation NAME] [--focus NAME]\n");
+    (void)fprintf(stderr, "usage: pgvigil-sim [--seeds N] [--first S] [--seed S] [--seconds T "
+                          "--at-least N] [--focus NAME] [--find INVARIANT|any]\n");
     return 2;
 }
 
 static bool parse(int argc, char **argv, struct options *options)
 {
     for (int i = 1; i < argc; i++) {
-        bool quick = strcmp(argv[i], "--quick-mutations") == 0;
-        if (quick || strcmp(argv[i], "--mutations") == 0) {
-            options->mutations = true;
-            options->quick = quick;
-            continue;
-        }
         if (i + 1 == argc)
             return false;
         const char *name = argv[i];
@@ -324,10 +260,10 @@ static bool parse(int argc, char **argv, struct options *options)
             options->at_least = number;
         else if (strcmp(name, "--seconds") == 0)
             options->seconds = (double)number;
-        else if (strcmp(name, "--mutation") == 0 && mutation_from_name(value) != MUT_MAX)
-            options->only = options->focus = mutation_from_name(value);
-        else if (strcmp(name, "--focus") == 0 && mutation_from_name(value) != MUT_MAX)
-            options->focus = mutation_from_name(value);
+        else if (strcmp(name, "--find") == 0)
+            options->find = value;
+        else if (strcmp(name, "--focus") == 0 && focus_named(value) != NULL)
+            options->focus = focus_named(value);
         else if (strcmp(name, "--seed") == 0) {
             options->first = number;
             options->one = true;
@@ -344,9 +280,9 @@ int main(int argc, char **argv)
         return usage();
     struct sim *sim = mem_struct(struct sim);
     sim->trace = mem_array(TRACE_LINES, TRACE_LINE);
-    int rc = options.mutations ? run_mutations(sim, &options)
-             : options.one     ? run_one(sim, &options)
-                               : run_seeds(sim, &options);
+    int rc = options.find != NULL ? run_find(sim, &options)
+             : options.one        ? run_one(sim, &options)
+                                  : run_seeds(sim, &options);
     free(sim->trace);
     free(sim);
     return rc;

@@ -85,20 +85,6 @@ static void tell_decision(struct sim *sim, int i, const struct decision *decisio
              decision->reason);
 }
 
-/* A plan that is about to begin. A condition that a mutation answers itself is left out. */
-static void mutate_new_plan(const struct sim *sim, struct run *run)
-{
-    struct plan *plan = &run->plan;
-    if (sim->mutation == MUT_NONE || run->running || plan->n == 0)
-        return;
-    mutate_plan(sim, plan);
-    size_t n = 0;
-    for (size_t s = 0; s < plan->n; s++)
-        if (!mutate_await(sim, &plan->steps[s]))
-            plan->steps[n++] = plan->steps[s];
-    plan->n = n;
-}
-
 static void on_cycle(struct sim *sim, const struct event *event)
 {
     int i = event->host;
@@ -109,14 +95,13 @@ static void on_cycle(struct sim *sim, const struct event *event)
     node->cycle_at_us = 0;
     sim->counters.cycles++;
     const struct machine_event observed = observe_fill(sim, i);
-    mutate_view(sim, &node->view);
     node_send(sim, i, &observed);
+    keeper_after_cycle(sim, i);
     tell_decision(sim, i, decision);
     if (strcmp(decision->rule, "demote-before-expiry") == 0)
         check_demoted(sim, i);
     publish(sim, i);
     node_send(sim, i, &(struct machine_event){ .kind = MACHINE_PLAN });
-    mutate_new_plan(sim, &node->machine.run);
     node_send(sim, i, &(struct machine_event){ .kind = MACHINE_ACT });
     if (!node->alive)
         return;
@@ -126,6 +111,12 @@ static void on_cycle(struct sim *sim, const struct event *event)
 }
 
 /* ---- life ----------------------------------------------------------------------------- */
+
+/* synchronous_node_count is 2 or 3 in a third of the runs, whether or not there are that many standbys. */
+static int sync_count(const struct sim *sim)
+{
+    return sim->seed % 3 != 0 ? 1 : 2 + (int)(sim->seed / 3 % 2);
+}
 
 static void init_view(struct sim *sim, int i)
 {
@@ -138,7 +129,7 @@ static void init_view(struct sim *sim, int i)
         .ttl_ms = sim->ttl_ms,
         .sync_on = sim->sync_on,
         .sync_strict = sim->strict,
-        .sync_count = 1,
+        .sync_count = sync_count(sim),
         .max_lag_on_failover = 1048576,
         .max_lag_on_syncnode = -1,
         .use_rewind = sim->rewind,
@@ -172,7 +163,7 @@ void node_boot(struct sim *sim, int i)
               &(struct machine_event){ MACHINE_RECORD_LOADED, .loaded = { &node->state_file } });
     guard_connect(sim, i);
     observe_resync(sim, i);
-    renew_start_timers(sim, i);
+    keeper_start(sim, i);
     failsafe_start(sim, i);
     cycle_at(sim, i, MS(5));
 }
@@ -181,8 +172,8 @@ void node_die(struct sim *sim, int i)
 {
     if (!sim->node[i].alive)
         return;
-    runner_cancel(sim, i);
     sim->node[i].alive = false;
+    runner_cancel(sim, i);
     guard_left(sim, i);
     sim_kill_proc(sim, i, PROC_SIDECAR);
     say_line(sim, i, "sidecar: dies");

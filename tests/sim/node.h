@@ -18,11 +18,6 @@ struct runner {
     uint32_t frame; /* the operation whose frame the guard has not answered; 0: none */
     int64_t began_us;
     bool accepts_loss;
-    bool doubtful; /* a try of this transaction had no answer */
-    bool sending;
-    int64_t released; /* the lease that a release gave up */
-    struct txn txn;
-    int64_t data_id[DATA_MAX]; /* as the plan began */
 };
 
 struct poll {
@@ -31,17 +26,6 @@ struct poll {
     int branch;
     lsn_t position;
     int64_t sent_us;
-};
-
-/* Rounds of /failsafe (L6). */
-struct round {
-    bool writing, in_doubt; /* /failsafe itself */
-    int64_t compared;
-    bool usable, under_way;
-    uint32_t id;
-    node_set others, open;
-    struct mono sent, accepted, retry_at;
-    int64_t ttl_ms; /* that the members were told */
 };
 
 struct node {
@@ -72,20 +56,9 @@ struct node {
     int64_t holder_asked_us;
     int64_t sync_absent_rev; /* at which /sync was first missed; 0: it exists */
 
-    struct lease lease;
-    bool granting;
-    uint32_t grants;
-    int64_t granted_ms, traced_ms; /* the lease's length in etcd; what everybody was told of it */
-    struct move move;
-    uint32_t sequences;
-    struct sequence sequence[2];
-    int64_t renewed_us, round_us;
-    uint32_t rounds; /* tells the present timer */
-    int endpoint;
-    uint64_t known_term[ETCD_MEMBERS];
-    bool skips_confirmed;
-    struct guard_cookie cookie; /* under which the guard knows the key, also once it is gone */
-    struct round round;
+    struct keeper keeper;
+    struct requests requests;
+    int endpoint; /* the etcd member that requests go to */
 
     bool guard_connected;
     struct guard_view guard_seen;

@@ -14,25 +14,6 @@ void observe_resync(struct sim *sim, int node);
 void observe_poll(struct sim *sim, int node);
 node_set set_of(const struct names *names);
 
-/* renew.c */
-void renew_begin(struct sim *sim, int node);
-void renew_start_timers(struct sim *sim, int node);
-void renew_grant(struct sim *sim, int node);
-void renew_offer(struct sim *sim, int node);
-/* The lease is gone, or not to be used any more: another one is asked for. */
-void renew_forget(struct sim *sim, int node);
-/* The lease that the node has is one of so many seconds. */
-void renew_note_length(struct node *node, int64_t granted_s);
-/* A renewal at once, and the next ones counted from it. */
-void renew_round(struct sim *sim, int node);
-
-/* move.c */
-void move_set_ttl(struct sim *sim, int node, int64_t ttl_ms);
-void move_consider(struct sim *sim, int node);
-/* True: the renewal found the key moved and is not to be applied. */
-bool move_seen(struct sim *sim, int node, const struct lease_renewal *renewal);
-void move_stop(struct node *node);
-
 /* failsafe.c */
 void failsafe_start(struct sim *sim, int node);
 void failsafe_cycle(struct sim *sim, int node);
@@ -51,6 +32,10 @@ void runner_op_done(struct sim *sim, int node, uint32_t op, enum err_code code);
 
 /* steps_store.c, steps_pg.c: begins the operation half; false: the step is only a condition. */
 bool step_store(struct sim *sim, int node, const struct step *step);
+void step_store_plan_began(struct sim *sim, int node);
+/* Builds the step from what the node knows, without sending anything. */
+enum err_code step_store_build(struct sim *sim, int node, const struct step *step,
+                               struct keeper *keeper, struct store_step *ret_op);
 /* What was under way is forgotten; it may have happened. */
 void step_store_drop(struct sim *sim, int node);
 bool step_postgres(struct sim *sim, int node, const struct step *step);

@@ -195,6 +195,7 @@ static void fill_keys(struct sim *sim, int i)
     put_name(store->holder.name, kv->holder.exists ? kv->holder.owner : NODE_NONE);
     store->self_paused = kv->member[i].exists && kv->member[i].pause;
     store->renewed_ttl_ms = kv->renewed_ttl_ms;
+    store->renewed_mod_revision = kv->renewed;
     put_set(&store->failsafe, kv->failsafe.names);
     store->failsafe_mod_revision = kv->failsafe.mod;
     store->sync.exists = kv->sync.exists;
@@ -229,8 +230,7 @@ static bool holding_may_last(const struct sim *sim, const struct node *node)
     int64_t ttl_ms = node->view.policy.ttl_ms > node->cache.renewed_ttl_ms
                          ? node->view.policy.ttl_ms
                          : node->cache.renewed_ttl_ms;
-    return sim->mutation != MUT_NO_TRACE && !mutation_bare_lease(sim) && node->renewed != 0 &&
-           sim->now_us - node->renewed_seen_us < MS(ttl_ms);
+    return node->renewed != 0 && sim->now_us - node->renewed_seen_us < MS(ttl_ms);
 }
 
 static void fill_survey(const struct sim *sim, int i, struct store_view *store)
@@ -435,10 +435,8 @@ void observe_poll(struct sim *sim, int i)
 
 /* ---- all of it ------------------------------------------------------------------------ */
 
-static struct store_identity store_identity(const struct sim *sim, const struct node *node)
+static struct store_identity store_identity(const struct node *node)
 {
-    if (sim->mutation == MUT_ANY_STORE)
-        return (struct store_identity){ .cluster_id = 1 };
     return (struct store_identity){
         .cluster_id = (uint64_t)node->cache_of,
         .sync_revision = node->cache.sync.exists ? node->cache.sync.mod : node->sync_absent_rev,
@@ -450,12 +448,13 @@ struct machine_event observe_fill(struct sim *sim, int i)
     struct node *node = &sim->node[i];
     struct view *view = &node->view;
     view->now = node_clock(sim, i);
-    move_set_ttl(sim, i, sim_ttl_ms(sim, &node->cache));
+    view->policy.ttl_ms = sim_ttl_ms(sim, &node->cache);
     view->policy.pause = node->cache.config.setting[SETTING_PAUSE];
     view->policy.sync_on = sim->sync_on && !node->cache.config.setting[SETTING_SYNC_OFF];
     view->policy.failsafe = sim->failsafe && !node->cache.config.setting[SETTING_FAILSAFE_OFF];
     view->policy.sync_strict = sim->strict && view->policy.sync_on;
-    view->lease = node->lease;
+    keeper_before_cycle(sim, i);
+    view->lease = node->keeper.lease;
     view->guard = node->guard_seen;
     if (!sim->guard[i].alive) { /* its socket is closed; its tree is ours to look after */
         view->guard.connected = false;
@@ -468,7 +467,6 @@ struct machine_event observe_fill(struct sim *sim, int i)
     fill_pg(sim, i);
     const struct guard_facts guard = { .ours = !sim->guard[i].apart,
                                        .dying = node->guard_seen_dying };
-    return (struct machine_event){
-        MACHINE_OBSERVED, .observed = { .store = store_identity(sim, node), .guard = guard }
-    };
+    return (struct machine_event){ MACHINE_OBSERVED,
+                                   .observed = { .store = store_identity(node), .guard = guard } };
 }

@@ -2,16 +2,17 @@
 /* What the parts of the simulation offer to each other: invariants, guard, faults. */
 #include "base/instant.h"
 #include "sidecar/guard/cookie.h"
+#include "tests/sim/focus.h"
 #include "tests/sim/store.h"
 
 struct sim;
-struct txn;
+struct request;
 
 /* check.c */
 void check_broken(struct sim *sim, const char *invariant, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 void check_key(struct sim *sim); /* the leader key has changed */
-void check_taken(struct sim *sim, const struct txn *txn);
+void check_taken(struct sim *sim, const struct request *request);
 void check_writable(struct sim *sim, int node); /* Postgres has begun to accept writes */
 void check_replaced(struct sim *sim, int node);
 void check_leader_lived(struct sim *sim, int node);
@@ -40,3 +41,5 @@ void guard_former_killed(struct sim *sim, int node);
 /* faults.c */
 void faults_plan(struct sim *sim);
 const char *fault_name(int fault);
+/* faults_host.c: kills the sidecar if the focus names this moment. */
+void fault_moment(struct sim *sim, int node, enum moment moment);

@@ -30,7 +30,7 @@ static struct kv_member member_now(const struct sim *sim, int i)
 {
     const struct node *node = &sim->node[i];
     const struct pg *pg = &node->seen;
-    struct kv_member member = { .exists = true, .lease = node->lease.id };
+    struct kv_member member = { .exists = true, .lease = node->keeper.lease.id };
     fill_state(node, &member);
     struct member shown = { .pause = false };
     machine_show(&node->machine, &shown);
@@ -59,22 +59,23 @@ static bool differs(const struct kv_member *a, const struct kv_member *b)
 static void on_published(struct sim *sim, int i, int64_t ctx, const struct reply *reply)
 {
     struct node *node = &sim->node[i];
-    (void)ctx;
     node->publishing = false;
-    if (reply->code == ERR_OK && reply->txn_ok) {
+    if (reply->code == ERR_OK) {
         node->published = node->publishing_now;
         node->published_us = sim->now_us;
         observe_store(sim, i, reply->rev);
         node_wake(sim, i);
-    } else if (reply->code == ERR_OK && !node->lease.owns_key) {
-        renew_forget(sim, i); /* it is gone */
+    } else if (reply->code == ERR_NOT_FOUND) {
+        keeper_missed(&node->keeper, ctx, node_clock(sim, i));
+        keeper_run(sim, i);
     }
 }
 
 void publish(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
-    if (node->publishing || node->lease.id == 0 || !node->view.store.reachable || !node->loaded)
+    if (node->publishing || node->keeper.lease.id == 0 || !node->view.store.reachable ||
+        !node->loaded)
         return;
     struct kv_member member = member_now(sim, i);
     /* Against what is there: a late write of our own may have taken a newer one back. */
@@ -85,13 +86,13 @@ void publish(struct sim *sim, int i)
         return;
     node->publishing = true;
     node->publishing_now = member;
-    struct request request = { .kind = REQ_TXN,
+    struct request request = { .kind = REQ_PUT_MEMBER,
                                .node = i,
                                .member = node->endpoint,
-                               .txn = txn_make(TXN_MEMBER, i),
+                               .lease = member.lease,
+                               .published = member,
                                .timeout_us = SECONDS(1),
-                               .done = on_published };
-    request.txn.lease = node->lease.id;
-    request.txn.member = member;
+                               .done = on_published,
+                               .ctx = member.lease };
     store_send(sim, &request);
 }

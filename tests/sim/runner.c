@@ -46,8 +46,7 @@ static void begin_plan(struct sim *sim, int i)
     const struct decision *decision = &node->machine.decision;
     runner->began_us = sim->now_us;
     runner->accepts_loss = decision->accepts_loss;
-    for (int p = 0; p < DATA_MAX; p++)
-        runner->data_id[p] = node->cache.data_id[p];
+    step_store_plan_began(sim, i);
     say_line(sim, i, "plan: %s%s", action_name(decision->action),
              decision->accepts_loss ? ", accepting loss" : "");
 }

@@ -162,6 +162,7 @@ static void reset(struct sim *sim)
     sim->overlooked_us = 0;
     sim->now_us = 0;
     sim->n_stash = 0;
+    sim->ghosts = 0;
     sim->loss_permille = 0;
     memset(sim->no_failover, 0, sizeof(sim->no_failover));
     sim->tag_until_us = 0;
@@ -191,17 +192,18 @@ static void draw_hosts(struct sim *sim)
     }
 }
 
-void sim_init(struct sim *sim, uint64_t seed, enum mutation mutation, enum mutation focus)
+void sim_init(struct sim *sim, uint64_t seed, const struct focus *focus)
 {
     reset(sim);
     sim->seed = seed;
-    sim->mutation = mutation;
-    sim->focus = focus_of(focus);
+    sim->focus = focus;
     sim->rng = rng_seed(seed);
     sim->end_us = SECONDS(300);
     static const int sizes[] = { 2, 2, 2, 3, 3, 4, 5 };
     sim->n = sizes[rng_range(&sim->rng, 0, 6)];
     sim->ttl_ms = rng_chance(&sim->rng, 500) ? 3000 : 10000;
+    if (focus != NULL && focus->ttl_ms != 0)
+        sim->ttl_ms = focus->ttl_ms;
     sim->longest_ms = sim->ttl_ms;
     sim->sync_on = rng_chance(&sim->rng, 930);
     sim->strict = sim->sync_on && rng_chance(&sim->rng, 150);

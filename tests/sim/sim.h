@@ -8,7 +8,6 @@
 #include "sidecar/guard/stop.h"
 #include "tests/sim/focus.h"
 #include "tests/sim/formation.h"
-#include "tests/sim/mutate.h"
 #include "tests/sim/node.h"
 #include "tests/sim/pg.h"
 #include "tests/sim/queue.h"
@@ -16,9 +15,10 @@
 #include "tests/sim/store.h"
 #include "tests/sim/store_model.h"
 
+enum { GHOSTS_MAX = 16 };
 enum { WITNESS = DATA_MAX, HOSTS = DATA_MAX + 1 };
 enum { FORMATION_EVERY = 10 }; /* seeds */
-enum { RULES_MAX = 96, FAULTS_MAX = 48, TRACE_LINES = 3000, TRACE_LINE = 200 };
+enum { RULES_MAX = 96, FAULTS_MAX = 64, TRACE_LINES = 3000, TRACE_LINE = 200 };
 
 #define MS(n) ((int64_t)(n) * 1000)
 #define SECONDS(n) ((int64_t)(n) * 1000000)
@@ -84,13 +84,14 @@ struct sim {
     int64_t delay_us; /* added to every message, now and then */
 
     struct store store;
+    struct txn ghost[GHOSTS_MAX]; /* what replaced processes have yet to send (faults_host.c) */
+    int ghosts;
     struct branch branch[BRANCHES_MAX];
     int n_branches;
     struct pg pg[DATA_MAX];
     struct guard guard[DATA_MAX];
     struct node node[DATA_MAX];
 
-    enum mutation mutation;
     const struct focus *focus; /* NULL: the common dice */
     bool quiet;                /* after healing: liveness counts */
     int64_t healed_us;
@@ -131,8 +132,8 @@ static inline bool sim_moved(const struct sim *sim)
 {
     return sim->seed % 20 == 19;
 }
-/* A life with the faults that `focus` (which may be MUT_NONE) is about. */
-void sim_init(struct sim *sim, uint64_t seed, enum mutation mutation, enum mutation focus);
+/* A life with the faults that `focus` (which may be NULL) is about. */
+void sim_init(struct sim *sim, uint64_t seed, const struct focus *focus);
 void sim_run(struct sim *sim);
 void sim_at(struct sim *sim, int64_t delay_us, const struct event *event);
 bool sim_lives(const struct sim *sim, int host, enum proc proc);

@@ -14,7 +14,7 @@ typedef enum outcome step_fn(struct sim *sim, int node, const struct step *step)
 static bool may_change(const struct sim *sim, int i)
 {
     if (sim->guard[i].blind)
-        return sim->mutation == MUT_NO_LOCK;
+        return false;
     return !pg_tree_alive(&sim->pg[i]);
 }
 
@@ -33,18 +33,16 @@ static enum outcome write_primary(struct sim *sim, int i, const struct step *ste
 {
     struct pg *pg = &sim->pg[i];
     if (!may_change(sim, i) || pg->torn || pg->dir != DATA_DIR_VALID ||
-        !sim->node[i].lease.owns_key)
+        !sim->node[i].keeper.lease.owns_key)
         return REFUSED;
     pg->ssn_disk = (struct ssn){ .kind = step->ssn, .names = set_of(&step->names) };
-    if (sim->mutation == MUT_SSN_NOT_COVERING)
-        pg->ssn_disk = (struct ssn){ .kind = SSN_EMPTY };
     return DONE;
 }
 
 static enum outcome guard_start(struct sim *sim, int i, bool primary, struct guard_cookie cookie)
 {
     /* G3: the lock is the former guard's, and its child's. */
-    if (sim->guard[i].blind && sim->mutation == MUT_NO_LOCK)
+    if (sim->guard[i].blind)
         check_broken(sim, "G3", "two Postgres run on the data of %s", node_name(i));
     if (sim->pg[i].dir != DATA_DIR_VALID || pg_tree_alive(&sim->pg[i]))
         return REFUSED;
@@ -108,7 +106,7 @@ static void on_frame(struct sim *sim, const struct event *event)
 /* A guard that is not there does nothing; the sidecar itself kills then. */
 static void send_frame(struct sim *sim, int i, enum step_kind kind, uint32_t op)
 {
-    const struct lease *lease = &sim->node[i].lease;
+    const struct lease *lease = &sim->node[i].keeper.lease;
     if (sim->guard[i].apart) {
         runner_op_done(sim, i, op, ERR_UNREACHABLE);
         return;
@@ -444,7 +442,6 @@ static const struct {
     [STEP_WRITE_CONF] = { nothing, 2, 10 },
     [STEP_RELOAD] = { reload, 1, 5 },
     [STEP_SLOTS] = { slots, 2, 20 },
-    [STEP_WRITE_HISTORY] = { nothing, 2, 20 },
 };
 
 static bool by_guard(enum step_kind kind)
@@ -495,12 +492,6 @@ static void on_torn(struct sim *sim, const struct event *event)
 bool step_postgres(struct sim *sim, int i, const struct step *step)
 {
     struct node *node = &sim->node[i];
-    if (step->kind == STEP_GUARD_DEADLINE) {
-        if (node->lease.owns_key && !node->lease.held_once)
-            renew_begin(sim, i);
-        renew_offer(sim, i);
-        return false;
-    }
     if (table[step->kind].fn == NULL)
         return false;
     int64_t takes =

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "tests/sim/faults.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/store_internal.h"
 
@@ -22,29 +23,14 @@ const struct kv *store_now(const struct sim *sim)
     return store_at(sim, sim->store.rev);
 }
 
-struct txn txn_make(enum txn_kind kind, int node)
+int store_any_member(struct sim *sim)
 {
-    struct txn txn = {
-        .kind = kind,
-        .node = node,
-        .cmp_leader_create = CMP_NONE,
-        .cmp_leader_mod = CMP_NONE,
-        .cmp_sync_mod = CMP_NONE,
-        .cmp_holder_mod = CMP_NONE,
-        .cmp_config_mod = CMP_NONE,
-        .cmp_initialize_create = CMP_NONE,
-        .cmp_failover_mod = CMP_NONE,
-        .cmp_confirmed_mod = CMP_NONE,
-        .cmp_leader_lease = CMP_NONE,
-        .cmp_failsafe_mod = CMP_NONE,
-        .cmp_renewed = CMP_NONE,
-        .cmp_leader_owner = NODE_NONE,
-        .candidate = NODE_NONE,
-        .former = NODE_NONE,
-    };
-    for (int i = 0; i < DATA_MAX; i++)
-        txn.cmp_data_id[i] = CMP_NONE;
-    return txn;
+    return (int)rng_range(&sim->rng, 0, ETCD_MEMBERS - 1);
+}
+
+bool store_may_expire_early(const struct sim *sim)
+{
+    return sim->focus == NULL || !sim->focus->exact_expiry;
 }
 
 bool member_up(const struct sim *sim, int m)
@@ -109,9 +95,8 @@ void store_answer(struct sim *sim, uint32_t slot, int leader)
 {
     struct call *call = &sim->store.call[slot];
     int m = call->request.member;
-    if (call->request.node == NODE_NONE || (m != leader && !members_talk(sim, m, leader)))
+    if (call->request.done == NULL || (m != leader && !members_talk(sim, m, leader)))
         return;
-    call->reply.code = ERR_OK;
     call->reply.member = m;
     call->reply.term = sim->store.member[m].term;
     struct event event = { .fn = on_reply,
@@ -138,7 +123,8 @@ static void on_watch(struct sim *sim, const struct event *event)
 void store_watch_send(struct sim *sim, int to)
 {
     struct node *node = &sim->node[to];
-    if (!node->alive || node->watch == NODE_NONE || !member_up(sim, node->watch))
+    if (!node->alive || node->watch == NODE_NONE || !member_up(sim, node->watch) ||
+        sim->store.stall.stalled)
         return;
     node->watch_rev = sim->store.member[node->watch].rev;
     if (node->watch_coming || !link_up(sim, store_host(node->watch), to))
@@ -196,6 +182,15 @@ static void lease_granted(struct sim *sim, struct call *call, int leader)
     call->reply.rev = store->rev;
 }
 
+static void commit_txn(struct sim *sim, struct call *call)
+{
+    enum err_code code = store_apply(sim, &call->request);
+    call->reply.txn_ok = code == ERR_OK;
+    call->reply.code = code == ERR_CONFLICT ? ERR_OK : code;
+    if (code == ERR_OK)
+        fault_watch_applied(sim, &call->request);
+}
+
 /* Needs a quorum. */
 static void commit(struct sim *sim, uint32_t slot, int leader)
 {
@@ -213,7 +208,11 @@ static void commit(struct sim *sim, uint32_t slot, int leader)
         call->reply.rev = sim->store.rev;
         break;
     case REQ_TXN:
-        call->reply.txn_ok = store_apply(sim, &call->request.txn);
+        commit_txn(sim, call);
+        call->reply.rev = sim->store.rev;
+        break;
+    case REQ_PUT_MEMBER:
+        call->reply.code = store_put_member(sim, &call->request);
         call->reply.rev = sim->store.rev;
         break;
     case REQ_KEEPALIVE:
@@ -222,6 +221,7 @@ static void commit(struct sim *sim, uint32_t slot, int leader)
     }
     store_replicate(sim, leader);
     store_answer(sim, slot, leader);
+    store_deliver_held(sim);
 }
 
 void store_commit_pending(struct sim *sim)
@@ -308,6 +308,64 @@ static void on_request(struct sim *sim, const struct event *event)
     sim_at(sim, rng_range(&sim->rng, 200, 2500) + (leader == m ? 0 : 400), &exec);
 }
 
+void store_deliver_held(struct sim *sim)
+{
+    struct store *store = &sim->store;
+    int kept = 0;
+    for (int i = 0; i < store->n_held; i++) {
+        struct held held = store->held[i];
+        const struct call *call = &store->call[held.slot];
+        if (call->generation != held.generation || sim->healed_us != 0)
+            continue;
+        if (sim->now_us < held.not_before_us || !store_compares_hold(store_now(sim), &call->txn)) {
+            store->held[kept++] = held;
+            continue;
+        }
+        say_line(sim, call->request.node, "network: a held transaction arrives");
+        struct event event = { .fn = on_request,
+                               .host = store_host(call->request.member),
+                               .proc = PROC_ETCD,
+                               .arg = { held.slot, held.generation } };
+        sim_at(sim, 0, &event);
+    }
+    store->n_held = kept;
+}
+
+static void transmit(struct sim *sim, uint32_t slot)
+{
+    struct store *store = &sim->store;
+    const struct call *call = &store->call[slot];
+    const struct request *request = &call->request;
+    bool refreshes_table = request->kind == REQ_PUT_MEMBER ||
+                           (request->kind == REQ_READ && request->purpose != FOR_RENEWAL);
+    if (store->stall.stalled && refreshes_table)
+        return;
+    if ((request->kind == REQ_KEEPALIVE && request->node == store->drops_keepalives_of) ||
+        (request->kind == REQ_PUT_MEMBER && request->node == store->drops_member_key_of))
+        return;
+    int64_t late_us = focus_late_us(sim->focus, &sim->rng, request);
+    if (late_us > 0 && sim->focus->holds) {
+        if (sim->healed_us == 0 && store->n_held < HELD_MAX) {
+            store->held[store->n_held++] =
+                (struct held){ slot, call->generation, sim->now_us + late_us };
+            return;
+        }
+        late_us = 0;
+    }
+    if (late_us == 0)
+        late_us = request->late_us;
+    struct event event = {
+        .fn = late_us > 0 ? on_late : on_request,
+        .host = store_host(request->member),
+        .proc = PROC_ETCD,
+        .arg = { slot, call->generation, late_us },
+    };
+    if (request->node == NODE_NONE)
+        sim_at(sim, 500, &event);
+    else
+        net_send(sim, request->node, &event);
+}
+
 void store_send(struct sim *sim, const struct request *request)
 {
     struct store *store = &sim->store;
@@ -316,23 +374,16 @@ void store_send(struct sim *sim, const struct request *request)
     call->generation++;
     call->answered = false;
     call->request = *request;
-    call->request.late_us = focus_late_us(sim->focus, &sim->rng, request);
-    call->reply = (struct reply){ .member = request->member };
-    int host = store_host(request->member);
-    struct event event = {
-        .fn = call->request.late_us > 0 ? on_late : on_request,
-        .host = host,
-        .proc = PROC_ETCD,
-        .arg = { slot, call->generation, call->request.late_us },
-    };
-    if (request->node == NODE_NONE) {
-        sim_at(sim, 500, &event);
-        return;
+    if (request->kind == REQ_TXN) {
+        call->txn = *request->txn;
+        call->request.txn = &call->txn;
     }
-    net_send(sim, request->node, &event);
+    call->reply = (struct reply){ .code = ERR_OK, .member = request->member };
+    transmit(sim, slot);
     struct event timeout = { .fn = on_timeout,
                              .host = request->node,
                              .proc = PROC_SIDECAR,
                              .arg = { slot, call->generation } };
-    sim_at(sim, request->timeout_us, &timeout);
+    if (request->done != NULL)
+        sim_at(sim, request->timeout_us, &timeout);
 }

@@ -55,7 +55,7 @@ struct kv {
     } sync;
     struct {
         bool exists;
-        int64_t create, lease;
+        int64_t create, mod, lease;
         uint64_t system_id;
     } initialize;
     struct {
@@ -80,6 +80,7 @@ struct kv {
     } failsafe;
     int64_t renewed; /* mod_revision of the trace that each renewal leaves; 0: none */
     int64_t renewed_ttl_ms;
+    int64_t history_mod;
     lsn_t optime;
     struct kv_member member[DATA_MAX];
     int64_t data_id[DATA_MAX];
@@ -95,5 +96,7 @@ const struct kv *store_now(const struct sim *sim);
 int store_host(int member);
 /* The raft leader of the highest term that has a quorum, NODE_NONE: none. */
 int store_raft_leader(const struct sim *sim);
+/* False in runs whose focus rules out a lease that ends before its time. */
+bool store_may_expire_early(const struct sim *sim);
 /* The process of this host's member has ended. */
 void store_host_died(struct sim *sim, int host);

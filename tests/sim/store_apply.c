@@ -1,4 +1,7 @@
-/* The keys: compares and puts of a transaction, and what goes with a lease. */
+/* The keys. A transaction is evaluated from its comparisons and writes alone, whoever built it. */
+#include <stdlib.h>
+#include <string.h>
+
 #include "tests/sim/store_internal.h"
 
 /* A new revision, a copy of the newest, for changes. */
@@ -7,216 +10,251 @@ static struct kv *next(struct sim *sim)
     struct store *store = &sim->store;
     const struct kv *now = store_now(sim);
     struct kv *kv = &store->history[(store->rev + 1) % HISTORY_MAX];
-    *kv = *now;
+    memcpy(kv, now, sizeof(*kv));
     kv->rev = ++store->rev;
     store->log++;
     return kv;
 }
 
-static bool equal(int64_t wanted, bool exists, int64_t revision)
+/* ---- comparisons ------------------------------------------------------------------------ */
+
+/* All zeros: the key is absent. */
+struct revisions {
+    int64_t create, mod, lease;
+};
+
+/* For a key of which the model keeps only the mod revision, `create` just says that it exists. */
+static struct revisions modified(bool exists, int64_t mod)
 {
-    return wanted == CMP_NONE || wanted == (exists ? revision : 0);
+    return exists ? (struct revisions){ .create = mod, .mod = mod } : (struct revisions){ 0 };
 }
 
-static bool compares(const struct kv *kv, const struct txn *txn)
+/* `member`: whose data id is meant. */
+static struct revisions revisions_of(const struct kv *kv, enum txn_key key, const char *member)
 {
-    if (!equal(txn->cmp_leader_create, kv->leader.exists, kv->leader.create) ||
-        !equal(txn->cmp_leader_mod, kv->leader.exists, kv->leader.mod) ||
-        !equal(txn->cmp_sync_mod, kv->sync.exists, kv->sync.mod) ||
-        !equal(txn->cmp_holder_mod, kv->holder.exists, kv->holder.mod) ||
-        !equal(txn->cmp_config_mod, kv->config.exists, kv->config.mod) ||
-        !equal(txn->cmp_initialize_create, kv->initialize.exists, kv->initialize.create) ||
-        !equal(txn->cmp_confirmed_mod, kv->confirmed.exists, kv->confirmed.mod) ||
-        !equal(txn->cmp_failover_mod, kv->failover.exists, kv->failover.mod))
-        return false;
-    if (!equal(txn->cmp_failsafe_mod, kv->failsafe.mod != 0, kv->failsafe.mod) ||
-        !equal(txn->cmp_renewed, kv->renewed != 0, kv->renewed))
-        return false;
-    if (!equal(txn->cmp_leader_lease, kv->leader.exists, kv->leader.lease))
-        return false;
-    if (txn->cmp_leader_owner != NODE_NONE &&
-        (!kv->leader.exists || kv->leader.owner != txn->cmp_leader_owner))
-        return false;
-    for (int i = 0; i < DATA_MAX; i++)
-        if (!equal(txn->cmp_data_id[i], kv->data_id[i] != 0, kv->data_id[i]))
+    switch (key) {
+    case TXN_LEADER:
+        if (kv->leader.exists)
+            return (struct revisions){ kv->leader.create, kv->leader.mod, kv->leader.lease };
+        break;
+    case TXN_INITIALIZE:
+        if (kv->initialize.exists)
+            return (struct revisions){ kv->initialize.create, kv->initialize.mod,
+                                       kv->initialize.lease };
+        break;
+    case TXN_HOLDER:
+        return modified(kv->holder.exists, kv->holder.mod);
+    case TXN_SYNC:
+        return modified(kv->sync.exists, kv->sync.mod);
+    case TXN_CONFIG:
+        return modified(kv->config.exists, kv->config.mod);
+    case TXN_CONFIRMED:
+        return modified(kv->confirmed.exists, kv->confirmed.mod);
+    case TXN_RENEWED:
+        return modified(true, kv->renewed);
+    case TXN_FAILOVER: /* a cleared request keeps its key */
+        return modified(true, kv->failover.mod);
+    case TXN_FAILSAFE:
+        return modified(true, kv->failsafe.mod);
+    case TXN_HISTORY:
+        return modified(true, kv->history_mod);
+    case TXN_DATA_ID:
+        return modified(true, kv->data_id[node_index(member)]);
+    }
+    return (struct revisions){ 0 };
+}
+
+bool store_compares_hold(const struct kv *kv, const struct txn *txn)
+{
+    for (size_t at = 0; at < txn->n_compares; at++) {
+        const struct txn_compare *compare = &txn->compares[at];
+        struct revisions key = revisions_of(kv, compare->key, txn->standbys.name[compare->standby]);
+        int64_t number = compare->field == TXN_CREATE_REVISION ? key.create
+                         : compare->field == TXN_MOD_REVISION  ? key.mod
+                                                               : key.lease;
+        if (compare->at_most ? number > compare->number : number != compare->number)
             return false;
+    }
     return true;
 }
 
-/* A put under a lease that is gone fails as a whole. */
-static bool lease_lives(const struct sim *sim, const struct txn *txn)
-{
-    bool puts_none = txn->kind == TXN_MARK_LIFTED || txn->kind == TXN_CLEAR_LIFTED;
-    return puts_none || txn->lease == 0 || sim->store.lease[txn->lease].gone_rev == 0;
-}
+/* ---- writes ----------------------------------------------------------------------------- */
 
-static void put_leader(struct kv *kv, const struct txn *txn, bool fresh)
+static void put_leader(struct kv *kv, const struct request *request, int64_t lease)
 {
-    kv->leader.owner = txn->node;
-    kv->leader.lease = txn->lease;
-    kv->leader.create = fresh ? kv->rev : kv->leader.create;
-    kv->leader.mod = kv->rev;
+    if (!kv->leader.exists) {
+        kv->leader.create = kv->rev;
+        kv->leader.loss_accepted = request->given.accepts_loss;
+    }
     kv->leader.exists = true;
+    kv->leader.owner = node_index(request->txn->self);
+    kv->leader.lease = lease;
+    kv->leader.mod = kv->rev;
 }
 
-static void put_failover(struct kv *kv, const struct txn *txn, int leader)
+static void put_holder(struct kv *kv, const struct lease_holder *holder)
 {
-    kv->failover.exists = txn->candidate != NODE_NONE || leader != NODE_NONE;
-    kv->failover.leader = leader;
-    kv->failover.candidate = txn->candidate;
+    kv->holder.exists = true;
+    kv->holder.owner = node_index(holder->name);
+    kv->holder.lease = holder->lease_id;
+    kv->holder.released = holder->released;
+    kv->holder.lifted = holder->lifted;
+    kv->holder.mod = kv->rev;
+}
+
+static void put_initialize(struct kv *kv, uint64_t system_id, int64_t lease)
+{
+    if (!kv->initialize.exists)
+        kv->initialize.create = kv->rev;
+    kv->initialize.exists = true;
+    kv->initialize.system_id = system_id;
+    kv->initialize.lease = lease;
+    kv->initialize.mod = kv->rev;
+}
+
+static void put_failover(struct kv *kv, const struct request *request)
+{
+    kv->failover.candidate = node_index(request->txn->candidate);
+    kv->failover.exists = kv->failover.candidate != NODE_NONE || request->given.asks_failover;
+    kv->failover.leader = kv->failover.exists ? node_index(request->txn->self) : NODE_NONE;
     kv->failover.mod = kv->rev;
 }
 
-static void put_holder(struct kv *kv, const struct txn *txn)
+static void put(struct kv *kv, const struct request *request, const struct txn_write *write)
 {
-    kv->holder.exists = true;
-    kv->holder.owner = txn->node;
-    kv->holder.lease = txn->lease;
-    kv->holder.released = false;
-    kv->holder.lifted = txn->kind != TXN_CLEAR_LIFTED && txn->lifted;
-    kv->holder.mod = kv->rev;
-}
-
-static void put_taken(struct kv *kv, const struct txn *txn)
-{
-    put_leader(kv, txn, true);
-    kv->leader.loss_accepted = txn->flag;
-    put_holder(kv, txn);
-}
-
-static void put_released(struct kv *kv, const struct txn *txn)
-{
-    kv->leader.exists = false;
-    kv->holder.released = true;
-    kv->holder.lifted = false;
-    kv->holder.mod = kv->rev;
-    if (txn->candidate != NODE_NONE)
-        put_failover(kv, txn, txn->node);
-}
-
-static void put_sync(struct kv *kv, const struct txn *txn)
-{
-    kv->sync.exists = true;
-    kv->sync.leader = txn->node;
-    kv->sync.standbys = txn->standbys;
-    kv->sync.mod = kv->rev;
-}
-
-static void put_trace(struct kv *kv, const struct txn *txn)
-{
-    kv->renewed = kv->rev;
-    kv->renewed_ttl_ms = txn->trace_ms;
-}
-
-static void put_renewed(struct kv *kv, const struct txn *txn)
-{
-    put_trace(kv, txn);
-    if (txn->lsn == LSN_NONE)
-        return;
-    kv->confirmed.exists = true;
-    kv->confirmed.branch = txn->branch;
-    kv->confirmed.lsn = txn->lsn;
-    kv->confirmed.mod = kv->rev;
-    kv->optime = txn->lsn;
-}
-
-static void put_other(struct kv *kv, const struct txn *txn)
-{
-    if (txn->kind == TXN_DATA_ID) {
-        kv->data_id[txn->node] = kv->rev;
-    } else if (txn->kind == TXN_MEMBER) {
-        kv->member[txn->node] = txn->member;
-        kv->member[txn->node].exists = true;
-        kv->member[txn->node].lease = txn->lease;
-    } else if (txn->kind == TXN_CONFIG || txn->kind == TXN_SETTING) {
-        kv->config.exists = true;
-        if (txn->kind == TXN_SETTING)
-            kv->config.setting[txn->setting] = txn->value;
-        kv->config.mod = kv->rev;
-    } else {
-        kv->initialize.create = kv->initialize.exists ? kv->initialize.create : kv->rev;
-        kv->initialize.exists = true;
-        kv->initialize.lease = txn->lease;
-        kv->initialize.system_id = txn->system_id;
-        if (txn->claims)
-            put_sync(kv, txn);
-    }
-}
-
-static void put(struct kv *kv, const struct txn *txn)
-{
-    switch (txn->kind) {
-    case TXN_TAKE:
-        put_taken(kv, txn);
-        put_trace(kv, txn); /* it may count as a renewal */
+    const struct txn *txn = request->txn;
+    const struct given *given = &request->given;
+    switch (write->key) {
+    case TXN_LEADER:
+        put_leader(kv, request, write->lease);
         break;
-    case TXN_ADOPT:
-    case TXN_MOVE:
-        put_leader(kv, txn, false);
-        put_holder(kv, txn);
+    case TXN_HOLDER:
+        put_holder(kv, &txn->holder);
         break;
-    case TXN_MARK_LIFTED:
-    case TXN_CLEAR_LIFTED:
-        put_holder(kv, txn);
-        break;
-    case TXN_RELEASE:
-        put_released(kv, txn);
+    case TXN_RENEWED:
+        kv->renewed = kv->rev;
+        kv->renewed_ttl_ms = lease_trace_s(&txn->trace.lease, txn->trace.at) * 1000;
         break;
     case TXN_SYNC:
-        put_sync(kv, txn);
+        kv->sync.exists = true;
+        kv->sync.leader = node_index(txn->self);
+        kv->sync.standbys = set_of(&txn->standbys);
+        kv->sync.mod = kv->rev;
         break;
-    case TXN_DROP_CONFIRMED:
-        kv->confirmed.exists = false;
-        break;
-    case TXN_DELETE_SYNC:
-        kv->sync.exists = false;
+    case TXN_INITIALIZE:
+        put_initialize(kv, txn->system_id, write->lease);
         break;
     case TXN_FAILOVER:
-        put_failover(kv, txn, txn->former);
+        put_failover(kv, request);
         break;
-    case TXN_DELETE_LEADER:
-        kv->leader.exists = false;
+    case TXN_DATA_ID:
+        kv->data_id[node_index(txn->self)] = kv->rev;
+        break;
+    case TXN_CONFIG:
+        kv->config.exists = true;
+        kv->config.setting[given->setting] = given->value;
+        kv->config.mod = kv->rev;
         break;
     case TXN_FAILSAFE:
-        kv->failsafe.names = txn->standbys;
+        kv->failsafe.names = given->failsafe;
         kv->failsafe.mod = kv->rev;
         break;
-    case TXN_RENEW:
-        put_renewed(kv, txn);
+    case TXN_CONFIRMED:
+        kv->confirmed.exists = true;
+        kv->confirmed.branch = given->branch;
+        kv->confirmed.lsn = kv->optime = given->lsn;
+        kv->confirmed.mod = kv->rev;
         break;
-    case TXN_CREATE_INITIALIZE:
-    case TXN_WRITE_INITIALIZE:
-    case TXN_CONFIG:
-    case TXN_DATA_ID:
-    case TXN_MEMBER:
-    case TXN_SETTING:
-        put_other(kv, txn);
+    case TXN_HISTORY:
+        kv->history_mod = kv->rev;
         break;
     }
 }
 
-static void checks(struct sim *sim, const struct txn *txn)
+static void delete_key(struct kv *kv, enum txn_key key)
 {
-    if (txn->kind == TXN_TAKE)
-        check_taken(sim, txn);
-    if (txn->kind == TXN_TAKE || txn->kind == TXN_ADOPT)
+    if (key == TXN_LEADER)
+        kv->leader.exists = false;
+    else if (key == TXN_SYNC)
+        kv->sync.exists = false;
+    else if (key == TXN_CONFIRMED)
+        kv->confirmed.exists = false;
+    else
+        abort(); /* the model cannot delete this key yet */
+}
+
+struct txn_found store_found(const struct kv *kv, const struct request *request,
+                             const struct txn_write *write)
+{
+    int64_t mod = revisions_of(kv, write->key, request->txn->self).mod;
+    struct txn_found found = { .deletes = write->deletes, .exists = mod != 0, .mod_revision = mod };
+    /* The key has this value if putting it again at the key's revision changes nothing. The model keeps
+     * no value for a data id or the history, so those never match. */
+    if (found.exists && !write->deletes && write->key != TXN_DATA_ID && write->key != TXN_HISTORY) {
+        struct kv again;
+        memcpy(&again, kv, sizeof(again));
+        again.rev = mod;
+        put(&again, request, write);
+        again.rev = kv->rev;
+        /* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison,cert-exp42-c,cert-flp37-c): a byte copy */
+        found.same = memcmp(&again, kv, sizeof(again)) == 0;
+    }
+    return found;
+}
+
+static void check_write(struct sim *sim, const struct request *request,
+                        const struct txn_write *write)
+{
+    if (write->deletes)
+        return;
+    if (write->key == TXN_LEADER) {
+        if (request->purpose == FOR_STEP(STEP_TAKE_KEY))
+            check_taken(sim, request);
         check_key(sim);
-    if (txn->kind == TXN_SYNC) {
-        if (store_now(sim)->leader.loss_accepted)
-            check_forgive(sim, txn->node);
+    }
+    if (write->key == TXN_SYNC) {
+        if (store_now(sim)->leader.loss_accepted && request->purpose == FOR_STEP(STEP_WRITE_SYNC))
+            check_forgive(sim, request->node);
         check_sync(sim);
     }
 }
 
-bool store_apply(struct sim *sim, const struct txn *txn)
+static bool lease_lives(const struct sim *sim, int64_t id)
 {
-    if (!lease_lives(sim, txn) || !compares(store_now(sim), txn))
-        return false;
-    if (txn->kind == TXN_ADOPT && sim->mutation == MUT_ADOPT_IN_PLACE)
-        return true;
-    put(next(sim), txn);
-    checks(sim, txn);
-    return true;
+    return id == 0 || sim->store.lease[id].gone_rev == 0;
+}
+
+enum err_code store_apply(struct sim *sim, const struct request *request)
+{
+    const struct txn *txn = request->txn;
+    if (!store_compares_hold(store_now(sim), txn))
+        return ERR_CONFLICT;
+    for (size_t at = 0; at < txn->n_writes; at++)
+        if (!lease_lives(sim, txn->writes[at].lease))
+            return ERR_NOT_FOUND;
+    if (txn->n_writes == 0)
+        return ERR_OK;
+    struct kv *kv = next(sim);
+    for (size_t at = 0; at < txn->n_writes; at++) {
+        if (txn->writes[at].deletes)
+            delete_key(kv, txn->writes[at].key);
+        else
+            put(kv, request, &txn->writes[at]);
+    }
+    for (size_t at = 0; at < txn->n_writes; at++)
+        check_write(sim, request, &txn->writes[at]);
+    return ERR_OK;
+}
+
+enum err_code store_put_member(struct sim *sim, const struct request *request)
+{
+    if (!lease_lives(sim, request->lease))
+        return ERR_NOT_FOUND;
+    struct kv_member *member = &next(sim)->member[request->node];
+    *member = request->published;
+    member->exists = true;
+    member->lease = request->lease;
+    return ERR_OK;
 }
 
 void store_revoke(struct sim *sim, int64_t id)

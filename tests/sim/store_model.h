@@ -6,7 +6,7 @@
 #include "tests/sim/store.h"
 #include "tests/sim/store_request.h"
 
-enum { CALLS_MAX = 2048, PENDING_MAX = 64 };
+enum { CALLS_MAX = 2048, PENDING_MAX = 64, HELD_MAX = 32 };
 
 struct raft_member {
     bool up;
@@ -37,6 +37,21 @@ struct call {
     uint32_t epoch;
     struct request request;
     struct reply reply;
+    struct txn txn; /* request.txn points here */
+};
+
+/* A transaction that the network holds back until its comparisons hold (focus.h). */
+struct held {
+    uint32_t slot, generation;
+    int64_t not_before_us;
+};
+
+/* No watch event, no read of the table and no write of a member key gets through (faults_watch.c). */
+struct stall {
+    bool active; /* the fault has begun */
+    int after;   /* the watches stall when a transaction with this purpose applies */
+    bool stalled;
+    int cut; /* the node that was cut off then; NODE_NONE */
 };
 
 struct pending {
@@ -62,4 +77,8 @@ struct store {
     struct call call[CALLS_MAX];
     struct pending pending[PENDING_MAX];
     int n_pending;
+    struct held held[HELD_MAX];
+    int n_held;
+    struct stall stall;
+    int drops_keepalives_of, drops_member_key_of; /* nodes, or NODE_NONE (faults_promise.c) */
 };

@@ -17,6 +17,9 @@ void store_init(struct sim *sim)
     store->n_leases = 0;
     store->n_live = 0;
     store->n_pending = 0;
+    store->n_held = 0;
+    store->drops_keepalives_of = store->drops_member_key_of = NODE_NONE;
+    store->stall = (struct stall){ .active = false };
     store->restoring = false;
     store->cluster_id = 1;
     /* Managed etcd: 500 ms when ttl < 6, else etcd's default. */
@@ -172,7 +175,7 @@ static void revoke_by_own_clock(struct sim *sim, int m)
 {
     struct store *store = &sim->store;
     const struct raft_member *member = &store->member[m];
-    if (!rng_chance(&sim->rng, 300) || mutation_bare_lease(sim))
+    if (!rng_chance(&sim->rng, 300) || !store_may_expire_early(sim))
         return;
     for (int i = 0; i < store->n_live; i++) {
         int id = store->live[i];
@@ -273,6 +276,7 @@ void store_tick(struct sim *sim)
     /* etcd looks at its leases every 500 ms. */
     if (sim->now_us / MS(100) % 5 == 0)
         expire(sim);
+    store_deliver_held(sim);
 }
 
 void store_host_died(struct sim *sim, int host)

@@ -4,62 +4,37 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "sidecar/core/txn.h"
 #include "tests/sim/store.h"
 
-enum request_kind { REQ_READ, REQ_KEEPALIVE, REQ_TTL, REQ_GRANT, REQ_REVOKE, REQ_TXN };
-
-enum txn_kind {
-    TXN_TAKE,
-    TXN_ADOPT,
-    TXN_MOVE,
-    TXN_RELEASE,
-    TXN_SYNC,
-    TXN_DELETE_SYNC,
-    TXN_RENEW,
-    TXN_FAILSAFE,
-    TXN_DROP_CONFIRMED,
-    TXN_CREATE_INITIALIZE,
-    TXN_WRITE_INITIALIZE,
-    TXN_CONFIG,
-    TXN_FAILOVER,
-    TXN_DATA_ID,
-    TXN_MEMBER,
-    TXN_DELETE_LEADER,
-    TXN_SETTING,
-    TXN_MARK_LIFTED,
-    TXN_CLEAR_LIFTED,
+enum request_kind {
+    REQ_READ,
+    REQ_KEEPALIVE,
+    REQ_TTL,
+    REQ_GRANT,
+    REQ_REVOKE,
+    REQ_TXN,
+    REQ_PUT_MEMBER,
 };
 
-enum { CMP_NONE = -1 }; /* otherwise a revision; 0: the key must be absent */
+/* Why a request is sent. Faults and invariants look at it; evaluating a transaction does not. */
+enum { FOR_OTHER, FOR_RENEWAL, FOR_MOVE, FOR_FAILSAFE, FOR_STEPS };
+#define FOR_STEP(kind) (FOR_STEPS + (int)(kind))
 
-struct txn {
-    enum txn_kind kind;
-    int64_t cmp_leader_create, cmp_leader_mod, cmp_sync_mod, cmp_holder_mod, cmp_config_mod;
-    int64_t cmp_initialize_create, cmp_failover_mod, cmp_confirmed_mod;
-    int64_t cmp_failsafe_mod, cmp_renewed;
-    int64_t cmp_leader_lease; /* CMP_NONE: not compared */
-    int cmp_leader_owner;     /* NODE_NONE: not compared; only mutations compare names */
-    int64_t cmp_data_id[DATA_MAX];
-    int node; /* who writes */
-    int64_t lease;
-    node_set standbys;
-    int candidate; /* TXN_FAILOVER (NODE_NONE: cleared), TXN_RELEASE */
-    int former;    /* TXN_FAILOVER: the leader that is named */
-    uint64_t system_id;
-    int branch;
-    lsn_t lsn;   /* TXN_RENEW: what is confirmed (S7); LSN_NONE: nothing new */
-    bool flag;   /* TXN_TAKE: a loss was accepted */
-    bool claims; /* TXN_WRITE_INITIALIZE: /sync as well */
-    enum setting setting;
-    int64_t value;    /* TXN_SETTING */
-    int64_t trace_ms; /* TXN_TAKE, TXN_RENEW */
-    bool anew;        /* TXN_TAKE: sent by a primary whose key had vanished (L6, L8) */
-    bool lifted;      /* TXN_TAKE, TXN_ADOPT: the holder record says so (L8) */
-    struct kv_member member;
+/* The values that the sender of a transaction supplies (core/txn.h). */
+struct given {
+    node_set failsafe;
+    int branch; /* TXN_CONFIRMED */
+    lsn_t lsn;
+    enum setting setting; /* TXN_CONFIG */
+    int64_t value;
+    bool asks_failover; /* TXN_FAILOVER: an operator's request, which may name no candidate */
+    bool accepts_loss;  /* TXN_LEADER, for the invariants */
+    bool retake;        /* the same: sent by a primary whose key had vanished (L6, L8) */
 };
 
 struct reply {
-    enum err_code code; /* OK, TIMEOUT */
+    enum err_code code; /* OK, TIMEOUT, or NOT_FOUND: the lease of a put is gone */
     int member;         /* who answered */
     bool txn_ok;
     int64_t rev;
@@ -72,17 +47,26 @@ typedef void reply_fn(struct sim *sim, int node, int64_t ctx, const struct reply
 
 struct request {
     enum request_kind kind;
-    int node; /* NODE_NONE: a person; answered by nothing */
+    int purpose;
+    int node; /* NODE_NONE: an operator; answered by nothing */
     int member;
     int64_t lease;
     int64_t ttl_s;
-    struct txn txn;
+    const struct txn *txn; /* copied by store_send */
+    struct given given;
+    struct kv_member published; /* REQ_PUT_MEMBER, under `lease` */
     int64_t timeout_us;
     int64_t late_us; /* on its way for that much longer */
-    reply_fn *done;
+    reply_fn *done;  /* NULL: nobody waits */
     int64_t ctx;
 };
 
 void store_send(struct sim *sim, const struct request *request);
-/* Nothing compared yet. */
-struct txn txn_make(enum txn_kind kind, int node);
+int store_any_member(struct sim *sim);
+
+/* An operator's writes. They go to the Raft leader and are lost if there is none. */
+void operator_put(struct sim *sim, enum txn_key key, struct given given);
+void operator_delete(struct sim *sim, enum txn_key key);
+void operator_revoke(struct sim *sim, int64_t lease);
+/* Either node may be NODE_NONE. */
+void operator_failover(struct sim *sim, int leader, int candidate);
