@@ -10,6 +10,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/url.h"
+#include "cluster/rest.h"
 #include "http/http.h"
 #include "sidecar/core/failsafe_rounds.h"
 #include "json/json.h"
@@ -147,12 +149,9 @@ static void on_answer(void *arg, const struct http_result *result)
 /* "http://a:8008/patroni" -> "http://a:8008/failsafe". */
 static bool url_of(const char *api_url, char ret_url[LIMIT_URL])
 {
-    const char *host = strstr(api_url, "://");
-    if (host == NULL)
-        return false;
-    size_t len = strcspn(host + 3, "/") + (size_t)(host + 3 - api_url);
-    int wrote = snprintf(ret_url, LIMIT_URL, "%.*s/failsafe", (int)len, api_url);
-    return wrote > 0 && wrote < LIMIT_URL;
+    auto_text struct text url = text_new(LIMIT_URL - 1);
+    return url_has_scheme(api_url) && url_with_path(&url, api_url, REST_FAILSAFE) &&
+           text_copy(ret_url, LIMIT_URL, text_str(&url));
 }
 
 /* Patroni's body, and what ours adds: which key, how long is counted, and whom we take the other for (an
