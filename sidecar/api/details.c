@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cluster/cluster_json.h"
+#include "cluster/rest.h"
 #include "cluster/roster_json.h"
 #include "sidecar/api/routes.h"
 #include "json/json.h"
@@ -32,7 +33,7 @@ static json_t *own_entry(const struct api_state *state, const struct config *con
     const char *rest = config->restapi.connect_address, *pg = config->postgresql.connect_address;
     if (rest != NULL)
         json_object_set_new(entry, "api_url",
-                            json_sprintf("%s://%s/patroni",
+                            json_sprintf("%s://%s" REST_PATRONI,
                                          config->restapi.certfile != NULL ? "https" : "http",
                                          rest));
     if (state->witness) {
