@@ -19,7 +19,8 @@ FLOORS = {"sidecar/core": 100, "lib/cluster": 100,
           "lib/settings": 89, "sidecar": 22, "sidecar/act": 74, "sidecar/api": 72, "sidecar/etcd_member": 79,
           "guard": 34, "sidecar/observe": 81, "sidecar/postgres": 29}
 # Folders that share one floor.
-COUNTED_WITH = {"sidecar/guard_client": "guard",
+COUNTED_WITH = {"sidecar/guard_client": "guard", "sidecar/core/membership": "sidecar/etcd_member",
+                **{f"sidecar/{part}": "sidecar" for part in ("config", "replay", "report", "state")},
                 **{f"sidecar/postgres/{part}": "sidecar/postgres"
                    for part in ("conf", "datadir", "probe", "slots", "steps")}}
 EXCUSE = "/* coverage:"
