@@ -77,6 +77,10 @@ WORKDIR /src
 RUN apt-get update \
     && apt-get install -y mypy python3-pip \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
+# For the guard, cluster and Kubernetes cases.
+RUN apt-get update \
+    && apt-get install -y python3-pytest python3-pytest-xdist \
+    && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 
 FROM base AS postgres
 RUN apt-get update \

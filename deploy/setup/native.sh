@@ -23,7 +23,8 @@ packages="gcc make pkg-config musl-tools libc6-dev libuv1-dev libcurl4-openssl-d
 	postgresql-$pg python3 python3-psycopg2 python3-yaml"
 if [ "$target" != demo ]; then
 	packages="$packages check clang-$clang clang-format-$clang clang-tidy-$clang libclang-rt-$clang-dev ccache
-		gdb shellcheck mypy python3-pip systemd haproxy patroni python3-etcd curl file openssl procps git tini"
+		gdb shellcheck mypy python3-pip systemd haproxy patroni python3-etcd curl file openssl procps git tini
+		python3-pytest python3-pytest-xdist"
 	[ "$debian" = 12 ] || packages="$packages promtool"
 fi
 

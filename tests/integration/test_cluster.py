@@ -1,0 +1,99 @@
+"""Runs the cases in cases/ on clusters of containers or processes."""
+import importlib
+import os
+import pkgutil
+
+import pytest
+
+import cases
+from cases import CASES, Skip
+from lab.cluster import PG
+from lab.released import NoHistory
+
+NATIVE = os.environ.get("PGVIGIL_NATIVE") == "1"
+
+# What a PostgreSQL other than 17 must pass: PG=15 in the environment.
+MAIN = ("empty-start-one-late", "postmaster-killed", "switchover", "node-killed-ttl3", "diverged-old-primary",
+        "container-stop", "sidecar-restarted", "standby-killed", "postgres-data-lost", "settings-reload-and-restart")
+# With ETCD=3.6 also: replacing an etcd member, and the JSON gateway with TLS and authentication.
+MAIN_ETCD = MAIN + ("both-data-lost", "external-etcd-tls-password")
+# Formation and clone, both ways of a failover, a lost volume, the sidecar's own restart, settings through REST.
+SANITIZED = ("postmaster-killed", "switchover", "node-killed-ttl3", "both-data-lost", "sidecar-restarted",
+             "settings-reload-and-restart")
+# What `make check` runs.
+CHECK = ("upgrade-from-release", "partition-primary-from-all", "node-killed-ttl3", "postmaster-killed", "switchover",
+         "container-stop", "standby-killed", "sidecar-restarted-ttl3", "diverged-old-primary", "node-crashed",
+         "all-killed", "doctor-degraded")
+# These use nothing that lab/processes.py lacks: no images, volumes or packet filters.
+WITHOUT_CONTAINERS = ("node-crashed", "postmaster-killed", "switchover", "standby-killed", "standby-stopped",
+                      "sidecar-restarted-ttl3", "all-killed", "demo-processes")
+
+MARKED = {"main": CHECK, "processes": WITHOUT_CONTAINERS, "sanitized": SANITIZED, "other_postgres": MAIN,
+          "other_etcd": MAIN_ETCD}
+
+for module in pkgutil.iter_modules(cases.__path__):
+    importlib.import_module(f"cases.{module.name}")
+
+
+def describe(case):
+    flags = [flag for flag in ("short", "soak", "demo") if getattr(case, flag)]
+    return case.name, flags + [marker for marker, names in MARKED.items() if case.name in names]
+
+
+def named(names):
+    unknown = [name for name in names if name not in CASES]
+    if unknown:
+        pytest.fail(f"no such case: {', '.join(unknown)}; --list shows the cases", pytrace=False)
+    return [CASES[name] for name in names]
+
+
+def select(option):
+    if option.cases:
+        return named(option.cases)
+    if option.main:
+        return named(CHECK)
+    if option.processes:
+        return [case for case in named(WITHOUT_CONTAINERS) if not case.demo]
+    if option.sanitized:
+        return named(SANITIZED)
+    if option.markexpr and not (option.short or option.soak):
+        return list(CASES.values())
+    if (os.environ.get("ETCD") or "3.5") != "3.5" and not option.soak:
+        return named(MAIN_ETCD)
+    if PG != "17" and not NATIVE:
+        return named(MAIN)
+    return [case for case in CASES.values()
+            if case.soak == option.soak and not case.demo and (case.short or not option.short)]
+
+
+@pytest.fixture
+def context(case, lane, build, failure, record_property, pytestconfig):
+    option = pytestconfig.option
+    cases.bounded = not option.sanitized
+    cases.processes = option.processes or NATIVE
+    if cases.processes and case.name not in WITHOUT_CONTAINERS:
+        pytest.skip("needs a container engine")
+    context = cases.Context(case, *lane)
+    yield context
+    error = failure()
+    folder = build / "integration" / case.name
+    try:
+        if error or option.logs:
+            context.save_logs(folder, error)
+        if error:
+            record_property("note", f"logs of its nodes: {folder}/")
+    finally:
+        if error and option.keep:
+            context.stop_writer()  # the next case may have the same addresses
+            record_property("note", f"kept; remove it with DEMO_NAME={context.name} make demo-down")
+        else:
+            context.close()
+
+
+def test_cluster(case, context, record_property):
+    try:
+        record_property("words", case.run(context) or "")
+    except (Skip, NoHistory) as reason:
+        pytest.skip(str(reason))
+    context.check_primaries()
+    context.check_logs()
