@@ -139,10 +139,9 @@ sources = $(sort $(shell find $(1) -name '*.c' 2>/dev/null))
 objects = $(patsubst %.c,$(BUILD)/obj/%.o,$(1))
 
 LIB_SRC        := $(call sources,lib)
-# The guard's own sources; guard_client*.c is the sidecar's end of the socket.
-GUARD_SRC      := $(filter-out sidecar/guard/guard_client%,$(call sources,sidecar/guard))
-GUARD_LIB_SRC  := $(filter-out sidecar/guard/main.c,$(GUARD_SRC))
-SIDECAR_SRC    := $(filter-out $(GUARD_SRC),$(call sources,sidecar))
+GUARD_SRC      := $(call sources,guard)
+GUARD_LIB_SRC  := $(filter-out guard/main.c,$(GUARD_SRC))
+SIDECAR_SRC    := $(call sources,sidecar)
 SIDECAR_LIB_SRC := $(filter-out sidecar/main.c,$(SIDECAR_SRC))
 CONTROLLER_SRC := $(call sources,controller)
 CONTROLLER_LIB_SRC := $(filter-out controller/main.c,$(CONTROLLER_SRC))
@@ -169,7 +168,7 @@ LIBFAKE    := $(BUILD)/libfake.a
 LIBSUPPORT := $(BUILD)/libsupport.a
 
 # A program is built as soon as it has a main.
-PROGRAMS := $(if $(wildcard sidecar/guard/main.c),$(BUILD)/pgvigil-guard) \
+PROGRAMS := $(if $(wildcard guard/main.c),$(BUILD)/pgvigil-guard) \
             $(if $(wildcard sidecar/main.c),$(BUILD)/pgvigil-sidecar) \
             $(if $(wildcard controller/main.c),$(BUILD)/pgvigil-controller) \
             $(if $(CTL_SRC),$(BUILD)/pgvigilctl)
@@ -336,7 +335,7 @@ kube-up: kube-cluster-up
 kube-down: kube-cluster-down
 
 demo-down:
-	@deploy/demo/demo.sh down
+	@scripts/demo/demo.sh down
 
 # By the engine and the login of this machine.
 push: $(if $(REGISTRY),images)
@@ -353,16 +352,16 @@ ifeq ($(filter 1,$(PGVIGIL_NATIVE)),)
 $(if $(CASE),$(if $(filter etcd-upgrade%,$(CASE)),integration),integration): etcd-next
 endif
 etcd-next:
-	@deploy/setup/etcd.sh --optional 3.6 >/dev/null
+	@scripts/setup/etcd.sh --optional 3.6 >/dev/null
 
 INNER_MAKE = make --no-print-directory $(if $(filter -j%,$(MAKEFLAGS)),,-j$$(nproc)) $(HANDED_ON) $@
 $(PORTABLE):
-	@deploy/setup/run.sh $@ $(INNER_MAKE)
+	@scripts/setup/run.sh $@ $(INNER_MAKE)
 $(filter-out dev-shell $(PORTABLE),$(INNER)):
-	@deploy/setup/dev.sh $(INNER_MAKE)
+	@scripts/setup/dev.sh $(INNER_MAKE)
 
 dev-shell:
-	@deploy/setup/dev.sh bash
+	@scripts/setup/dev.sh bash
 
 else
 
@@ -387,7 +386,7 @@ lint:
 	@tests/lint/run $(CHECKS)
 
 format:
-	clang-format -i $(shell find include lib sidecar controller ctl tests -name '*.[ch]' 2>/dev/null)
+	clang-format -i $(shell find include lib guard sidecar controller ctl tests -name '*.[ch]' 2>/dev/null)
 
 # Branches of the pure part that unit tests and simulation take.
 ifeq ($(COVERAGE),)
@@ -420,7 +419,7 @@ bench: node-image
 	tests/bench/run
 
 demo: $(NODES)
-	@BUILD=$(BUILD) NODE_IMAGE=$(NODE_IMAGE) deploy/demo/demo.sh
+	@BUILD=$(BUILD) NODE_IMAGE=$(NODE_IMAGE) scripts/demo/demo.sh
 
 # The image of one node for demo and tests: what was just built here, put on top of
 # the stage node-base. The stage `node` is the same for those who have no make.
@@ -429,19 +428,19 @@ ETCD_TAG := $(addprefix etcd,$(filter-out 3.5,$(ETCD)))
 BASE_TAG := $(subst $(space),-,$(strip $(addprefix pg,$(filter-out 17,$(PG))) $(ETCD_TAG)))
 NODE_TAG := $(subst $(space),-,$(strip $(subst $(comma),-,$(SANITIZE)) $(BASE_TAG)))
 node-image: all
-	@PG=$(PG) ETCD=$(ETCD) deploy/setup/images.sh node-base
-	@deploy/setup/program_image.sh pgvigil/node-base$(addprefix :,$(BASE_TAG)) $(NODE_IMAGE) '' $(PROGRAMS)
+	@PG=$(PG) ETCD=$(ETCD) scripts/setup/images.sh node-base
+	@scripts/setup/program_image.sh pgvigil/node-base$(addprefix :,$(BASE_TAG)) $(NODE_IMAGE) '' $(PROGRAMS)
 
 # What the chart runs, tagged with the version. The Dockerfile's stages of these names are the same for those who
 # have no make. PostgreSQL is not ours: pgvigil/postgres stands in for the official image where no registry answers.
 CONTROLLER := $(filter %/pgvigil-controller,$(PROGRAMS))
 images: all
-	@deploy/setup/images.sh postgres etcd runtime
+	@scripts/setup/images.sh postgres etcd runtime
 	@docker tag pgvigil/etcd$(addprefix :,$(ETCD_TAG)) pgvigil/etcd:$(VERSION)
-	@deploy/setup/program_image.sh pgvigil/runtime pgvigil/sidecar:$(VERSION) \
+	@scripts/setup/program_image.sh pgvigil/runtime pgvigil/sidecar:$(VERSION) \
 		'USER postgres\nEXPOSE 8008\nENTRYPOINT ["pgvigil-sidecar"]\nCMD ["/etc/pgvigil/pgvigil.yml"]' \
 		$(filter-out %/pgvigil-controller,$(PROGRAMS))
-	@$(if $(CONTROLLER),deploy/setup/program_image.sh pgvigil/runtime pgvigil/controller:$(VERSION) \
+	@$(if $(CONTROLLER),scripts/setup/program_image.sh pgvigil/runtime pgvigil/controller:$(VERSION) \
 		'USER postgres\nEXPOSE 8008\nENTRYPOINT ["pgvigil-controller"]' $(CONTROLLER))
 
 # The Kubernetes of the tests; its programs are built on this machine, outside the dev container, where it has Go.

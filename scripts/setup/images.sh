@@ -1,0 +1,84 @@
+#!/bin/sh
+# images.sh STAGE…: builds these stages of the Dockerfile as pgvigil/STAGE, where
+# they are not what the Dockerfile says. Layers that did not change come from
+# the engine's cache. PG=15 in the environment: node-base with that PostgreSQL, as
+# pgvigil/node-base:pg15. ETCD=3.6: node-base and etcd with that etcd, tagged etcd3.6
+# (with both: pg15-etcd3.6).
+set -eu
+# shellcheck source=common.sh
+. "$(dirname -- "$0")/common.sh"
+
+# The builder that every engine since 2020 has.
+export DOCKER_BUILDKIT=0
+
+cd "$repo"
+
+# Prints the Dockerfile without comments, reduced to $stage and the stages it depends on. The classic builder would
+# otherwise build every earlier stage, and a change to one stage would make all images stale.
+recipe() {
+	awk -v wanted="$stage" '
+		/^[ \t]*(#|$)/ { next }
+		$1 == "FROM" { name[++n] = $4; uses[n] = $2 == "${ETCD_FROM}" ? "base" : $2 }
+		$1 == "COPY" && $2 ~ /^--from=/ { uses[n] = uses[n] " " substr($2, 8) }
+		{ text[n + 0] = text[n + 0] $0 "\n" }
+		END {
+			needed[wanted] = 1
+			for (i = n; i > 0; i--)
+				if (name[i] in needed)
+					for (j = split(uses[i], used); j > 0; j--)
+						needed[used[j]] = 1
+			for (i = 0; i <= n; i++)
+				if (name[i] in needed || (i == 0 && "etcd-build" in needed))
+					printf "%s", text[i]
+		}' Dockerfile
+}
+
+has_etcd() {
+	recipe | grep -q ' AS etcd-build$'
+}
+
+# Identifies an image that holds none of our sources.
+checksum() {
+	{
+		recipe
+		! has_etcd || cat "deploy/etcd/$etcd"/go.*
+	} | sha256sum | cut -c1-16
+}
+
+# Sets etcd_from. The host's Go is preferred: it has the user's module cache and proxy settings.
+prepare_etcd() {
+	etcd_from=base
+	has_etcd || return 0
+	folder=$(scripts/setup/etcd.sh --optional "$etcd")
+	[ -n "$folder" ] || return 0
+	etcd_from=pgvigil/etcd-programs:${folder##*/}
+	docker image inspect "$etcd_from" >/dev/null 2>&1 ||
+		scripts/setup/program_image.sh debian:trixie-slim "$etcd_from" '' "$folder"/*
+}
+
+build() {
+	recipe | docker build -f - --target "$stage" -t "$image" --build-arg "ETCD_FROM=$etcd_from" --build-arg "ETCD=$etcd" \
+		${pg:+--build-arg "PG=$pg"} "$@" .
+}
+
+for stage; do
+	pg=
+	etcd=3.5
+	[ "$stage" != node-base ] || [ "${PG:-17}" = 17 ] || pg=$PG
+	case $stage in node-base | etcd) etcd=${ETCD:-3.5} ;; esac
+	tag=${pg:+pg$pg}
+	[ "$etcd" = 3.5 ] || tag=${tag:+$tag-}etcd$etcd
+	image=pgvigil/$stage${tag:+:$tag}
+	case $stage in
+	build | sidecar | controller | node)
+		prepare_etcd
+		step "image-$stage" "building the image $image" build
+		continue
+		;;
+	esac
+	has=$(docker image inspect -f '{{index .Config.Labels "pgvigil.recipe"}}' "$image" 2>/dev/null || true)
+	sum=$(checksum)
+	[ "$has" != "$sum" ] || continue
+	prepare_etcd
+	step "image-$stage" "building the image $image" build --label "pgvigil.recipe=$sum"
+done
