@@ -427,6 +427,7 @@ static const struct {
     [STEP_REACH_LEADER] = { reach_leader, 20, 200 },
     [STEP_BASE_BACKUP] = { base_backup, 800, 9000 },
     [STEP_REMOVE_DATA] = { remove_data, 10, 500 },
+    [STEP_CHECK_ROOM] = { reach_leader, 20, 200 },
     [STEP_SET_ASIDE] = { remove_data, 10, 500 },
     [STEP_REWIND] = { rewind_to, 200, 4000 },
     [STEP_READ_WAL] = { read_wal, 20, 2000 },
