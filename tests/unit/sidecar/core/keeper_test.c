@@ -90,6 +90,8 @@ START_TEST(asks_until_it_has_a_lease)
     start((struct keeper_policy){ .ttl_ms = TTL_MS, .witness = true });
     keeper_timer(&keeper, now);
     ck_assert(!effects().grant);
+    keeper_move_ended(&keeper, ERR_CONFLICT, 0, now);
+    ck_assert_int_eq(effects().renew, KEEPER_NO_RENEWAL);
     keeper_granted(&keeper, &(struct keeper_grant){ .id = 0 }, now);
     ck_assert_int_eq(timer_in(), 250);
     keeper_timer(&keeper, now);
