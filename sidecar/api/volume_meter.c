@@ -1,7 +1,6 @@
 #include "sidecar/api/volume_meter.h"
 
 #include <stdlib.h>
-#include <sys/statvfs.h>
 
 #include "base/mem.h"
 #include "base/text.h"
@@ -25,10 +24,7 @@ struct job {
 static void measure(void *arg)
 {
     struct job *job = arg;
-    struct statvfs fs;
-    if (statvfs(job->path, &fs) == 0)
-        job->volume = (struct volume){ .size = (uint64_t)fs.f_blocks * fs.f_frsize,
-                                       .free = (uint64_t)fs.f_bavail * fs.f_frsize };
+    job->volume = volume_of(job->path);
 }
 
 static void on_measured(void *arg)

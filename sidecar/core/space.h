@@ -5,11 +5,7 @@
 #include <stdint.h>
 
 #include "base/limits.h"
-
-struct volume {
-    uint64_t size; /* 0: not measured */
-    uint64_t free;
-};
+#include "base/volume.h"
 
 struct slot_usage {
     char name[LIMIT_NAME];

@@ -6,7 +6,6 @@
 #include <string.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 
 #include "base/clean.h"
 #include "base/limits.h"
@@ -19,15 +18,6 @@ const char *dir_next(DIR *dir)
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
             return entry->d_name;
     return NULL;
-}
-
-struct volume volume_of(const char *path)
-{
-    struct statvfs st;
-    if (statvfs(path, &st) != 0)
-        return (struct volume){ .size = 0 };
-    return (struct volume){ (uint64_t)st.f_blocks * st.f_frsize,
-                            (uint64_t)st.f_bavail * st.f_frsize };
 }
 
 bool path_is_link(const char *path)

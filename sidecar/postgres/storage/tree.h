@@ -16,7 +16,6 @@ static inline void dir_cleanup(DIR **dir)
 /* The next name other than "." and "..". NULL at the end, or if `dir` is NULL. */
 const char *dir_next(DIR *dir);
 
-struct volume volume_of(const char *path);
 bool path_is_link(const char *path);
 /* Allocated bytes. Symbolic links are not followed. */
 uint64_t tree_size(const char *path);

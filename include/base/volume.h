@@ -1,0 +1,12 @@
+#pragma once
+/* The size and free space of a file system, in bytes. */
+#include <stdint.h>
+
+struct volume {
+    uint64_t size; /* 0: not measured */
+    uint64_t free;
+};
+
+/* Blocks that only root may use count as neither size nor free space, as in df's "Use%". Touches the
+ * disk. */
+struct volume volume_of(const char *path);
