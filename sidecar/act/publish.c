@@ -151,7 +151,7 @@ static void write_notice(struct notice *notice)
         store_txn_add(notice->txn, &txn, notice->value);
     } else {
         if (notice->leader_only)
-            store_txn_expect(notice->txn, "leader", ETCD_CREATE_REVISION, lease->create_revision);
+            store_txn_expect(notice->txn, KEY_LEADER, ETCD_CREATE_REVISION, lease->create_revision);
         store_txn_put(notice->txn, notice->name, notice->value, notice->lease);
     }
     store_txn_send(notice->txn, mono_add(now, WRITE_MS), on_notice, notice);

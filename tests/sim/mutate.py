@@ -41,7 +41,8 @@ class Mutation:
 
 def substitute(source: str, function: str, old: str, new: str) -> str:
     """Replaces the only occurrence of `old` in a function's body. Whitespace is not compared."""
-    bodies = list(re.finditer(rf"^\w[^;{{}}()]*\b{function}\([^;{{}}]*\)\n\{{\n(.*?)^\}}", source, re.M | re.S))
+    definition = rf"^\w[^;{{}}()]*\b{function}\([^;{{}}]*\)\n\{{\n(.*?)^\}}"
+    bodies = list(re.finditer(definition, source, re.MULTILINE | re.DOTALL))
     if len(bodies) != 1:
         raise MutationError(f"{function}() is defined {len(bodies)} times")
     pattern = re.compile(r"\s*".join(map(re.escape, old.split())))
@@ -138,7 +139,7 @@ def check(mutation: Mutation, table: dict[str, Mutation], directory: Path, seeds
 
 
 def record(name: str, seed: int) -> None:
-    entry = re.compile(rf"(^\[{name}\]\n(?:.+\n)*?seed = )\d+", re.M)
+    entry = re.compile(rf"(^\[{name}\]\n(?:.+\n)*?seed = )\d+", re.MULTILINE)
     text, count = entry.subn(rf"\g<1>{seed}", TABLE.read_text())
     if count != 1:
         raise MutationError(f"has no `seed =` line in {TABLE}")
