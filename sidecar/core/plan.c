@@ -328,11 +328,19 @@ static void add_wake(struct plan *plan, const struct names *names)
 }
 
 /* S2: "shrink /sync first, then SSN"; "SSN is emptied only after a /sync write of this very shrink has
- * succeeded". */
+ * succeeded".
+ *
+ * Each walsender reloads on its own. One that has reloaded needs fewer standbys, and counts a removed one
+ * whose walsender still shows its old priority in place of one that stays. So if two or more stay, all
+ * priorities are first brought to 0, as for a growth. A single standby releases commits only by itself. */
 static void plan_sync_shrink(struct plan *plan, const struct view *view,
                              const struct decision *decision)
 {
     add_names(plan, STEP_WRITE_SYNC, QUICK_MS, &decision->names);
+    if (decision->names.n > 1) {
+        add_ssn(plan, SSN_NOBODY, &decision->names);
+        add(plan, STEP_PROBE_WAITS, PROBE_MS);
+    }
     add_ssn(plan, sync_ssn_for(view, &decision->names), &decision->names);
     add(plan, STEP_AWAIT_SSN_SHOWN, QUICK_MS)->ssn = sync_ssn_for(view, &decision->names);
     plan->steps[plan->n - 1].names = decision->names;

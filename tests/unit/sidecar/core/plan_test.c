@@ -349,6 +349,14 @@ START_TEST(sync_shrink)
     view.store.sync.standbys.n = 0;
     PLANS(&view, ACT_SYNC_SHRINK,
           "write /sync {}, set synchronous names=nobody, await synchronous names=nobody");
+
+    char words[VIEW_PLAN_TEXT];
+    struct decision two_stay = { .action = ACT_SYNC_SHRINK, .names = view_names("b", "c") };
+    struct plan plan = plan_make(&view, &two_stay);
+    ck_assert_str_eq(plan_words(&plan, words),
+                     "write /sync {b,c}, set synchronous names=nobody, verify commits wait, "
+                     "set synchronous names=names {b,c}, await synchronous names=names {b,c}, "
+                     "wake waiters {b,c}?");
 }
 END_TEST
 
