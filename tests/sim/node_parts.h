@@ -1,6 +1,7 @@
 #pragma once
 /* The parts of a sidecar, each in a file of its own. */
 #include "sidecar/core/machine.h"
+#include "sidecar/core/store_step.h"
 #include "tests/sim/pg.h"
 
 struct node;
