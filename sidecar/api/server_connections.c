@@ -4,6 +4,22 @@
 #include "base/mem.h"
 #include "server_internal.h"
 
+struct exchange *exchange_free(struct exchange *exchange)
+{
+    if (exchange == NULL)
+        return NULL;
+    if (exchange->pending != NULL)
+        exchange->pending->exchange = NULL;
+    for (size_t i = 0; i < exchange->request.n_args; i++)
+        free(exchange->args[i]);
+    free(exchange->path);
+    text_done(&exchange->body);
+    text_done(&exchange->out);
+    reply_done(&exchange->refusal);
+    free(exchange);
+    return NULL;
+}
+
 static void take_out(struct connection *connection)
 {
     struct api_server *server = connection->server;

@@ -13,22 +13,6 @@ enum { PENDING_TIMEOUT_S = 3600, WRITE_TIMEOUT_S = 30 };
 
 /* ---- exchanges -------------------------------------------------------------------------------- */
 
-struct exchange *exchange_free(struct exchange *exchange)
-{
-    if (exchange == NULL)
-        return NULL;
-    if (exchange->pending != NULL)
-        exchange->pending->exchange = NULL;
-    for (size_t i = 0; i < exchange->request.n_args; i++)
-        free(exchange->args[i]);
-    free(exchange->path);
-    text_done(&exchange->body);
-    text_done(&exchange->out);
-    reply_done(&exchange->refusal);
-    free(exchange);
-    return NULL;
-}
-
 static struct exchange *current(struct lws *wsi)
 {
     const struct connection *connection = lws_get_opaque_user_data(wsi);

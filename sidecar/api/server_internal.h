@@ -65,10 +65,10 @@ struct exchange {
 
 /* server_http.c: the only lws callback; it moves bytes (style A18). */
 lws_callback_function server_http_callback;
-/* NULL is fine. An order that is still carried out for it is answered to nobody. */
-struct exchange *exchange_free(struct exchange *exchange);
 
 /* server_connections.c */
+/* NULL is fine. An order that is still carried out for it is answered to nobody. */
+struct exchange *exchange_free(struct exchange *exchange);
 void connection_open(struct lws *wsi);
 /* An exchange has ended. */
 void connection_rests(struct connection *connection);
