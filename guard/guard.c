@@ -18,7 +18,7 @@
 /* Requests that are taken in one turn, each after a look at the clock. */
 enum { GUARD_TURN_REQUESTS = 16 };
 
-enum { ETCD_END_MS = 5000, LOG_FLUSH_MS = 100 };
+enum { LOG_FLUSH_MS = 100 };
 
 enum wake {
     WAKE_SIGNAL,
@@ -61,25 +61,6 @@ static struct stop_facts guard_stop_facts(const struct guard *guard, struct mono
                                 .since = guard->server.since,
                                 .child = guard->child.state != PROTO_CHILD_NONE,
                                 .etcd = guard->options->no_deadline };
-}
-
-void guard_stop_requested(struct guard *guard, const char *why)
-{
-    if (guard->stop.requested)
-        return;
-    struct mono now = os_now();
-    stop_request(&guard->stop, now, guard->options->grace_ms);
-    say("shutdown requested by %s; waiting up to %lld ms for the handover", why,
-        (long long)mono_diff(guard->stop.fast_at, now));
-}
-
-bool guard_signal_child(struct guard *guard, int signum)
-{
-    if (kill(guard->child.pid, signum) != 0)
-        return false;
-    if (guard->options->no_deadline && (signum == SIGTERM || signum == SIGINT))
-        guard->end_by = mono_min(guard->end_by, mono_add(os_now(), ETCD_END_MS));
-    return true;
 }
 
 /* Lets the logging collector write the postmaster's last message before it is killed. Never for a

@@ -45,6 +45,8 @@ void guard_request(struct guard *guard, struct frame *request);
 
 struct proto_status guard_status_now(const struct guard *guard);
 
+enum { ETCD_END_MS = 5000 };
+
 /* To the running child; false: errno says why not. An etcd that is cut off from its peers may take a
  * minute to end: whoever tells it to, it is killed after 5 s, which costs no data. */
 bool guard_signal_child(struct guard *guard, int signum);

@@ -41,18 +41,6 @@ void client_changed(struct guard_client *client)
     source_trigger(client->tell);
 }
 
-/* The earliest of what somebody waits for. */
-void client_arm_timeout(struct guard_client *client)
-{
-    struct mono next = requests_next_timeout(&client->requests);
-    if (client->fd >= 0 && !client->status.connected)
-        next = mono_min(next, client->welcome_by);
-    if (next.ms == INT64_MAX)
-        source_disarm(client->timeout);
-    else
-        source_arm_at(client->timeout, next);
-}
-
 static void client_end_all(struct guard_client *client)
 {
     for (struct request *request = client->requests.first; request; request = request->next) {

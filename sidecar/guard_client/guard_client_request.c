@@ -43,6 +43,18 @@ struct mono requests_next_timeout(const struct requests *requests)
     return next;
 }
 
+/* The earliest of what somebody waits for. */
+void client_arm_timeout(struct guard_client *client)
+{
+    struct mono next = requests_next_timeout(&client->requests);
+    if (client->fd >= 0 && !client->status.connected)
+        next = mono_min(next, client->welcome_by);
+    if (next.ms == INT64_MAX)
+        source_disarm(client->timeout);
+    else
+        source_arm_at(client->timeout, next);
+}
+
 bool requests_time_out(struct requests *requests, struct mono now)
 {
     bool some = false;

@@ -1,0 +1,24 @@
+/* Stop requests and signals to the child, for both the main loop and the request handlers. */
+#include <signal.h>
+
+#include "guard/guard.h"
+#include "guard/os.h"
+
+void guard_stop_requested(struct guard *guard, const char *why)
+{
+    if (guard->stop.requested)
+        return;
+    struct mono now = os_now();
+    stop_request(&guard->stop, now, guard->options->grace_ms);
+    say("shutdown requested by %s; waiting up to %lld ms for the handover", why,
+        (long long)mono_diff(guard->stop.fast_at, now));
+}
+
+bool guard_signal_child(struct guard *guard, int signum)
+{
+    if (kill(guard->child.pid, signum) != 0)
+        return false;
+    if (guard->options->no_deadline && (signum == SIGTERM || signum == SIGINT))
+        guard->end_by = mono_min(guard->end_by, mono_add(os_now(), ETCD_END_MS));
+    return true;
+}
