@@ -8,8 +8,6 @@
 #include "base/url.h"
 #include "ctl/ctl.h"
 
-enum { ORDER_TIMEOUT_MS = 10000 };
-
 struct waiting {
     struct loop *loop;
     struct ctl_answer answer;
@@ -49,40 +47,6 @@ struct ctl_answer ctl_rest(struct ctl *ctl, const char *method, const char *url,
     loop_run(ctl->loop);
     http_call_free(call);
     return waiting.answer;
-}
-
-static bool ask(struct ctl *ctl, const json_t *member, const char *method, const char *path,
-                const char *body, struct text *said)
-{
-    auto_free char *url = ctl_url(ctl_text(member, "api_url"), path);
-    struct ctl_answer answer = ctl_rest(ctl, method, url, body, ORDER_TIMEOUT_MS);
-    bool good = answer.code == ERR_OK && answer.status == 200;
-    text_clear(said);
-    if (good)
-        text_add(said, answer.body);
-    else if (answer.code != ERR_OK)
-        text_addf(said, "%s: %s", url, answer.error);
-    else
-        text_addf(said, "status code=%d, (%s)", answer.status, answer.body);
-    ctl_answer_done(&answer);
-    return good;
-}
-
-bool ctl_rest_any(struct ctl *ctl, const struct ctl_cluster *cluster, const char *method,
-                  const char *path, const char *body, struct text *said)
-{
-    const json_t *leader =
-        cluster->leader != NULL ? ctl_cluster_member(cluster, cluster->leader) : NULL;
-    text_add(said, "the cluster has no registered members");
-    if (leader != NULL && ask(ctl, leader, method, path, body, said))
-        return true;
-    size_t i;
-    json_t *member;
-    json_array_foreach (json_object_get(cluster->cluster, "members"), i, member) {
-        if (member != leader && ask(ctl, member, method, path, body, said))
-            return true;
-    }
-    return false;
 }
 
 void ctl_answer_done(struct ctl_answer *answer)

@@ -12,7 +12,7 @@
 #include "ctl/ctl.h"
 #include "etcd/kv.h"
 
-enum { READ_TIMEOUT_MS = 10000 };
+enum { READ_TIMEOUT_MS = 10000, ORDER_TIMEOUT_MS = 10000 };
 
 const char *ctl_text(const json_t *object, const char *key)
 {
@@ -207,4 +207,38 @@ json_t *ctl_cluster_member(const struct ctl_cluster *cluster, const char *name)
             return member;
     }
     return NULL;
+}
+
+static bool ask(struct ctl *ctl, const json_t *member, const char *method, const char *path,
+                const char *body, struct text *said)
+{
+    auto_free char *url = ctl_url(ctl_text(member, "api_url"), path);
+    struct ctl_answer answer = ctl_rest(ctl, method, url, body, ORDER_TIMEOUT_MS);
+    bool good = answer.code == ERR_OK && answer.status == 200;
+    text_clear(said);
+    if (good)
+        text_add(said, answer.body);
+    else if (answer.code != ERR_OK)
+        text_addf(said, "%s: %s", url, answer.error);
+    else
+        text_addf(said, "status code=%d, (%s)", answer.status, answer.body);
+    ctl_answer_done(&answer);
+    return good;
+}
+
+bool ctl_rest_any(struct ctl *ctl, const struct ctl_cluster *cluster, const char *method,
+                  const char *path, const char *body, struct text *said)
+{
+    const json_t *leader =
+        cluster->leader != NULL ? ctl_cluster_member(cluster, cluster->leader) : NULL;
+    text_add(said, "the cluster has no registered members");
+    if (leader != NULL && ask(ctl, leader, method, path, body, said))
+        return true;
+    size_t i;
+    json_t *member;
+    json_array_foreach (json_object_get(cluster->cluster, "members"), i, member) {
+        if (member != leader && ask(ctl, member, method, path, body, said))
+            return true;
+    }
+    return false;
 }

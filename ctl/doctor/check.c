@@ -6,11 +6,11 @@
 
 #include "base/clean.h"
 
-static const char *const level_names[] = { [LEVEL_SKIPPED] = "skipped",
-                                           [LEVEL_OK] = "ok",
-                                           [LEVEL_UNKNOWN] = "unknown",
-                                           [LEVEL_WARNING] = "warning",
-                                           [LEVEL_CRITICAL] = "critical" };
+const char *const level_names[] = { [LEVEL_SKIPPED] = "skipped",
+                                    [LEVEL_OK] = "ok",
+                                    [LEVEL_UNKNOWN] = "unknown",
+                                    [LEVEL_WARNING] = "warning",
+                                    [LEVEL_CRITICAL] = "critical" };
 
 json_t *value_at(const json_t *object, const char *path)
 {
@@ -61,7 +61,7 @@ const char *size_text(int64_t bytes, char buffer[SIZE_TEXT_MAX])
 }
 
 /* Members' text may contain control characters, and truncation may split a character. */
-static json_t *printable(const char *text)
+json_t *printable(const char *text)
 {
     char line[LIMIT_LOG_LINE];
     text_copy(line, sizeof(line), text);
@@ -138,90 +138,4 @@ const json_t *check_primary_details(struct check *check)
         return details;
     check_add(check, unknown, "the primary has not read the cluster's settings from etcd");
     return NULL;
-}
-
-/* ---- the report ------------------------------------------------------------------------------- */
-
-static const struct {
-    const char *id;
-    check_fn *run;
-} checks[] = {
-    { "members", check_members },
-    { "quorum", check_quorum },
-    { "leader", check_leader },
-    { "sync-standby", check_sync_standby },
-    { "lag", check_lag },
-    { "disk", check_disk },
-    { "archive", check_archive },
-    { "slots", check_slots },
-    { "certificates", check_certificates },
-    { "pending-restart", check_pending_restart },
-    { "pause", check_pause },
-    { "alarms", check_other_alarms },
-};
-
-static const json_t *only_primary(const json_t *members)
-{
-    const json_t *primary = NULL;
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        if (!is_primary(json_array_get(members, i)))
-            continue;
-        if (primary != NULL)
-            return NULL;
-        primary = json_array_get(members, i);
-    }
-    return primary;
-}
-
-/* The first of the most severe findings. */
-static json_t *summary_of(const struct check *check)
-{
-    size_t n = json_array_size(check->findings);
-    for (size_t i = 0; i < n; i++) {
-        const json_t *finding = json_array_get(check->findings, i);
-        if (strcmp(text_at(finding, "status"), level_names[check->level]) != 0)
-            continue;
-        const char *message = text_at(finding, "message");
-        return n == 1 ? json_string(message) : json_sprintf("%s (and %zu more)", message, n - 1);
-    }
-    return printable(text_str(&check->summary));
-}
-
-json_t *doctor_evaluate(const json_t *survey)
-{
-    const json_t *members = value_at(survey, "members");
-    json_t *results = json_array();
-    enum level worst = LEVEL_OK;
-    for (size_t i = 0; i < sizeof(checks) / sizeof(checks[0]); i++) {
-        struct check check = { .survey = survey,
-                               .members = members,
-                               .primary = only_primary(members),
-                               .level = LEVEL_OK,
-                               .findings = json_array(),
-                               .summary = text_new(LIMIT_LOG_LINE) };
-        checks[i].run(&check);
-        check_add_alarms(&check, checks[i].id);
-        if (json_array_size(members) == 0 && json_array_size(check.findings) == 0)
-            check_add(&check,
-                      (struct finding){ LEVEL_UNKNOWN, "blocked", NULL,
-                                        "Run doctor again when a member is found." },
-                      "no member was found");
-        json_array_append_new(results, json_pack("{s:s,s:s,s:o,s:o}", "id", checks[i].id, "status",
-                                                 level_names[check.level], "summary",
-                                                 summary_of(&check), "findings", check.findings));
-        worst = check.level > worst ? check.level : worst;
-        text_done(&check.summary);
-    }
-    return json_pack("{s:o,s:s,s:o}", "scope", printable(text_at(survey, "scope")), "status",
-                     level_names[worst], "checks", results);
-}
-
-int doctor_exit_status(const json_t *report)
-{
-    const char *status = text_at(report, "status");
-    if (strcmp(status, level_names[LEVEL_OK]) == 0)
-        return CTL_OK;
-    if (strcmp(status, level_names[LEVEL_WARNING]) == 0)
-        return DOCTOR_EXIT_WARNING;
-    return strcmp(status, level_names[LEVEL_UNKNOWN]) == 0 ? DOCTOR_EXIT_UNKNOWN : CTL_FAILED;
 }

@@ -4,6 +4,7 @@
 
 /* A check's status is the highest of its findings. */
 enum level { LEVEL_SKIPPED, LEVEL_OK, LEVEL_UNKNOWN, LEVEL_WARNING, LEVEL_CRITICAL };
+extern const char *const level_names[];
 
 struct check {
     const json_t *survey;
@@ -40,6 +41,8 @@ int64_t number_at(const json_t *object, const char *path);
 const char *name_of(const json_t *member);
 bool is_running(const json_t *member);
 bool is_primary(const json_t *member);
+
+json_t *printable(const char *text);
 
 enum { SIZE_TEXT_MAX = 24 };
 const char *size_text(int64_t bytes, char buffer[SIZE_TEXT_MAX]);
