@@ -2,6 +2,7 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "cluster/tags_json.h"
+#include "sidecar/rest_settings.h"
 #include "sidecar/sidecar_internal.h"
 #include "sidecar/state/state_dir.h"
 

@@ -3,6 +3,7 @@
 #include "sidecar/api/accept_members.h"
 #include "sidecar/api/control_failsafe.h"
 #include "sidecar/report/member_key.h"
+#include "sidecar/rest_settings.h"
 #include "sidecar/sidecar_internal.h"
 
 static const struct api_state *known_state(void *arg)
@@ -97,44 +98,6 @@ static void new_controls(struct sidecar *sidecar)
 
 /* --- the server --- */
 
-struct listen_address {
-    char host[LIMIT_URL];
-    int port;
-};
-
-static enum err_code parse_listen(const char *listen, struct listen_address *ret, struct err *err)
-{
-    if (!config_split_address(listen, 0, ret->host, &ret->port))
-        return err_set(err, ERR_INVALID, "restapi.listen: expected host:port, not \"%s\"", listen);
-    return ERR_OK;
-}
-
-static struct api_settings api_settings_of(const struct config *config,
-                                           const struct listen_address *at)
-{
-    const struct config_restapi *rest = &config->restapi;
-    return (struct api_settings){
-        .host = at->host,
-        .port = at->port,
-        .certfile = rest->certfile,
-        .keyfile = rest->keyfile,
-        .keyfile_password = rest->keyfile_password,
-        .cafile = rest->cafile,
-        .ciphers = rest->ciphers,
-        .verify_client = rest->verify_client == CONFIG_VERIFY_REQUIRED   ? API_VERIFY_REQUIRED
-                         : rest->verify_client == CONFIG_VERIFY_OPTIONAL ? API_VERIFY_OPTIONAL
-                                                                         : API_VERIFY_NONE,
-        .username = rest->username,
-        .password = rest->password,
-        .n_allowlist = rest->allowlist.n,
-        .allowlist = (const char *const *)rest->allowlist.item,
-        .allowlist_include_members = rest->allowlist_include_members,
-        .server_tokens = rest->server_tokens,
-        .n_headers = rest->headers.n,
-        .headers = (const char *const *)rest->headers.item,
-    };
-}
-
 enum err_code sidecar_rest_new(struct sidecar *sidecar, struct err *err)
 {
     new_controls(sidecar);
@@ -166,16 +129,6 @@ enum err_code sidecar_rest_new(struct sidecar *sidecar, struct err *err)
         .control = &sidecar->control,
     };
     return api_server_new(&spec, &sidecar->server, err);
-}
-
-enum err_code sidecar_rest_reload(struct sidecar *sidecar, struct err *err)
-{
-    struct listen_address at;
-    enum err_code code = parse_listen(sidecar->config->restapi.listen, &at, err);
-    if (code != ERR_OK)
-        return code;
-    const struct api_settings settings = api_settings_of(sidecar->config, &at);
-    return api_server_reload(sidecar->server, &settings, err);
 }
 
 void sidecar_rest_free(struct sidecar *sidecar)

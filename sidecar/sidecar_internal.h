@@ -79,7 +79,6 @@ void sidecar_watch_certificates(struct sidecar *sidecar);
 
 /* rest.c */
 enum err_code sidecar_rest_new(struct sidecar *sidecar, struct err *err);
-enum err_code sidecar_rest_reload(struct sidecar *sidecar, struct err *err);
 void sidecar_rest_free(struct sidecar *sidecar);
 
 /* sidecar.c */
