@@ -1,8 +1,6 @@
 #include "sidecar/core/decide.h"
 
 #include <assert.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "sidecar/core/rules.h"
@@ -82,16 +80,6 @@ const char *action_name(enum action action)
 const char *decide_rule_name(size_t index)
 {
     return index < N_RULES ? rules[index].name : NULL;
-}
-
-bool say(struct decision *decision, enum action action, const char *format, ...)
-{
-    va_list args;
-    va_start(args, format);
-    decision->action = action;
-    (void)vsnprintf(decision->reason, sizeof(decision->reason), format, args);
-    va_end(args);
-    return true;
 }
 
 struct decision decide(const struct view *view)
