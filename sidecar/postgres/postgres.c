@@ -22,11 +22,6 @@ static void on_stale(void *arg)
     postgres->parts.stale(postgres->parts.arg);
 }
 
-void postgres_changed(struct postgres *postgres)
-{
-    source_trigger(postgres->stale);
-}
-
 static void on_probed(void *arg);
 
 struct postgres *postgres_new(const struct postgres_parts *parts)
@@ -320,44 +315,10 @@ static void on_probed(void *arg)
         postgres_changed(postgres);
 }
 
-void postgres_look(struct postgres *postgres)
-{
-    probe_look(postgres->probe);
-}
-
 void postgres_set_busy(struct postgres *postgres, bool busy)
 {
     postgres->busy = busy;
     probe_set_busy(postgres->probe, busy);
-}
-
-void postgres_data_changed(struct postgres *postgres)
-{
-    postgres->wal_read = false;
-    if (postgres->usable)
-        look_again(postgres);
-    postgres_changed(postgres);
-}
-
-void postgres_set_activity(struct postgres *postgres, enum member_state activity)
-{
-    postgres->activity = activity;
-    if (activity == MEMBER_STATE_UNKNOWN) {
-        postgres->progress[0] = '\0';
-        postgres->clone_percent = -1;
-    }
-    postgres_changed(postgres);
-}
-
-void postgres_set_progress(struct postgres *postgres, const char *line, int percent)
-{
-    text_copy(postgres->progress, sizeof(postgres->progress), line);
-    postgres->clone_percent = percent;
-}
-
-void postgres_set_trouble(struct postgres *postgres, const char *text)
-{
-    text_copy(postgres->trouble, sizeof(postgres->trouble), text);
 }
 
 /* ---- the view ---- */
@@ -380,19 +341,6 @@ static void fill_down(const struct postgres *postgres, struct pg_view *pg)
     pg->restoring = look->found.dir.restoring;
     pg->wal_read = postgres->wal_read;
     pg->wal_whole = postgres->wal_read ? postgres->wal_whole : LSN_NONE;
-}
-
-bool postgres_reads_archive(const struct postgres *postgres)
-{
-    const struct probe_state *probe = probe_state(postgres->probe);
-    struct parameters parameters = { .n = 0 };
-    if (probe->answered)
-        return probe->facts.archive_recovery;
-    postgres_parameters(postgres, false, &parameters);
-    const char *command = parameters_get(&parameters, "restore_command");
-    bool has = command != NULL && command[0] != '\0';
-    parameters_done(&parameters);
-    return has;
 }
 
 static void fill_running(const struct postgres *postgres, struct pg_view *pg)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "sidecar/postgres/conf/conf_in_use.h"
 #include "sidecar/postgres/context.h"
 
 enum { CHECK_MS = 3000, RETRY_MS = 2000 };
@@ -19,30 +20,6 @@ static const char check_sql[] =
     "  WHERE NOT EXISTS (SELECT FROM pg_hba_file_rules)"
     " UNION ALL SELECT 'pg_ident.conf', line_number, error FROM pg_ident_file_mappings"
     "  WHERE map_name IS NULL) AS errors LIMIT 1";
-
-static const char *saved_file(const struct postgres *postgres, const char *name)
-{
-    return json_string_value(json_object_get(postgres->fallback.saved, name));
-}
-
-/* Without a setting the file is left alone, unless removing the setting reverts a change that never
- * worked. */
-static void restore(const struct postgres *postgres, const char *name, char **content)
-{
-    json_t *unverified = json_object_get(postgres->fallback.saved, "hba_unverified");
-    bool applies =
-        *content != NULL ? postgres->hba.rejected : json_object_get(unverified, name) != NULL;
-    if (!applies || saved_file(postgres, name) == NULL)
-        return;
-    free(*content);
-    *content = mem_strdup(saved_file(postgres, name));
-}
-
-void hba_apply(const struct postgres *postgres, struct conf_files *files)
-{
-    restore(postgres, "pg_hba.conf", &files->hba);
-    restore(postgres, "pg_ident.conf", &files->ident);
-}
 
 static bool is_new(const struct postgres *postgres, const char *name, const char *content)
 {

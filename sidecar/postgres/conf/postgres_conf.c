@@ -55,12 +55,6 @@ static void say_once(struct text *warned, const char *warnings)
     }
 }
 
-int postgres_version(const struct postgres *postgres)
-{
-    int running = probe_state(postgres->probe)->facts.server_version;
-    return running != 0 ? running : postgres->binary_version;
-}
-
 void postgres_parameters(const struct postgres *postgres, bool primary,
                          struct parameters *ret_parameters)
 {
@@ -84,6 +78,19 @@ void postgres_parameters(const struct postgres *postgres, bool primary,
     say_once(postgres->warned, text_str(&warnings));
     text_done(&warnings);
     leave_out(&postgres->refused, ret_parameters);
+}
+
+bool postgres_reads_archive(const struct postgres *postgres)
+{
+    const struct probe_state *probe = probe_state(postgres->probe);
+    struct parameters parameters = { .n = 0 };
+    if (probe->answered)
+        return probe->facts.archive_recovery;
+    postgres_parameters(postgres, false, &parameters);
+    const char *command = parameters_get(&parameters, "restore_command");
+    bool has = command != NULL && command[0] != '\0';
+    parameters_done(&parameters);
+    return has;
 }
 
 /* ---- what the server does not take ---- */

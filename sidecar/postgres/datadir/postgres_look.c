@@ -245,3 +245,11 @@ void look_again(struct postgres *postgres)
     if (!postgres->look.running)
         source_arm_in(postgres->look.timer, 0);
 }
+
+void postgres_data_changed(struct postgres *postgres)
+{
+    postgres->wal_read = false;
+    if (postgres->usable)
+        look_again(postgres);
+    postgres_changed(postgres);
+}

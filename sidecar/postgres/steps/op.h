@@ -136,7 +136,7 @@ void pg_write_checked(struct pg_op *op, enum conf_signal signal, bool starting, 
 /* The outcome of either; false: the operation has failed, and the role is the former one. */
 bool op_files_written(struct pg_op *op, enum err_code code, const struct err *err);
 
-/* step_run.c: the arguments of the postmaster, program included; the caller frees the texts. */
+/* step_program.c: the arguments of the postmaster, program included; the caller frees the texts. */
 struct argv {
     size_t n;
     char *item[LIMIT_ARGV + 1];
@@ -144,3 +144,4 @@ struct argv {
 /* then() with the version of the programs that the guard runs known: what may stand in the files depends on it. */
 void pg_ask_version(struct pg_op *op, op_fn *then);
 void pg_make_argv(const struct pg_op *op, bool primary, struct argv *ret_argv);
+void add_arg(struct argv *argv, const char *format, ...) __attribute__((format(printf, 2, 3)));

@@ -1,0 +1,11 @@
+#pragma once
+/* The saved values that replace rejected parameters and authentication files. conf_fallback.c and
+ * conf_hba.c decide when they apply; nobody else includes this. */
+#include "sidecar/postgres/conf/conf_revert.h"
+#include "sidecar/postgres/context.h"
+
+json_t *wanted_parameters(const struct postgres *postgres);
+json_t *recorded(const struct postgres *postgres, const char *key);
+struct revert_input input_for(const struct postgres *postgres, json_t *wanted);
+enum revert_scope scope_in_use(const struct postgres *postgres);
+const char *saved_file(const struct postgres *postgres, const char *name);

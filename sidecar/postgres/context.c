@@ -1,0 +1,40 @@
+#include "sidecar/postgres/context.h"
+
+#include "base/text.h"
+
+void postgres_changed(struct postgres *postgres)
+{
+    source_trigger(postgres->stale);
+}
+
+void postgres_look(struct postgres *postgres)
+{
+    probe_look(postgres->probe);
+}
+
+void postgres_set_activity(struct postgres *postgres, enum member_state activity)
+{
+    postgres->activity = activity;
+    if (activity == MEMBER_STATE_UNKNOWN) {
+        postgres->progress[0] = '\0';
+        postgres->clone_percent = -1;
+    }
+    postgres_changed(postgres);
+}
+
+void postgres_set_progress(struct postgres *postgres, const char *line, int percent)
+{
+    text_copy(postgres->progress, sizeof(postgres->progress), line);
+    postgres->clone_percent = percent;
+}
+
+void postgres_set_trouble(struct postgres *postgres, const char *text)
+{
+    text_copy(postgres->trouble, sizeof(postgres->trouble), text);
+}
+
+int postgres_version(const struct postgres *postgres)
+{
+    int running = probe_state(postgres->probe)->facts.server_version;
+    return running != 0 ? running : postgres->binary_version;
+}

@@ -1,0 +1,217 @@
+#include "sidecar/postgres/steps/steps_postgres.h"
+
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "sidecar/postgres/steps/op.h"
+#include "sidecar/postgres/steps/op_ticket.h"
+
+/* ---- life ---- */
+
+static void on_finish(void *arg)
+{
+    struct pg_op *op = arg;
+    if (op->code == ERR_OK)
+        postgres_set_trouble(op->pg, "");
+    else if (!op->step.optional)
+        postgres_set_trouble(op->pg, op->err.text);
+    op->done(op->arg, op->code, &op->err);
+}
+
+static void free_op(struct step_op *base)
+{
+    struct pg_op *op = (struct pg_op *)base;
+    if (op->cleanup != NULL)
+        op->cleanup(op);
+    if (op->ticket != NULL)
+        op->ticket->op = NULL;
+    if (op->pg->writing) {
+        op->pg->writing = false;
+        /* Out of time, and still writing: what stands there in the end is not what we have asked for. */
+        bool unfinished = op->work != NULL;
+        if (unfinished)
+            op->pg->role = op->former;
+        /* What a look has found meanwhile was not taken over. */
+        if (unfinished || op->code != ERR_OK)
+            postgres_data_changed(op->pg);
+        conf_compare(op->pg);
+    }
+    source_free(op->finish);
+    source_free(op->timer);
+    source_free(op->work);
+    tool_call_free(op->tool);
+    if (session_busy(op->steps->admin))
+        session_close(op->steps->admin);
+    session_close(op->steps->probe);
+    postgres_set_activity(op->pg, MEMBER_STATE_UNKNOWN);
+    if (op->steps->op == op)
+        op->steps->op = NULL;
+    free(op);
+}
+
+/* ---- steps_postgres ---- */
+
+enum { ADMIN_LOOK_MS = 2000, ADMIN_SLACK_MS = 1000, ADMIN_CONNECT_MS = 3000 };
+
+static void when_connected(void *arg, const struct session_answer *answer)
+{
+    (void)arg;
+    (void)answer; /* tried again at the next look */
+}
+
+/* The admin session is kept open while Postgres is up: a failover must not wait for a new backend and
+ * its password. */
+static void keep_connected(void *arg)
+{
+    struct steps_postgres *steps = arg;
+    struct session *admin = steps->admin;
+    source_arm_loosely(steps->rest, ADMIN_LOOK_MS, ADMIN_SLACK_MS);
+    if (steps->op != NULL || session_busy(admin))
+        return;
+    if (steps->postgres->state != PG_UP) {
+        session_close(admin);
+        return;
+    }
+    if (session_backend_pid(admin) != 0)
+        return;
+    const struct session_query query = {
+        .sql = "SELECT 1",
+        .deadline = mono_add(loop_now(steps->postgres->parts.loop), ADMIN_CONNECT_MS),
+        .done = when_connected,
+        .arg = steps,
+    };
+    session_query(admin, &query);
+}
+
+struct steps_postgres *steps_postgres_new(struct postgres *postgres)
+{
+    struct steps_postgres *steps = mem_struct(struct steps_postgres);
+    struct session_options options = {
+        .host = postgres->place.local_host,
+        .port = &postgres->place.port,
+        .config = &postgres->parts.config,
+        .application_name = "pgvigil_steps",
+        .settings = "-c lock_timeout=5000",
+    };
+    steps->postgres = postgres;
+    steps->admin = session_new(postgres->parts.loop, &options, NULL, NULL);
+    options.application_name = "pgvigil_probe";
+    options.settings = "-c synchronous_commit=on";
+    steps->probe = session_new(postgres->parts.loop, &options, NULL, NULL);
+    steps->rest = loop_timer(postgres->parts.loop, keep_connected, steps);
+    source_arm_loosely(steps->rest, ADMIN_LOOK_MS, ADMIN_SLACK_MS);
+    return steps;
+}
+
+struct steps_postgres *steps_postgres_free(struct steps_postgres *steps)
+{
+    if (steps == NULL)
+        return NULL;
+    if (steps->op != NULL)
+        free_op(&steps->op->base);
+    session_free(steps->admin);
+    session_free(steps->probe);
+    source_free(steps->rest);
+    free(steps);
+    return NULL;
+}
+
+static void take_view(struct pg_op *op, const struct view *view)
+{
+    const struct peer *peer = view_peer(view, op->step.name);
+    if (peer != NULL && conf_parse_url(peer->member.conn_url, op->host, &op->port))
+        op->source_position = peer->member.role == MEMBER_ROLE_REPLICA ? peer->member.receive_lsn
+                                                                       : peer->member.xlog_location;
+    else
+        op->host[0] = '\0';
+    op->system_id = view->store.initialize;
+    op->confirmed = view->store.confirmed_lsn;
+    op->cookie = (struct guard_cookie){ view->lease.id, view->lease.create_revision };
+    if (op->step.kind == STEP_SLOTS)
+        slots_plan(op->pg->slots, view->now, &probe_state(op->pg->probe)->facts,
+                   op->pg->parts.settings->member_slots_ttl_s, &op->slots);
+}
+
+/* `writes`: it changes something in PGDATA or what will become it, hence not without the lock (G3). */
+static const struct {
+    op_fn *begin;
+    bool writes;
+} beginnings[STEP_MAX] = {
+    [STEP_START_STANDBY] = { .begin = pg_start_standby, .writes = true },
+    [STEP_START_PRIMARY] = { .begin = pg_start_primary, .writes = true },
+    [STEP_STOP_FAST] = { .begin = pg_stop_fast },
+    [STEP_KILL_TREE] = { .begin = pg_kill_tree },
+    [STEP_HANDED_OVER] = { .begin = pg_hand_over },
+    [STEP_GUARD_LIFT] = { .begin = pg_lift_deadline },
+    [STEP_INITDB] = { .begin = pg_initdb, .writes = true },
+    [STEP_ADOPT_NEW] = { .begin = pg_adopt_new, .writes = true },
+    [STEP_CREATE_ROLES] = { .begin = pg_create_roles },
+    [STEP_POST_BOOTSTRAP] = { .begin = pg_post_bootstrap, .writes = true }, /* its mark */
+    [STEP_REACH_LEADER] = { .begin = pg_reach_leader, .writes = true },     /* the password file */
+    [STEP_BASE_BACKUP] = { .begin = pg_base_backup, .writes = true },
+    [STEP_REMOVE_DATA] = { .begin = pg_remove_data, .writes = true },
+    [STEP_CHECK_ROOM] = { .begin = pg_check_room },
+    [STEP_SET_ASIDE] = { .begin = pg_set_aside, .writes = true },
+    [STEP_ARCHIVE_WAL] = { .begin = pg_archive_wal, .writes = true },
+    [STEP_BYPASS_ARCHIVE] = { .begin = pg_bypass_archive },
+    [STEP_REWIND] = { .begin = pg_rewind, .writes = true },
+    [STEP_FOLLOW] = { .begin = pg_follow, .writes = true },
+    [STEP_END_BLOCKERS] = { .begin = pg_end_blockers, .writes = true },
+    [STEP_PROMOTE] = { .begin = pg_promote },
+    [STEP_CHECKPOINT] = { .begin = pg_checkpoint },
+    [STEP_WAKE_WAITERS] = { .begin = pg_wake_waiters },
+    [STEP_PROBE_FREE] = { .begin = pg_probe_free },
+    [STEP_SET_SSN] = { .begin = pg_set_ssn, .writes = true },
+    [STEP_PROBE_WAITS] = { .begin = pg_probe_waits },
+    [STEP_READ_FLUSH] = { .begin = pg_read_flush },
+    [STEP_WRITE_CONF] = { .begin = pg_write_conf, .writes = true },
+    [STEP_RELOAD] = { .begin = pg_reload },
+    [STEP_SLOTS] = { .begin = pg_slots },
+    [STEP_READ_WAL] = { .begin = pg_read_wal },
+};
+
+bool steps_postgres_has(enum step_kind kind)
+{
+    return kind < STEP_MAX && beginnings[kind].begin != NULL;
+}
+
+/* The status decides: it came before the answer, and an old guard answers for a tool. */
+static void after_lock(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    if (lock_is_ours(op))
+        beginnings[op->step.kind].begin(op);
+    else
+        op_fail(op, code != ERR_OK ? code : ERR_REFUSED, "cannot modify %s: %s", op->pg->place.data,
+                err->text[0] != '\0' ? err->text : "the guard does not hold its lock");
+}
+
+/* The first thing that an operation does runs in the loop, too: it may end at once. */
+static void begin(struct pg_op *op)
+{
+    op->writes = beginnings[op->step.kind].writes;
+    if (op->writes && !lock_is_ours(op))
+        guard_hold_lock(op->pg->parts.guard, on_guard, new_ticket(op, after_lock));
+    else
+        beginnings[op->step.kind].begin(op);
+}
+
+struct step_op *steps_postgres_start(struct steps_postgres *steps, const struct step_call *call)
+{
+    struct pg_op *op = mem_struct(struct pg_op);
+    op->base.free = free_op;
+    op->steps = steps;
+    op->pg = steps->postgres;
+    op->step = *call->step;
+    op->memory = call->memory;
+    op->began = loop_now(op->pg->parts.loop);
+    op->deadline = call->deadline;
+    op->done = call->done;
+    op->arg = call->arg;
+    op->finish = loop_defer(op->pg->parts.loop, on_finish, op);
+    steps->op = op;
+    take_view(op, call->view);
+    if (session_busy(steps->admin)) /* it was only connecting */
+        session_close(steps->admin);
+    op_later(op, 0, begin);
+    return &op->base;
+}
