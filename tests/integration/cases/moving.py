@@ -1,4 +1,4 @@
-"""Clusters that were there before us: docs/operations.md, "Moving from Patroni"."""
+"""Clusters that were there before us: docs/migration.md."""
 import json
 
 from clusters import ClusterOnEtcd, PatroniCluster, wait_ready
