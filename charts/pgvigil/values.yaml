@@ -1,14 +1,34 @@
+# false renders nothing. A parent chart can use it as the dependency's condition.
+enabled: true
+
+# The cluster's name, written <release> below, is the Helm release's name unless one of these is set. Neither can
+# change after installation, because volumes and Secrets are found by name.
+#   nameOverride      The name becomes RELEASE-NAMEOVERRIDE. Also the label app.kubernetes.io/name.
+#   fullnameOverride  The whole name.
+nameOverride: ""
+fullnameOverride: ""
+
+# Labels for every object that the chart renders, and its pods. A change replaces the pods.
+commonLabels: {}
+
+# global:
+#   # Replaces the registry of every image, including those of extra containers.
+#   imageRegistry: registry.example.org/mirror
+#   # Added to imagePullSecrets if imageRegistry is set.
+#   imagePullSecrets: [mirror-login]
+
 # What a commit waits for.
-#   on   A standby has flushed it, which costs one round trip. While no standby is available the primary continues
-#        alone and reports it; set settings.synchronous_mode_strict=true to block writes instead.
-#   off  The primary has flushed it. Fastest, but a failover can lose the most recent commits.
+#   on      A standby has flushed it, which costs one round trip. While no standby is available the primary
+#           continues alone and reports it.
+#   strict  A standby has flushed it, always. While no standby is available commits block; consider replicas: 3.
+#   off     The primary has flushed it. Fastest, but a failover can lose the most recent commits.
 synchronousMode: "on"
 
 # Number of data pods: one primary and its standbys. The witness, which has no data, is the third etcd voter.
 replicas: 2
 
-# Lifetime of the leader lease: fast (3 s), default (10 s) or calm (30 s). A shorter one detects a lost node
-# sooner; a longer one tolerates longer network or etcd outages.
+# Lifetime of the leader lease: fast (3 s), default (10 s), calm (30 s), or seconds from 3 to 3600. A shorter one
+# detects a lost node sooner; a longer one tolerates longer network or etcd outages.
 ttl: default
 
 # spread, or laptop for a single node (kind, minikube): preferred anti-affinity and small volumes.
@@ -75,6 +95,15 @@ etcd:
     # Authenticate with the Secret's tls.crt and tls.key.
     clientCertificate: false
 
+# nodeSelector, tolerations, affinity and priorityClassName for the witness alone. Each replaces the top-level
+# value, even if it is empty. Example: {nodeSelector: {topology.kubernetes.io/zone: c}, tolerations: []}
+witness: {}
+
+# The controller's ServiceAccount. The other pods do not use the Kubernetes API.
+serviceAccount:
+  annotations: {}
+
+# Also accepts nodeSelector, tolerations, affinity and priorityClassName, like witness.
 controller:
   image: pgvigil/controller:0.2.0
   replicas: 2
@@ -112,12 +141,16 @@ routing: label
 service:
   type: ClusterIP
   annotations: {}
+  # Networks (CIDR) that may connect, with type LoadBalancer. Empty: any.
+  loadBalancerSourceRanges: []
   port: 5432
   # The Service <release>-replicas, on the same port. Empty type: same as above. Annotations are not inherited, so
   # repeat any that make a load balancer internal.
   replicas:
     type: ""
     annotations: {}
+    # Empty: same as above.
+    loadBalancerSourceRanges: []
 
 storage:
   # Empty size: 10Gi for data and 1Gi for etcd, or 2Gi and 512Mi with topology=laptop.
@@ -156,6 +189,8 @@ antiAffinity: ""
 spreadOver: ""
 nodeSelector: {}
 tolerations: []
+# Added to the rules of antiAffinity. The test pod and the rollout hook get only nodeAffinity.
+affinity: {}
 priorityClassName: ""
 podAnnotations: {}
 podLabels: {}
@@ -163,6 +198,8 @@ podLabels: {}
 # Tags for all data pods, such as {clonefrom: true}.
 tags: {}
 
+# Run in each data pod before etcd, the sidecar and PostgreSQL start.
+extraInitContainers: []
 extraContainers: []
 extraVolumes: []
 

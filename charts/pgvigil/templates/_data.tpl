@@ -47,7 +47,7 @@ pgvigil:
 set -eu
 user=$(cat /etc/pgvigil/app/user)
 case $user in postgres | replicator | rewinder)
-  echo "secret {{ .Release.Name }}-app: the user name $user is reserved; choose another" >&2
+  echo "secret {{ include "pgvigil.fullname" . }}-app: the user name $user is reserved; choose another" >&2
   exit 1 ;;
 esac
 psql -X -q -v ON_ERROR_STOP=1 "$1" <<'SQL'
@@ -84,7 +84,7 @@ SQL
 {{- define "pgvigil.dataTemplate" -}}
 metadata:
   labels:
-    {{- include "pgvigil.labels" . | nindent 4 }}
+    {{- include "pgvigil.basePodLabels" . | nindent 4 }}
     app.kubernetes.io/component: data
     pgvigil/member: "true"
     {{- with .Values.podLabels }}
@@ -98,19 +98,23 @@ spec:
   enableServiceLinks: false
   terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
   securityContext: {{ include "pgvigil.podSecurity" . | nindent 4 }}
-  {{- include "pgvigil.affinity" (dict "root" . "components" (list "data" "witness")
+  {{- include "pgvigil.affinity" (dict "root" . "part" "data" "components" (list "data" "witness")
       "apart" (include "pgvigil.components" (dict "root" . "components" (list "data")))) | nindent 2 }}
-  {{- include "pgvigil.placement" . | nindent 2 }}
+  {{- include "pgvigil.placement" (dict "root" . "part" "data") | nindent 2 }}
   {{- with .Values.tolerations }}
   tolerations: {{ toYaml . | nindent 4 }}
   {{- end }}
   initContainers:
     {{- include "pgvigil.init" . | nindent 4 }}
+    {{- /* Before the sidecars, so that they finish before anything uses the volumes. */}}
+    {{- with .Values.extraInitContainers }}
+    {{- include "pgvigil.containers" (dict "root" $ "containers" .) | nindent 4 }}
+    {{- end }}
     {{- if not (include "pgvigil.external" .) }}
     {{- include "pgvigil.etcd" . | nindent 4 }}
     {{- end }}
     - name: sidecar
-      image: {{ .Values.sidecar.image }}
+      image: {{ include "pgvigil.image" (dict "root" . "image" .Values.sidecar.image) }}
       imagePullPolicy: {{ .Values.imagePullPolicy }}
       restartPolicy: Always
       command: [pgvigil-guard, --supervise, --grace, {{ .Values.terminationGracePeriodSeconds | quote }}, --, pgvigil-sidecar, /etc/pgvigil/pgvigil.yml]
@@ -145,7 +149,7 @@ spec:
         {{- include "pgvigil.externalMount" . | nindent 8 }}
   containers:
     - name: postgres
-      image: {{ .Values.postgres.image }}
+      image: {{ include "pgvigil.image" (dict "root" . "image" .Values.postgres.image) }}
       imagePullPolicy: {{ .Values.imagePullPolicy }}
       command: [/run/pgvigil/guard, --socket, /run/pgvigil/postgres.sock, --lock, /var/lib/postgresql/data/pgvigil/lock, --grace, {{ .Values.terminationGracePeriodSeconds | quote }}]
       {{- with .Values.postgres.extraEnv }}
@@ -175,7 +179,7 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
     {{- with .Values.extraContainers }}
-    {{- toYaml . | nindent 4 }}
+    {{- include "pgvigil.containers" (dict "root" $ "containers" .) | nindent 4 }}
     {{- end }}
   volumes:
     - name: run
@@ -187,10 +191,10 @@ spec:
     - name: shm
       emptyDir: {medium: Memory, sizeLimit: {{ .Values.postgres.shm }}}
     - name: config
-      configMap: {name: {{ .Release.Name }}-config}
+      configMap: {name: {{ include "pgvigil.fullname" . }}-config}
     {{- if .Values.postgresql.database }}
     - name: app
-      secret: {secretName: {{ .Release.Name }}-app, defaultMode: 0440}
+      secret: {secretName: {{ include "pgvigil.fullname" . }}-app, defaultMode: 0440}
     {{- end }}
     {{- if include "pgvigil.external" . }}
     - name: etcd

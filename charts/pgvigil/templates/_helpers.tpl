@@ -1,17 +1,46 @@
 {{- define "pgvigil.domain" -}}
-{{ .Release.Name }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{ include "pgvigil.fullname" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
 {{- define "pgvigil.selector" -}}
-app.kubernetes.io/name: pgvigil
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/name: {{ include "pgvigil.name" . }}
+app.kubernetes.io/instance: {{ include "pgvigil.fullname" . }}
 {{- end }}
 
-{{- define "pgvigil.labels" -}}
+{{- define "pgvigil.ownLabels" -}}
 {{ include "pgvigil.selector" . }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
+{{- end }}
+
+{{/* commonLabels without the removed (null) keys and the keys of `except`. */}}
+{{- define "pgvigil.commonLabels" -}}
+{{- range $key, $value := .root.Values.commonLabels }}
+{{- if not (or (kindIs "invalid" $value) (hasKey (default dict $.except) $key)) }}
+{{ quote $key }}: {{ quote $value }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "pgvigil.labels" -}}
+{{ include "pgvigil.ownLabels" . }}{{ include "pgvigil.commonLabels" (dict "root" .) }}
+{{- end }}
+
+{{/* For a pod that also gets podLabels, which take precedence over commonLabels. */}}
+{{- define "pgvigil.basePodLabels" -}}
+{{ include "pgvigil.ownLabels" . }}{{ include "pgvigil.commonLabels" (dict "root" . "except" .Values.podLabels) }}
+{{- end }}
+
+{{/* For an object with labels of its own in `more`, which take precedence over commonLabels. */}}
+{{- define "pgvigil.labelsWith" -}}
+{{- $common := include "pgvigil.commonLabels" (dict "root" .root "except" .more) -}}
+{{ merge (print (include "pgvigil.ownLabels" .root) $common | fromYaml) .more | toYaml }}
+{{- end }}
+
+{{/* The key is absent when an upgrade reuses the values of an older release. */}}
+{{- define "pgvigil.enabled" -}}
+{{ if ne (toString .Values.enabled) "false" }}true{{ end }}
 {{- end }}
 
 {{- define "pgvigil.laptop" -}}
@@ -50,7 +79,7 @@ service/{{ .Release.Namespace }}
 {{- end }}
 
 {{- define "pgvigil.ttl" -}}
-{{ get (dict "fast" 3 "default" 10 "calm" 30) .Values.ttl }}
+{{ get (dict "fast" 3 "default" 10 "calm" 30) (toString .Values.ttl) | default .Values.ttl | int }}
 {{- end }}
 
 {{/* The role label: {key, primary, replica}. */}}
@@ -82,12 +111,17 @@ service/{{ .Release.Namespace }}
 {{- end -}}
 {{- $own := dict "ttl" (include "pgvigil.ttl" . | int) "synchronous_mode" $mode
     "postgresql" (dict "use_pg_rewind" true "use_slots" true "parameters" $parameters "pg_hba" $hba) -}}
-{{- toYaml (mergeOverwrite $own (deepCopy .Values.settings)) -}}
+{{- $settings := mergeOverwrite $own (deepCopy .Values.settings) -}}
+{{- /* Other modes omit synchronous_mode_strict; the controller then removes it from /config if the chart had set it. */}}
+{{- if eq (toString .Values.synchronousMode) "strict" -}}
+{{- $_ := set (set $settings "synchronous_mode" true) "synchronous_mode_strict" true -}}
+{{- end -}}
+{{- toYaml $settings -}}
 {{- end }}
 
 {{/* What all sidecars' files have in common. */}}
 {{- define "pgvigil.config" -}}
-scope: {{ .Release.Name | quote }}
+scope: {{ include "pgvigil.fullname" . | quote }}
 log: {level: {{ .Values.sidecar.logLevel }}, type: json}
 restapi:
   listen: "*:8008"
@@ -127,7 +161,7 @@ key: /etc/pgvigil/tls/tls.key
 ca: /etc/pgvigil/tls/ca.crt
 {{- end }}
 members:
-{{- range $name := list (printf "%s-0" .Release.Name) (printf "%s-1" .Release.Name) (printf "%s-witness" .Release.Name) }}
+{{- range $name := list (printf "%s-0" (include "pgvigil.fullname" .)) (printf "%s-1" (include "pgvigil.fullname" .)) (printf "%s-witness" (include "pgvigil.fullname" .)) }}
   - name: {{ $name }}
     peer_url: {{ $scheme }}://{{ $name }}.{{ $domain }}:2380
     client_url: {{ $scheme }}://{{ $name }}.{{ $domain }}:2379
@@ -156,7 +190,7 @@ capabilities: {drop: [ALL]}
 
 {{/* `components` are spread over zones together; no two of them share a node, or none with what `apart` selects; nodes
 without `avoid` come first. */}}
-{{- define "pgvigil.affinity" -}}
+{{- define "pgvigil.ownAffinity" -}}
 {{- $apart := default (include "pgvigil.components" .) .apart -}}
 {{- $kind := default (ternary "preferred" "required" (eq .root.Values.topology "laptop")) .root.Values.antiAffinity -}}
 {{- if ne $kind "none" }}
@@ -208,7 +242,7 @@ matchExpressions:
 {{- define "pgvigil.votingData" -}}
 matchLabels: {{ include "pgvigil.selector" . | nindent 2 }}
 matchExpressions:
-  - {key: statefulset.kubernetes.io/pod-name, operator: In, values: [{{ .Release.Name }}-0, {{ .Release.Name }}-1]}
+  - {key: statefulset.kubernetes.io/pod-name, operator: In, values: [{{ include "pgvigil.fullname" . }}-0, {{ include "pgvigil.fullname" . }}-1]}
 {{- end }}
 
 {{- define "pgvigil.memberPorts" -}}
@@ -242,22 +276,10 @@ matchExpressions:
 {{- end }}
 {{- end }}
 
-{{- define "pgvigil.placement" -}}
-{{- with .Values.nodeSelector }}
-nodeSelector: {{ toYaml . | nindent 2 }}
-{{- end }}
-{{- with .Values.priorityClassName }}
-priorityClassName: {{ . }}
-{{- end }}
-{{- with .Values.imagePullSecrets }}
-imagePullSecrets: {{ toYaml . | nindent 2 }}
-{{- end }}
-{{- end }}
-
 {{/* The guard for the containers of other images, and the names of the uid that they all run as. */}}
 {{- define "pgvigil.init" -}}
 - name: prepare
-  image: {{ .Values.sidecar.image }}
+  image: {{ include "pgvigil.image" (dict "root" . "image" .Values.sidecar.image) }}
   imagePullPolicy: {{ .Values.imagePullPolicy }}
   command:
     - /bin/sh
@@ -279,7 +301,7 @@ imagePullSecrets: {{ toYaml . | nindent 2 }}
 
 {{- define "pgvigil.etcd" -}}
 - name: etcd
-  image: {{ .Values.etcd.image }}
+  image: {{ include "pgvigil.image" (dict "root" . "image" .Values.etcd.image) }}
   imagePullPolicy: {{ .Values.imagePullPolicy }}
   restartPolicy: Always
   command: [/run/pgvigil/guard, --socket, /run/pgvigil/etcd.sock, --lock, /var/lib/etcd/lock, --no-deadline, --grace, {{ .Values.terminationGracePeriodSeconds | quote }}]
@@ -328,14 +350,14 @@ imagePullSecrets: {{ toYaml . | nindent 2 }}
 {{- define "pgvigil.tlsVolume" -}}
 {{- if include "pgvigil.tls" . }}
 - name: tls
-  secret: {secretName: {{ .Release.Name }}-server, defaultMode: 0440}
+  secret: {secretName: {{ include "pgvigil.fullname" . }}-server, defaultMode: 0440}
 {{- end }}
 {{- include "pgvigil.externalVolume" . }}
 {{- end }}
 
 {{- define "pgvigil.secretEnv" -}}
 - name: {{ .name }}
-  valueFrom: {secretKeyRef: {name: {{ .root.Release.Name }}-credentials, key: {{ .key }}}}
+  valueFrom: {secretKeyRef: {name: {{ include "pgvigil.fullname" .root }}-credentials, key: {{ .key }}}}
 {{- end }}
 
 {{- define "pgvigil.probes" -}}

@@ -1,11 +1,6 @@
 {{/* What the schema cannot see: values that contradict each other, or what is installed. */}}
 {{- define "pgvigil.refuse" -}}
-{{- if gt (len .Release.Name) 40 }}
-{{- fail (printf "release name %q: must be at most 40 characters, because pod and Service names are derived from it" .Release.Name) }}
-{{- end }}
-{{- if or (has .Release.Name (list "y" "n" "yes" "no" "on" "off" "true" "false" "null")) (not (regexMatch "^[a-z]([-a-z0-9]*[a-z0-9])?$" .Release.Name)) }}
-{{- fail (printf "release name %q: must start with a letter, contain only lowercase letters, digits and hyphens, and not be a YAML boolean or null, because Service names and labels are derived from it" .Release.Name) }}
-{{- end }}
+{{- include "pgvigil.refuseNames" . }}
 {{- range $part := list "postgres" "sidecar" "etcd" "controller" }}
 {{- $image := get (get $.Values $part) "image" }}
 {{- $tag := regexFind ":[^:/]+$" $image }}
@@ -43,8 +38,11 @@
 {{- if and (ne .Values.restapi.verifyClient "none") (not (include "pgvigil.tls" .)) }}
 {{- fail (printf "restapi.verifyClient=%s: requires TLS; set tls.mode to make or given" .Values.restapi.verifyClient) }}
 {{- end }}
-{{- if and (eq .Values.ttl "fast") (or (((.Values.postgres.resources).limits).cpu) (((.Values.sidecar.resources).limits).cpu)) }}
-{{- fail "ttl=fast: with a CPU limit (resources.limits.cpu of postgres or sidecar) a lease renewal that is 250 ms late demotes the primary; remove the limit or set ttl=default" }}
+{{- if and (lt (include "pgvigil.ttl" . | int) 5) (or (((.Values.postgres.resources).limits).cpu) (((.Values.sidecar.resources).limits).cpu)) }}
+{{- fail (printf "ttl=%v: with a CPU limit (resources.limits.cpu of postgres or sidecar) a slightly late lease renewal demotes the primary; remove the limit or set ttl to default or to at least 5" .Values.ttl) }}
+{{- end }}
+{{- if and (not (kindIs "string" .Values.ttl)) (hasKey (default dict .Values.settings) "ttl") (ne (toString .Values.settings.ttl) (include "pgvigil.ttl" .)) }}
+{{- fail (printf "ttl=%v: settings.ttl=%v would override it; remove settings.ttl" .Values.ttl .Values.settings.ttl) }}
 {{- end }}
 {{- with .Values.etcd.external }}
 {{- if and (or .secret .clientCertificate) (not .endpoints) }}
@@ -59,9 +57,9 @@
 {{- end }}
 {{- $replicas := .Values.service.replicas | default dict }}
 {{- /* One that is a load balancer already stays what it is. */}}
-{{- $installed := lookup "v1" "Service" .Release.Namespace (printf "%s-replicas" .Release.Name) }}
+{{- $installed := lookup "v1" "Service" .Release.Namespace (printf "%s-replicas" (include "pgvigil.fullname" .)) }}
 {{- if and (ne (dig "spec" "type" "" $installed) "LoadBalancer") (eq .Values.service.type "LoadBalancer") .Values.service.annotations (not $replicas.type) (not $replicas.annotations) }}
-{{- fail (printf "service.replicas: %s-replicas would be a load balancer without the annotations of %s-primary and could be exposed publicly; set service.replicas.annotations, or set service.replicas.type (ClusterIP, or LoadBalancer if it needs no annotations)" .Release.Name .Release.Name) }}
+{{- fail (printf "service.replicas: %s-replicas would be a load balancer without the annotations of %s-primary and could be exposed publicly; set service.replicas.annotations, or set service.replicas.type (ClusterIP, or LoadBalancer if it needs no annotations)" (include "pgvigil.fullname" .) (include "pgvigil.fullname" .)) }}
 {{- end }}
 {{- with .Values.postgresql.database }}
 {{- if has . (list "postgres" "template0" "template1") }}
@@ -72,12 +70,74 @@
 {{- fail (printf "postgresql.owner=%s: this role name is reserved; choose another" $owner) }}
 {{- end }}
 {{- end }}
+{{- if and .Values.service.loadBalancerSourceRanges (ne .Values.service.type "LoadBalancer") }}
+{{- fail "service.loadBalancerSourceRanges: requires service.type=LoadBalancer; for other types, restrict clients with networkPolicy.clients" }}
+{{- end }}
+{{- if and $replicas.loadBalancerSourceRanges (ne ($replicas.type | default .Values.service.type) "LoadBalancer") }}
+{{- fail "service.replicas.loadBalancerSourceRanges: requires service.replicas.type=LoadBalancer" }}
+{{- end }}
+{{- include "pgvigil.refuseLabels" . }}
+{{- include "pgvigil.refuseInitContainers" . }}
+{{- include "pgvigil.refuseStrict" . }}
+{{- include "pgvigil.refuseRename" . }}
 {{- include "pgvigil.refuseStorage" . }}
+{{- end }}
+
+{{- define "pgvigil.refuseLabels" -}}
+{{- $reserved := concat (keys (include "pgvigil.ownLabels" . | fromYaml)) (list (include "pgvigil.roleLabel" . | fromYaml).key
+    "app.kubernetes.io/component" "statefulset.kubernetes.io/pod-name" "apps.kubernetes.io/pod-index"
+    "controller-revision-hash" "pod-template-hash" "kubernetes.io/service-name" "service.kubernetes.io/headless"
+    "service.kubernetes.io/service-proxy-name") }}
+{{- range $key, $_ := include "pgvigil.commonLabels" (dict "root" .) | fromYaml }}
+{{- /* Not in the schema, because Helm reports a propertyNames error under the wrong value. */}}
+{{- if not (regexMatch "^([a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?/)?[A-Za-z0-9]([-_.A-Za-z0-9]{0,61}[A-Za-z0-9])?$" $key) }}
+{{- fail (printf "commonLabels: %q is not a valid label key; use up to 63 letters, digits, '-', '_' and '.', optionally after a DNS name and '/'" $key) }}
+{{- end }}
+{{- if or (has $key $reserved) (hasPrefix "pgvigil/" $key) }}
+{{- fail (printf "commonLabels: %q is reserved, because the chart, the controller or Kubernetes sets or selects on it; remove it" $key) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "pgvigil.refuseInitContainers" -}}
+{{- $taken := list "prepare" "etcd" "sidecar" "postgres" }}
+{{- range .Values.extraContainers }}{{ $taken = append $taken .name }}{{ end }}
+{{- range .Values.extraInitContainers }}
+{{- if has .name $taken }}
+{{- fail (printf "extraInitContainers: the name %q is used by another container of the data pods; choose another" .name) }}
+{{- end }}
+{{- $taken = append $taken .name }}
+{{- end }}
+{{- end }}
+
+{{/* Values that would void the guarantee of strict mode, or block writes permanently. */}}
+{{- define "pgvigil.refuseStrict" -}}
+{{- if eq (toString .Values.synchronousMode) "strict" }}
+{{- $true := list "true" "on" "yes" "1" }}
+{{- $settings := include "pgvigil.settings" . | fromYaml }}
+{{- range $key := list "synchronous_mode" "synchronous_mode_strict" }}
+{{- $value := dig $key nil (default dict $.Values.settings) }}
+{{- if not (or (kindIs "invalid" $value) (has (lower (toString $value)) $true)) }}
+{{- fail (printf "synchronousMode=strict: settings.%s=%v contradicts it; remove that setting" $key $value) }}
+{{- end }}
+{{- end }}
+{{- if has (lower (toString ($settings.postgresql).use_slots)) (list "false" "off" "no" "0") }}
+{{- fail "synchronousMode=strict: requires replication slots; remove settings.postgresql.use_slots" }}
+{{- end }}
+{{- range $name, $value := ($settings.postgresql).parameters }}
+{{- if and (eq (lower $name) "synchronous_commit") (not (kindIs "invalid" $value)) (not (has (lower (toString $value)) (append $true "remote_apply"))) }}
+{{- fail (printf "synchronousMode=strict: with synchronous_commit=%v a commit does not wait until a standby has flushed it; remove the parameter, or set it to on or remote_apply" $value) }}
+{{- end }}
+{{- end }}
+{{- if or (has (lower (toString (get .Values.tags "nosync"))) $true) (regexMatch "^(0|-[0-9]+)$" (toString (get .Values.tags "sync_priority"))) }}
+{{- fail "synchronousMode=strict: with tags.nosync, or tags.sync_priority below 1, no standby can become synchronous and every commit would block; remove the tag" }}
+{{- end }}
+{{- end }}
 {{- end }}
 
 {{/* Kubernetes takes no change of a StatefulSet's claims, and does not say what to do. */}}
 {{- define "pgvigil.refuseStorage" -}}
-{{- $name := .Release.Name }}
+{{- $name := include "pgvigil.fullname" . }}
 {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- if $installed }}
 {{- $had := dict }}

@@ -10,9 +10,9 @@ pgvigil:
 
 {{/* A voter that is installed and not ready; nothing where all are, or where this is no upgrade of a living cluster. */}}
 {{- define "pgvigil.awayVoter" -}}
-{{- $witness := lookup "apps/v1" "Deployment" .Release.Namespace (printf "%s-witness" .Release.Name) }}
+{{- $witness := lookup "apps/v1" "Deployment" .Release.Namespace (printf "%s-witness" (include "pgvigil.fullname" .)) }}
 {{- if gt (int (dig "status" "readyReplicas" 0 $witness)) 0 }}
-{{- range $name := list (printf "%s-1" .Release.Name) (printf "%s-0" .Release.Name) }}
+{{- range $name := list (printf "%s-1" (include "pgvigil.fullname" .)) (printf "%s-0" (include "pgvigil.fullname" .)) }}
 {{- $ready := false }}
 {{- range dig "status" "conditions" list (lookup "v1" "Pod" $.Release.Namespace $name) }}
 {{- $ready = or $ready (and (eq .type "Ready") (eq .status "True")) }}
@@ -25,7 +25,7 @@ pgvigil:
 {{/* The voters for whose sake the witness stays as it is: two votes are left, and its own is one of them. Nothing where none is
      away, or where this upgrade would not change it. */}}
 {{- define "pgvigil.keptFor" -}}
-{{- $witness := lookup "apps/v1" "Deployment" .Release.Namespace (printf "%s-witness" .Release.Name) }}
+{{- $witness := lookup "apps/v1" "Deployment" .Release.Namespace (printf "%s-witness" (include "pgvigil.fullname" .)) }}
 {{- if ne (dig "metadata" "annotations" "pgvigil/template" "" $witness) (include "pgvigil.witnessTemplate" . | sha256sum | trunc 16) }}
 {{- include "pgvigil.awayVoter" . }}
 {{- end }}
@@ -34,7 +34,7 @@ pgvigil:
 {{- define "pgvigil.witnessTemplate" -}}
 metadata:
   labels:
-    {{- include "pgvigil.labels" . | nindent 4 }}
+    {{- include "pgvigil.basePodLabels" . | nindent 4 }}
     app.kubernetes.io/component: witness
     pgvigil/member: "true"
     {{- with .Values.podLabels }}
@@ -44,8 +44,8 @@ metadata:
     {{- include "pgvigil.podAnnotations" (dict "root" . "container" "sidecar" "volumes" "run,tmp,etcd"
         "config" (include "pgvigil.witnessConfig" .)) | nindent 4 }}
 spec:
-  hostname: {{ .Release.Name }}-witness
-  subdomain: {{ .Release.Name }}
+  hostname: {{ include "pgvigil.fullname" . }}-witness
+  subdomain: {{ include "pgvigil.fullname" . }}
   automountServiceAccountToken: false
   enableServiceLinks: false
   {{- /* A Deployment replaces it without asking whether a data pod is down: then it stays until that one votes again.
@@ -53,14 +53,14 @@ spec:
   terminationGracePeriodSeconds: 120
   securityContext: {{ include "pgvigil.podSecurity" . | nindent 4 }}
   {{- /* Beside a third data pod it may be: that one has no vote. */}}
-  {{- include "pgvigil.affinity" (dict "root" . "components" (list "data" "witness") "apart" (include "pgvigil.votingData" .)
-      "after" (printf "%s-1" .Release.Name)) | nindent 2 }}
-  {{- include "pgvigil.placement" . | nindent 2 }}
+  {{- include "pgvigil.affinity" (dict "root" . "part" "witness" "components" (list "data" "witness") "apart" (include "pgvigil.votingData" .)
+      "after" (printf "%s-1" (include "pgvigil.fullname" .))) | nindent 2 }}
+  {{- include "pgvigil.placement" (dict "root" . "part" "witness") | nindent 2 }}
   {{- /* It has no data: elsewhere it is as good as here, soon. */}}
   tolerations:
     - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
     - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
-    {{- with .Values.tolerations }}
+    {{- with (include "pgvigil.scheduling" (dict "root" . "part" "witness") | fromYaml).tolerations }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
   initContainers:
@@ -68,12 +68,12 @@ spec:
     {{- include "pgvigil.etcd" . | nindent 4 }}
   containers:
     - name: sidecar
-      image: {{ .Values.sidecar.image }}
+      image: {{ include "pgvigil.image" (dict "root" . "image" .Values.sidecar.image) }}
       imagePullPolicy: {{ .Values.imagePullPolicy }}
       command: [pgvigil-guard, --supervise, --grace, "120", --, pgvigil-sidecar, --witness, /etc/pgvigil/pgvigil.yml]
       env:
-        - {name: PGVIGIL_NAME, value: {{ .Release.Name }}-witness}
-        - {name: PGVIGIL_RESTAPI_CONNECT_ADDRESS, value: "{{ .Release.Name }}-witness.{{ include "pgvigil.domain" . }}:8008"}
+        - {name: PGVIGIL_NAME, value: {{ include "pgvigil.fullname" . }}-witness}
+        - {name: PGVIGIL_RESTAPI_CONNECT_ADDRESS, value: "{{ include "pgvigil.fullname" . }}-witness.{{ include "pgvigil.domain" . }}:8008"}
         {{- include "pgvigil.secretEnv" (dict "root" . "name" "PGVIGIL_RESTAPI_PASSWORD" "key" "restapi-password") | nindent 8 }}
       ports:
         - {name: rest, containerPort: 8008}
@@ -95,6 +95,6 @@ spec:
     - name: etcd
       emptyDir: {sizeLimit: 2Gi}
     - name: config
-      configMap: {name: {{ .Release.Name }}-config}
+      configMap: {name: {{ include "pgvigil.fullname" . }}-config}
     {{- include "pgvigil.tlsVolume" . | nindent 4 }}
 {{- end }}

@@ -1,7 +1,8 @@
+{{- if include "pgvigil.enabled" . -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ .Release.Name }}-config
+  name: {{ include "pgvigil.fullname" . }}-config
   labels: {{ include "pgvigil.labels" . | nindent 4 }}
 data:
   data.yml: | {{- include "pgvigil.dataConfig" . | nindent 4 }}
@@ -18,7 +19,7 @@ data:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ .Release.Name }}-settings
+  name: {{ include "pgvigil.fullname" . }}-settings
   labels: {{ include "pgvigil.labels" . | nindent 4 }}
   annotations:
     pgvigil/revision: {{ include "pgvigil.revision" . | quote }}
@@ -26,3 +27,4 @@ metadata:
     pgvigil/bootstrap: {{ include "pgvigil.dataConfig" . | sha256sum | trunc 16 | quote }}
 data:
   config.yml: | {{- include "pgvigil.settings" . | nindent 4 }}
+{{ end -}}

@@ -1,4 +1,5 @@
-{{- $name := printf "%s-controller" .Release.Name }}
+{{- if include "pgvigil.enabled" . }}
+{{- $name := printf "%s-controller" (include "pgvigil.fullname" .) }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -18,7 +19,7 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "pgvigil.labels" . | nindent 8 }}
+        {{- include "pgvigil.basePodLabels" . | nindent 8 }}
         app.kubernetes.io/component: controller
         {{- with .Values.podLabels }}
         {{- toYaml . | nindent 8 }}
@@ -35,21 +36,25 @@ spec:
       terminationGracePeriodSeconds: 10
       securityContext: {{ include "pgvigil.podSecurity" . | nindent 8 }}
       # A drain of the primary's node, or its loss, moves no controller at the same time, where there are nodes enough.
-      {{- include "pgvigil.affinity" (dict "root" . "components" (list "controller")
+      {{- include "pgvigil.affinity" (dict "root" . "part" "controller" "components" (list "controller")
           "avoid" (include "pgvigil.components" (dict "root" . "components" (list "data")))) | nindent 6 }}
-      {{- include "pgvigil.placement" . | nindent 6 }}
+      {{- include "pgvigil.placement" (dict "root" . "part" "controller") | nindent 6 }}
       tolerations:
         - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
         - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
-        {{- with .Values.tolerations }}
+        {{- with (include "pgvigil.scheduling" (dict "root" . "part" "controller") | fromYaml).tolerations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
       containers:
         - name: controller
-          image: {{ .Values.controller.image }}
+          image: {{ include "pgvigil.image" (dict "root" . "image" .Values.controller.image) }}
           imagePullPolicy: {{ .Values.imagePullPolicy }}
           env:
-            - {name: PGVIGIL_RELEASE, value: {{ .Release.Name | quote }}}
+            - {name: PGVIGIL_RELEASE, value: {{ include "pgvigil.fullname" . | quote }}}
+            {{- if .Values.nameOverride }}
+            - name: PGVIGIL_POD_SELECTOR
+              value: app.kubernetes.io/name={{ include "pgvigil.name" . }},app.kubernetes.io/instance={{ include "pgvigil.fullname" . }}
+            {{- end }}
             - name: PGVIGIL_POD_NAMESPACE
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - name: PGVIGIL_NAME
@@ -71,7 +76,7 @@ spec:
             - {name: PGVIGIL_NAMESPACE, value: {{ include "pgvigil.folder" . }}}
             {{- else }}
             - name: PGVIGIL_ETCD3_HOSTS
-              value: {{ range $i, $member := list "0" "1" "witness" }}{{ if $i }},{{ end }}{{ $.Release.Name }}-{{ $member }}.{{ include "pgvigil.domain" $ }}:2379{{ end }}
+              value: {{ range $i, $member := list "0" "1" "witness" }}{{ if $i }},{{ end }}{{ include "pgvigil.fullname" $ }}-{{ $member }}.{{ include "pgvigil.domain" $ }}:2379{{ end }}
             {{- end }}
             {{- if include "pgvigil.external" . }}
             - {name: PGVIGIL_ETCD3_PROTOCOL, value: {{ ternary "https" "http" (ne .Values.etcd.external.secret "") }}}
@@ -111,3 +116,4 @@ spec:
         - name: tmp
           emptyDir: {sizeLimit: 16Mi}
         {{- include "pgvigil.externalVolume" . | nindent 8 }}
+{{ end -}}

@@ -1,10 +1,11 @@
+{{- if include "pgvigil.enabled" . }}
 {{- $scheme := include "pgvigil.scheme" . }}
-{{- $labels := merge (include "pgvigil.labels" . | fromYaml) .Values.monitoring.labels | toYaml }}
+{{- $labels := include "pgvigil.labelsWith" (dict "root" . "more" .Values.monitoring.labels) }}
 {{- if .Values.monitoring.podMonitor }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "pgvigil.fullname" . }}
   labels: {{ $labels | nindent 4 }}
 spec:
   # The job is "pgvigil", which the rules look for.
@@ -16,25 +17,29 @@ spec:
       {{- if eq $scheme "https" }}
       tlsConfig: {insecureSkipVerify: true}
       {{- end }}
+      {{- if .Values.nameOverride }}
+      relabelings:
+        - {targetLabel: job, replacement: pgvigil}
+      {{- end }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  name: {{ .Release.Name }}-controller
+  name: {{ include "pgvigil.fullname" . }}-controller
   labels: {{ $labels | nindent 4 }}
 spec:
   selector: {{ include "pgvigil.components" (dict "root" . "components" (list "controller")) | nindent 4 }}
   podMetricsEndpoints:
     - port: rest
       relabelings:
-        - {targetLabel: scope, replacement: {{ .Release.Name | quote }}}
+        - {targetLabel: scope, replacement: {{ include "pgvigil.fullname" . | quote }}}
 {{- end }}
 {{- if .Values.monitoring.serviceMonitor }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "pgvigil.fullname" . }}
   labels: {{ $labels | nindent 4 }}
 spec:
   jobLabel: app.kubernetes.io/name
@@ -46,13 +51,17 @@ spec:
       {{- if eq $scheme "https" }}
       tlsConfig: {insecureSkipVerify: true}
       {{- end }}
+      {{- if .Values.nameOverride }}
+      relabelings:
+        - {targetLabel: job, replacement: pgvigil}
+      {{- end }}
 {{- end }}
 {{- if .Values.monitoring.prometheusRule }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "pgvigil.fullname" . }}
   labels: {{ $labels | nindent 4 }}
 {{- $runbook := .Values.monitoring.runbookURL | default "docs/runbook.md" }}
 spec: {{ .Files.Get "files/pgvigil.rules.yml" | replace "docs/runbook.md#" (printf "%s#" $runbook) | nindent 2 }}
@@ -63,9 +72,10 @@ spec: {{ .Files.Get "files/pgvigil.rules.yml" | replace "docs/runbook.md#" (prin
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ .Release.Name }}-dashboard
-  labels: {{ merge (include "pgvigil.labels" . | fromYaml) .Values.monitoring.dashboardLabels | toYaml | nindent 4 }}
+  name: {{ include "pgvigil.fullname" . }}-dashboard
+  labels: {{ include "pgvigil.labelsWith" (dict "root" . "more" .Values.monitoring.dashboardLabels) | nindent 4 }}
 data:
   pgvigil.json: |
     {{- .Files.Get "files/dashboard.json" | nindent 4 }}
 {{- end }}
+{{ end -}}

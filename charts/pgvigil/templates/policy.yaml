@@ -1,3 +1,4 @@
+{{- if include "pgvigil.enabled" . }}
 {{- $members := dict "root" . "components" (list "data" "witness") }}
 {{- $controller := dict "root" . "components" (list "controller") }}
 {{- if .Values.podDisruptionBudget.enabled }}
@@ -5,7 +6,7 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "pgvigil.fullname" . }}
   labels: {{ include "pgvigil.labels" . | nindent 4 }}
 spec:
   {{- if include "pgvigil.external" . }}
@@ -16,14 +17,14 @@ spec:
   selector: {{ include "pgvigil.components" $members | nindent 4 }}
       - key: statefulset.kubernetes.io/pod-name
         operator: NotIn
-        values: [{{ range $i := untilStep 2 9 1 }}{{ if gt $i 2 }}, {{ end }}{{ $.Release.Name }}-{{ $i }}{{ end }}]
+        values: [{{ range $i := untilStep 2 9 1 }}{{ if gt $i 2 }}, {{ end }}{{ include "pgvigil.fullname" $ }}-{{ $i }}{{ end }}]
   {{- end }}
 {{- if gt (int .Values.controller.replicas) 1 }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ .Release.Name }}-controller
+  name: {{ include "pgvigil.fullname" . }}-controller
   labels: {{ include "pgvigil.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1
@@ -35,7 +36,7 @@ spec:
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "pgvigil.fullname" . }}
   labels: {{ include "pgvigil.labels" . | nindent 4 }}
 spec:
   podSelector: {{ include "pgvigil.components" $members | nindent 4 }}
@@ -59,7 +60,7 @@ spec:
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ .Release.Name }}-controller
+  name: {{ include "pgvigil.fullname" . }}-controller
   labels: {{ include "pgvigil.labels" . | nindent 4 }}
 spec:
   podSelector: {{ include "pgvigil.components" $controller | nindent 4 }}
@@ -79,7 +80,7 @@ spec:
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ .Release.Name }}-jobs
+  name: {{ include "pgvigil.fullname" . }}-jobs
   labels: {{ include "pgvigil.labels" . | nindent 4 }}
 spec:
   podSelector: {{ include "pgvigil.components" (dict "root" . "components" (list "test" "rollout")) | nindent 4 }}
@@ -87,3 +88,4 @@ spec:
   ingress: []
   egress: {{ include "pgvigil.egress" . | nindent 4 }}
 {{- end }}
+{{ end -}}

@@ -1,9 +1,13 @@
-{{- $name := printf "%s-controller" .Release.Name }}
+{{- if include "pgvigil.enabled" . }}
+{{- $name := printf "%s-controller" (include "pgvigil.fullname" .) }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ $name }}
   labels: {{ include "pgvigil.labels" . | nindent 4 }}
+  {{- with (.Values.serviceAccount).annotations }}
+  annotations: {{ toYaml . | nindent 4 }}
+  {{- end }}
 # Only the controller's pods mount its token, and say so themselves.
 automountServiceAccountToken: false
 ---
@@ -34,18 +38,18 @@ rules:
   # With `label`, too: a controller of before the change goes on, the next one takes the slices away.
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices]
-    resourceNames: [{{ .Release.Name }}-primary-ipv4, {{ .Release.Name }}-primary-ipv6]
+    resourceNames: [{{ include "pgvigil.fullname" . }}-primary-ipv4, {{ include "pgvigil.fullname" . }}-primary-ipv6]
     verbs: [patch, delete]
   - apiGroups: [""]
     resources: [configmaps]
-    resourceNames: [{{ .Release.Name }}-settings]
+    resourceNames: [{{ include "pgvigil.fullname" . }}-settings]
     verbs: [get, list, watch]
   - apiGroups: [""]
     resources: [secrets]
     verbs: [create]
   - apiGroups: [""]
     resources: [secrets]
-    resourceNames: [{{ range $i, $secret := list "credentials" "app" "ca" "server" "client" }}{{ if $i }}, {{ end }}{{ $.Release.Name }}-{{ $secret }}{{ end }}]
+    resourceNames: [{{ range $i, $secret := list "credentials" "app" "ca" "server" "client" }}{{ if $i }}, {{ end }}{{ include "pgvigil.fullname" $ }}-{{ $secret }}{{ end }}]
     verbs: [get, patch]
   - apiGroups: [""]
     resources: [events]
@@ -80,3 +84,4 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ .Rele
 subjects:
   - {kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Namespace | quote }}}
 {{- end }}
+{{ end -}}

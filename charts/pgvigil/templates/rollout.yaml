@@ -1,9 +1,10 @@
+{{- if include "pgvigil.enabled" . }}
 {{- if .Values.rolloutHook.enabled }}
 # After an upgrade or a rollback: waits until the controller has rolled the pods to what the chart says now.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ .Release.Name }}-rollout
+  name: {{ include "pgvigil.fullname" . }}-rollout
   labels:
     {{- include "pgvigil.labels" . | nindent 4 }}
     app.kubernetes.io/component: rollout
@@ -23,20 +24,20 @@ spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext: {{ include "pgvigil.podSecurity" . | nindent 8 }}
-      {{- include "pgvigil.placement" . | nindent 6 }}
+      {{- include "pgvigil.placement" (dict "root" . "part" "job") | nindent 6 }}
       {{- with .Values.tolerations }}
       tolerations: {{ toYaml . | nindent 8 }}
       {{- end }}
       containers:
         - name: rollout
-          image: {{ .Values.sidecar.image }}
+          image: {{ include "pgvigil.image" (dict "root" . "image" .Values.sidecar.image) }}
           imagePullPolicy: {{ .Values.imagePullPolicy }}
           command: [pgvigilctl, rollout, {{ include "pgvigil.revision" . | quote }}, --wait, --timeout, {{ .Values.rolloutHook.timeoutSeconds | quote }}]
           # It reads etcd, by the file of a data pod, and needs none of the passwords that such a pod has.
           env:
-            - {name: PGVIGIL_NAME, value: {{ .Release.Name }}-0}
-            - {name: PGVIGIL_RESTAPI_CONNECT_ADDRESS, value: "{{ .Release.Name }}-0.{{ include "pgvigil.domain" . }}:8008"}
-            - {name: PGVIGIL_POSTGRESQL_CONNECT_ADDRESS, value: "{{ .Release.Name }}-0.{{ include "pgvigil.domain" . }}:5432"}
+            - {name: PGVIGIL_NAME, value: {{ include "pgvigil.fullname" . }}-0}
+            - {name: PGVIGIL_RESTAPI_CONNECT_ADDRESS, value: "{{ include "pgvigil.fullname" . }}-0.{{ include "pgvigil.domain" . }}:8008"}
+            - {name: PGVIGIL_POSTGRESQL_CONNECT_ADDRESS, value: "{{ include "pgvigil.fullname" . }}-0.{{ include "pgvigil.domain" . }}:5432"}
             {{- range $name := list "SUPERUSER" "REPLICATION" "REWIND" "RESTAPI" }}
             - {name: PGVIGIL_{{ $name }}_PASSWORD, value: unused}
             {{- end }}
@@ -49,10 +50,11 @@ spec:
             {{- include "pgvigil.externalMount" . | nindent 12 }}
       volumes:
         - name: config
-          configMap: {name: {{ .Release.Name }}-config}
+          configMap: {name: {{ include "pgvigil.fullname" . }}-config}
         {{- if include "pgvigil.tls" . }}
         - name: tls
-          secret: {secretName: {{ .Release.Name }}-client, defaultMode: 0440}
+          secret: {secretName: {{ include "pgvigil.fullname" . }}-client, defaultMode: 0440}
         {{- end }}
         {{- include "pgvigil.externalVolume" . | nindent 8 }}
 {{- end }}
+{{ end -}}

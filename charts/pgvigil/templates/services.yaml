@@ -1,8 +1,9 @@
+{{- if include "pgvigil.enabled" . -}}
 # The pods by name, whether ready or not: they find each other before they are.
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "pgvigil.fullname" . }}
   labels: {{ include "pgvigil.labels" . | nindent 4 }}
 spec:
   clusterIP: None
@@ -20,13 +21,16 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}-primary
+  name: {{ include "pgvigil.fullname" . }}-primary
   labels: {{ include "pgvigil.labels" . | nindent 4 }}
   {{- with .Values.service.annotations }}
   annotations: {{ toYaml . | nindent 4 }}
   {{- end }}
 spec:
   type: {{ .Values.service.type }}
+  {{- with .Values.service.loadBalancerSourceRanges }}
+  loadBalancerSourceRanges: {{ toJson . }}
+  {{- end }}
   ipFamilyPolicy: PreferDualStack
   # The label is stricter than the probe, and faster.
   publishNotReadyAddresses: true
@@ -47,16 +51,22 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}-replicas
+  name: {{ include "pgvigil.fullname" . }}-replicas
   labels: {{ include "pgvigil.labels" . | nindent 4 }}
   {{- with $replicas.annotations }}
   annotations: {{ toYaml . | nindent 4 }}
   {{- end }}
 spec:
   type: {{ $replicas.type | default .Values.service.type }}
+  {{- if eq ($replicas.type | default .Values.service.type) "LoadBalancer" }}
+  {{- with $replicas.loadBalancerSourceRanges | default .Values.service.loadBalancerSourceRanges }}
+  loadBalancerSourceRanges: {{ toJson . }}
+  {{- end }}
+  {{- end }}
   ipFamilyPolicy: PreferDualStack
   selector:
     {{- include "pgvigil.selector" . | nindent 4 }}
     {{ include "pgvigil.role" (dict "root" . "role" "replica") }}
   ports:
     - {name: postgres, port: {{ .Values.service.port }}, targetPort: 5432}
+{{ end -}}

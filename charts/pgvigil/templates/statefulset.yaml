@@ -1,13 +1,14 @@
+{{- if include "pgvigil.enabled" . }}
 {{- include "pgvigil.refuse" . }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "pgvigil.fullname" . }}
   labels: {{ include "pgvigil.labels" . | nindent 4 }}
   annotations:
     pgvigil/revision: {{ include "pgvigil.revision" . | quote }}
 spec:
-  serviceName: {{ .Release.Name }}
+  serviceName: {{ include "pgvigil.fullname" . }}
   replicas: {{ .Values.replicas }}
   podManagementPolicy: Parallel
   # The controller rolls: standbys first, the primary after a switchover.
@@ -37,3 +38,4 @@ spec:
             storage: {{ $size }}
     {{- end }}
     {{- end }}
+{{ end -}}

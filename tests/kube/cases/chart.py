@@ -26,6 +26,11 @@ VARIANTS = (
     {"service.replicas": None},  # as `--reuse-values` of a release from before it has them
     {"monitoring.podMonitor": True, "monitoring.serviceMonitor": True, "monitoring.prometheusRule": True,
      "monitoring.dashboard": True},
+    {"commonLabels": {"team": "007"}, "ttl": 7, "synchronousMode": "strict", "serviceAccount.annotations": {"a": "b"},
+     "affinity.nodeAffinity.preferredDuringSchedulingIgnoredDuringExecution": [
+         {"weight": 1, "preference": {"matchExpressions": [{"key": "pool", "operator": "Exists"}]}}],
+     "witness.nodeSelector": {"pool": "small"}, "global.imageRegistry": "registry.example",
+     "service.type": "LoadBalancer", "service.loadBalancerSourceRanges": ["10.0.0.0/8"]},
 )
 # What a quota on limits.cpu asks for.
 LIMITED = {f"{part}.resources.limits.cpu": "1" for part in ("postgres", "sidecar", "etcd", "controller", "rolloutHook")}

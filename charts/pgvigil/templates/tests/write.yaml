@@ -1,8 +1,9 @@
+{{- if include "pgvigil.enabled" . -}}
 # Writes through the primary's Service and reads it back through the replicas'.
 apiVersion: v1
 kind: Pod
 metadata:
-  name: {{ .Release.Name }}-test
+  name: {{ include "pgvigil.fullname" . }}-test
   labels:
     {{- include "pgvigil.labels" . | nindent 4 }}
     app.kubernetes.io/component: test
@@ -14,19 +15,19 @@ spec:
   automountServiceAccountToken: false
   enableServiceLinks: false
   securityContext: {{ include "pgvigil.podSecurity" . | nindent 4 }}
-  {{- include "pgvigil.placement" . | nindent 2 }}
+  {{- include "pgvigil.placement" (dict "root" . "part" "job") | nindent 2 }}
   {{- with .Values.tolerations }}
   tolerations: {{ toYaml . | nindent 4 }}
   {{- end }}
   containers:
     - name: psql
-      image: {{ .Values.postgres.image }}
+      image: {{ include "pgvigil.image" (dict "root" . "image" .Values.postgres.image) }}
       imagePullPolicy: {{ .Values.imagePullPolicy }}
       securityContext: {{ include "pgvigil.security" . | nindent 8 }}
       resources: {{ toYaml .Values.rolloutHook.resources | nindent 8 }}
       env:
         - name: PGPASSWORD
-          valueFrom: {secretKeyRef: {name: {{ .Release.Name }}-credentials, key: superuser-password}}
+          valueFrom: {secretKeyRef: {name: {{ include "pgvigil.fullname" . }}-credentials, key: superuser-password}}
         - {name: PGUSER, value: postgres}
         - {name: PGDATABASE, value: postgres}
         - {name: PGCONNECT_TIMEOUT, value: "3"}
@@ -36,13 +37,14 @@ spec:
         - -ec
         - |
           mark="$(hostname)-$(date +%s)"
-          until psql -X -q -h {{ .Release.Name }}-primary -c "CREATE TABLE IF NOT EXISTS pgvigil_helm_test (mark text)" \
+          until psql -X -q -h {{ include "pgvigil.fullname" . }}-primary -c "CREATE TABLE IF NOT EXISTS pgvigil_helm_test (mark text)" \
               -c "INSERT INTO pgvigil_helm_test VALUES ('$mark')"; do sleep 1; done
-          until psql -X -A -t -h {{ .Release.Name }}-replicas -c "SELECT mark FROM pgvigil_helm_test" | grep -qx "$mark"; do sleep 1; done
-          psql -X -q -h {{ .Release.Name }}-primary -c "DROP TABLE pgvigil_helm_test"
+          until psql -X -A -t -h {{ include "pgvigil.fullname" . }}-replicas -c "SELECT mark FROM pgvigil_helm_test" | grep -qx "$mark"; do sleep 1; done
+          psql -X -q -h {{ include "pgvigil.fullname" . }}-primary -c "DROP TABLE pgvigil_helm_test"
           echo "written to the primary and read from a replica: $mark"
       volumeMounts:
         - {name: run, mountPath: /tmp}
   volumes:
     - name: run
       emptyDir: {sizeLimit: 16Mi}
+{{ end -}}

@@ -1,0 +1,320 @@
+"""Checks of the rendered objects for names, labels, placement, images and modes. tests/kube/render runs them."""
+import contextlib
+import json
+import pathlib
+import re
+import shutil
+import tempfile
+
+import yaml
+from kubelab.release import CHART
+from lab.docker import CommandFailed
+
+NAME, INSTANCE, COMPONENT = (f"app.kubernetes.io/{key}" for key in ("name", "instance", "component"))
+REQUIRED, PREFERRED = (f"{when}DuringSchedulingIgnoredDuringExecution" for when in ("required", "preferred"))
+EVERYTHING = {"rolloutHook": {"enabled": True}, "controller": {"watchNodes": True}, "tls": {"mode": "make"},
+              "monitoring": dict.fromkeys(("podMonitor", "serviceMonitor", "prometheusRule", "dashboard"), True)}
+STRICT = {"synchronousMode": "strict"}
+NODES = {"nodeAffinity": {REQUIRED: {"nodeSelectorTerms": [{"matchExpressions": [{"key": "a", "operator": "Exists"}]}]}}}
+CHECKS = []
+
+
+def check(function):
+    CHECKS.append(function)
+    return function
+
+
+def render(release, values, chart=CHART):
+    text = release.helm("template", "shop", str(chart), "-f", "-", stdin=json.dumps(values))
+    return [o for o in yaml.safe_load_all(text) if o]
+
+
+def refused(release, values, word, chart=CHART):
+    try:
+        render(release, values, chart)
+    except CommandFailed as error:
+        assert word in error.said and "executing" not in error.said, f"{values}: expected {word}: {error.said}"
+    else:
+        raise AssertionError(f"{values} was accepted")
+
+
+def one(objects, kind, name):
+    found, = (o for o in objects if (o["kind"], o["metadata"]["name"]) == (kind, name))
+    return found
+
+
+def pods(objects):
+    """The pod templates by component."""
+    found = [o["spec"].get("template", o) for o in objects if o["kind"] in ("Pod", "Job", "Deployment", "StatefulSet")]
+    return {pod["metadata"]["labels"][COMPONENT]: pod for pod in found}
+
+
+def specs(objects, key):
+    return {part: pod["spec"].get(key) for part, pod in pods(objects).items()}
+
+
+def selectors(tree):
+    if isinstance(tree, list):
+        return [found for item in tree for found in selectors(item)]
+    if not isinstance(tree, dict):
+        return []
+    return [found for key, value in tree.items() for found in (
+        [value.get("matchLabels", value)] if key in ("selector", "podSelector", "labelSelector") else selectors(value))]
+
+
+def settings(objects):
+    enforced = yaml.safe_load(one(objects, "ConfigMap", "shop-settings")["data"]["config.yml"])
+    assert enforced == yaml.safe_load(one(objects, "ConfigMap", "shop-config")["data"]["data.yml"])["bootstrap"]["dcs"]
+    return enforced
+
+
+def revision(objects):
+    return one(objects, "StatefulSet", "shop")["metadata"]["annotations"]["pgvigil/revision"]
+
+
+@contextlib.contextmanager
+def chart_copy():
+    with tempfile.TemporaryDirectory() as folder:
+        yield pathlib.Path(shutil.copytree(CHART, f"{folder}/charts/pgvigil"))
+
+
+@contextlib.contextmanager
+def parent_chart(*aliases):
+    with chart_copy() as chart:
+        parent = chart.parents[1]
+        version = yaml.safe_load((chart / "Chart.yaml").read_text())["version"]
+        (parent / "Chart.yaml").write_text(json.dumps({
+            "apiVersion": "v2", "name": "parent", "version": "1.0.0", "dependencies": [
+                {"name": "pgvigil", "version": version, "alias": a, "condition": f"{a}.enabled"} for a in aliases]}))
+        yield parent
+
+
+def mock_lookup(chart, objects):
+    """Makes `lookup` in a copy of the chart find these objects, as Helm installed them for the release."""
+    cluster = {}
+    for o in objects:
+        o["metadata"].setdefault("annotations", {}).setdefault("meta.helm.sh/release-name", "shop")
+        kind = cluster.setdefault(o["kind"], {"": {"items": []}})
+        kind[o["metadata"]["name"]] = o
+        kind[""]["items"].append(o)
+    (chart / "cluster.json").write_text(json.dumps(cluster))
+    for template in (chart / "templates").glob("*.*"):
+        template.write_text(re.sub(r'lookup "[^"]+" ("\w+") \$?\.Release\.Namespace (""|\$\w+|\((?:[^()]|\([^()]*\))*\))',
+                                   r'dig \1 \2 dict ($.Files.Get "cluster.json" | fromJson)', template.read_text()))
+
+
+@check
+def names(release):
+    for values, name, label in (({"fullnameOverride": "orders"}, "orders", "pgvigil"), ({"nameOverride": "pg"}, "shop-pg", "pg"),
+                                ({"nameOverride": "shop"}, "shop", "shop"),
+                                ({"nameOverride": "pg", "fullnameOverride": "orders"}, "orders", "pg")):
+        objects = render(release, {**EVERYTHING, **values})
+        assert all(name in o["metadata"]["name"] for o in objects)
+        assert name != "orders" or "shop" not in json.dumps(objects)
+        labels = selectors(objects) + [pod["metadata"]["labels"] for pod in pods(objects).values()]
+        assert {(s[NAME], s[INSTANCE]) for s in labels if NAME in s} == {(label, name)}
+        env = {e["name"]: e.get("value") for e in pods(objects)["controller"]["spec"]["containers"][0]["env"]}
+        assert env["PGVIGIL_RELEASE"] == name
+        assert env.get("PGVIGIL_POD_SELECTOR", f"{NAME}=pgvigil,{INSTANCE}={name}") == f"{NAME}={label},{INSTANCE}={name}"
+        assert yaml.safe_load(one(objects, "ConfigMap", f"{name}-config")["data"]["data.yml"])["scope"] == name
+        for kind, key in (("PodMonitor", "podMetricsEndpoints"), ("ServiceMonitor", "endpoints")):
+            relabelled = {r["targetLabel"]: r["replacement"] for r in one(objects, kind, name)["spec"][key][0].get("relabelings", [])}
+            assert relabelled.get("job", label) == "pgvigil"
+
+
+@check
+def notes(release):
+    text = release.helm("install", "shop", CHART, "--dry-run=client", "--set", "fullnameOverride=orders").split("NOTES:")[1]
+    assert re.findall(r"\S+ shop\S*", text) == ["test shop"] and "orders-primary" in text, text
+
+
+@check
+def renaming(release):
+    def claim(name):
+        return {"kind": "PersistentVolumeClaim", "metadata": {"name": f"data-{name}-0", "labels": {NAME: "pgvigil"}}}
+    orders = {"fullnameOverride": "orders"}
+    with chart_copy() as chart:
+        mock_lookup(chart, [*render(release, {}), claim("shop")])
+        assert render(release, {"fullnameOverride": "shop"}, chart)
+        refused(release, orders, "orphan", chart)
+        refused(release, {"nameOverride": "pg"}, "orphan", chart)
+        refused(release, {"nameOverride": "pg", "fullnameOverride": "shop"}, "immutable", chart)
+        mock_lookup(chart, render(release, orders))
+        assert render(release, orders, chart)
+        refused(release, {}, "orphan", chart)
+        another = one(render(release, orders), "StatefulSet", "orders")
+        another["metadata"]["annotations"]["meta.helm.sh/release-name"] = "another"
+        mock_lookup(chart, [another])
+        assert render(release, {}, chart)
+        mock_lookup(chart, [claim("shop")])
+        refused(release, orders, "data-shop-0", chart)
+        mock_lookup(chart, [claim("shop"), claim("orders")])
+        assert render(release, orders, chart)
+
+
+@check
+def subchart(release):
+    assert render(release, {**EVERYTHING, "enabled": False}) == []
+    with parent_chart("db", "db-2") as parent:
+        first = render(release, {"db-2": {"enabled": False}}, parent)
+        assert [o["metadata"]["name"] for o in first] == [o["metadata"]["name"] for o in render(release, {})]
+        refused(release, {}, "fullnameOverride", parent)
+        mock_lookup(parent / "charts/pgvigil", first)
+        both = render(release, {"db-2": {"fullnameOverride": "second"}, "global": {"imageRegistry": "r.example"}}, parent)
+        assert len({(o["kind"], o["metadata"]["name"]) for o in both}) == 2 * len(first)
+        for name in ("shop", "second"):
+            spec = one(both, "StatefulSet", name)["spec"]
+            assert spec["selector"]["matchLabels"][INSTANCE] == name
+            assert spec["template"]["spec"]["containers"][0]["image"].startswith("r.example/")
+        refused(release, {"db": {"nameOverride": "pg"}, "db-2": {"enabled": False}}, "orphan", parent)
+
+
+@check
+def common_labels(release):
+    common = {"team": "007", "yes": "no", "example.org/empty": "", "tier": "common"}
+    before = render(release, EVERYTHING)
+    objects = render(release, {**EVERYTHING, "commonLabels": {**common, "gone": None}})
+    for old, new in zip(before + list(pods(before).values()), objects + list(pods(objects).values()), strict=True):
+        assert new["metadata"]["labels"] == {**old["metadata"]["labels"], **common}, new["metadata"]
+    assert selectors(objects) == selectors(before)
+    assert len({json.dumps(one(o, "StatefulSet", "shop")["spec"]["volumeClaimTemplates"]) for o in (before, objects)}) == 1
+    objects = render(release, {"commonLabels": common, "podLabels": {"tier": "pod"},
+                               "monitoring": {"podMonitor": True, "labels": {"tier": "monitor"}}})
+    assert {pods(objects)[part]["metadata"]["labels"]["tier"] for part in ("data", "witness", "controller")} == {"pod"}
+    assert one(objects, "PodMonitor", "shop")["metadata"]["labels"]["tier"] == "monitor"
+
+
+@check
+def placement(release):
+    shared = {"nodeSelector": {"pool": "db"}, "priorityClassName": "high", "tolerations": [{"key": "db"}], "affinity": NODES}
+    objects = render(release, {**EVERYTHING, **shared})
+    for part, pod in pods(objects).items():
+        spec = pod["spec"]
+        assert (spec["nodeSelector"], spec["priorityClassName"], spec["tolerations"][-1], spec["affinity"]["nodeAffinity"]) \
+            == ({"pool": "db"}, "high", {"key": "db"}, NODES["nodeAffinity"]), part
+    own = {"nodeSelector": {"zone": "1"}, "priorityClassName": "123", "tolerations": [{"key": "own"}],
+           "affinity": {"nodeAffinity": {PREFERRED: [{"weight": 1, "preference": {}}]}}}
+    empty = {"nodeSelector": {}, "priorityClassName": "", "tolerations": [], "affinity": {}}
+    plain = pods(render(release, {}))
+    for part, cleared in (("witness", "controller"), ("controller", "witness")):
+        found = pods(render(release, {**shared, part: own, cleared: empty}))
+        assert found[cleared] == plain[cleared]
+        default = plain[part]["spec"]
+        assert found[part]["spec"] == {**default, **own, "tolerations": default["tolerations"] + own["tolerations"],
+                                       "affinity": {**default["affinity"], **own["affinity"]}}
+        assert found["data"]["spec"]["nodeSelector"] == {"pool": "db"}
+
+
+@check
+def affinity(release):
+    term = {"topologyKey": "zone", "labelSelector": {"matchLabels": {"app": "true"}}}
+    rules = {"podAntiAffinity": {REQUIRED: [term]}, "podAffinity": {REQUIRED: [term]}}
+    before = render(release, {"spreadOver": "zone"})
+    objects = render(release, {"spreadOver": "zone", "affinity": rules})
+    assert specs(objects, "topologySpreadConstraints") == specs(before, "topologySpreadConstraints")
+    assert specs(objects, "affinity")["test"] is None
+    for part in ("data", "witness", "controller"):
+        for kind in rules:
+            own = specs(before, "affinity")[part].get(kind, {})
+            assert specs(objects, "affinity")[part][kind] == {**own, REQUIRED: [*own.get(REQUIRED, []), term]}
+    assert specs(render(release, {"antiAffinity": "none", "affinity": rules}), "affinity")["data"] == rules
+
+
+@check
+def user_text(release):
+    text = 'a: "b" # {{ .Release.Name }}\n---\nc'
+    container = {"name": "seed", "image": "busybox:1", "args": [text, "007"]}
+    objects = render(release, {"extraInitContainers": [container], "serviceAccount": {"annotations": {"note": text}}})
+    found = specs(objects, "initContainers")
+    assert [c["name"] for c in found["data"]] == ["prepare", "seed", "etcd", "sidecar"] and found["data"][1] == container
+    assert container not in found["witness"]
+    assert one(objects, "ServiceAccount", "shop-controller")["metadata"]["annotations"] == {"note": text}
+
+
+@check
+def source_ranges(release):
+    key, ranges = "loadBalancerSourceRanges", ["10.0.0.0/8", "::/0", "2001:db8::/32"]
+    for replicas, expected in (({}, ranges), ({key: ["192.0.2.0/24"]}, ["192.0.2.0/24"]), ({"type": "ClusterIP"}, None)):
+        objects = render(release, {"service": {"type": "LoadBalancer", key: ranges, "replicas": replicas}})
+        assert [one(objects, "Service", name)["spec"].get(key) for name in ("shop-primary", "shop-replicas", "shop")] \
+            == [ranges, expected, None]
+
+
+@check
+def registry(release):
+    images = {"busybox:1": "busybox:1", "quay.io/a/b:1": "a/b:1", "localhost/b:1": "b:1", "host:5000/b@sha256:0": "b@sha256:0",
+              "a/b.c:1": "a/b.c:1", "r.example:5000/m/b:1": "b:1"}
+    extra = [{"name": f"c{n}", "image": image} for n, image in enumerate(images)]
+    objects = render(release, {
+        **EVERYTHING, "extraContainers": extra, "extraInitContainers": [{"name": "i", "image": "i:1"}],
+        "imagePullSecrets": [{"name": "a"}],
+        "global": {"imageRegistry": "r.example:5000/m/", "imagePullSecrets": ["a", "123", {"name": "c"}]}})
+    assert [c["image"] for c in specs(objects, "containers")["data"][1:]] == [f"r.example:5000/m/{i}" for i in images.values()]
+    assert len(pods(objects)) == 5
+    for pod in pods(objects).values():
+        assert all(c["image"].startswith("r.example:5000/m/")
+                   for c in pod["spec"]["containers"] + pod["spec"].get("initContainers", []))
+        assert pod["spec"]["imagePullSecrets"] == [{"name": name} for name in ("a", "123", "c")]
+    assert render(release, {"global": {"imageRegistry": "", "imagePullSecrets": ["a"]}}) == render(release, {})
+
+
+@check
+def online_settings(release):
+    before = render(release, {})
+    assert "synchronous_mode_strict" not in settings(before)
+    strict = {"synchronous_mode_strict": True}
+    for values, changed in (({"ttl": 3}, {"ttl": 3}), ({"ttl": 3600}, {"ttl": 3600}), (STRICT, strict),
+                            ({**STRICT, "settings": {"synchronous_mode": "on", **strict}}, strict)):
+        objects = render(release, values)
+        assert settings(objects) == {**settings(before), **changed}
+        assert pods(objects) == pods(before) and revision(objects) != revision(before)
+    assert render(release, {"ttl": 10}) == before
+    assert render(release, {"ttl": 5, "postgres": {"resources": {"limits": {"cpu": "1"}}}})
+
+
+@check
+def revisions(release):
+    changes = ({}, {"commonLabels": {"a": "b"}}, {"affinity": NODES}, {"witness": {"nodeSelector": {"a": "b"}}},
+               {"extraInitContainers": [{"name": "i", "image": "i:1"}]}, {"global": {"imageRegistry": "r.example"}},
+               {"global": {"imageRegistry": "r.example", "imagePullSecrets": ["a"]}})
+    assert len({revision(render(release, values)) for values in changes}) == len(changes)
+
+
+@check
+def reused_values(release):
+    """helm upgrade --reuse-values replaces the chart's defaults with those of the installed version."""
+    with chart_copy() as chart:
+        values = yaml.safe_load((chart / "values.yaml").read_text())
+        for key in ("enabled", "nameOverride", "fullnameOverride", "commonLabels", "witness", "serviceAccount", "affinity",
+                    "extraInitContainers"):
+            del values[key]
+        del values["service"]["loadBalancerSourceRanges"], values["service"]["replicas"]
+        (chart / "values.yaml").write_text(json.dumps(values))
+        assert render(release, EVERYTHING, chart) == render(release, EVERYTHING)
+
+
+@check
+def bad_values(release):
+    for key, wrong in {
+        "enabled": ["false"], "ttl": [2, 3601, 3.5], "fullnameOverride": ["Db", "a.b", "no", "a" * 41, "a\nb: c"],
+        "nameOverride": ["a_b", "on", "a" * 36], "serviceAccount": [{"annotations": {"a": 1}}],
+        "commonLabels": [{"a": 1}, {"a": "b c"}, {"a b": "c"},
+                         *({key: "x"} for key in (NAME, INSTANCE, COMPONENT, "role", "pgvigil/member", "helm.sh/chart"))],
+        "affinity": [{"nodeAfinity": {}}, {"podAffinity": {REQUIRED: {}}}], "witness": [{"nodeSelector": {"a": 1}}],
+        "extraInitContainers": [[{"name": "a"}], [{"name": "etcd", "image": "i:1"}], [{"name": "a", "image": "i:1"}] * 2],
+        "global": [{"imageRegistry": "https://r.example"}, {"imageRegistry": "r.example", "imagePullSecrets": "a"}],
+        "service": [{"loadBalancerSourceRanges": ["10.0.0.0/8"]}, {"replicas": {"loadBalancerSourceRanges": ["10.0.0.0/8"]}},
+                    *({"type": "LoadBalancer", "loadBalancerSourceRanges": [r]} for r in ("10.0.0.1", "10.0.0.256/32"))],
+    }.items():
+        for value in wrong:
+            refused(release, {key: value}, key)
+    refused(release, {"commonLabels": {"spilo-role": "master"}, "controller": {"labels": "spilo"}}, "spilo-role")
+    refused(release, {"ttl": 4, "sidecar": {"resources": {"limits": {"cpu": "1"}}}}, "CPU limit")
+    refused(release, {"ttl": 7, "settings": {"ttl": 20}}, "settings.ttl")
+    for values, word in (({"settings": {"synchronous_mode": "off"}}, "settings.synchronous_mode"),
+                         ({"settings": {"synchronous_mode_strict": False}}, "settings.synchronous_mode_strict"),
+                         ({"settings": {"postgresql": {"use_slots": False}}}, "use_slots"),
+                         ({"settings": {"postgresql": {"parameters": {"synchronous_commit": False}}}}, "synchronous_commit"),
+                         ({"postgresql": {"parameters": {"Synchronous_Commit": "local"}}}, "synchronous_commit"),
+                         ({"tags": {"sync_priority": 0}}, "sync_priority"), ({"tags": {"nosync": "on"}}, "nosync")):
+        refused(release, {**STRICT, **values}, word)
