@@ -14,7 +14,7 @@ commonLabels: {}
 # global:
 #   # Replaces the registry of every image, including those of extra containers.
 #   imageRegistry: registry.example.org/mirror
-#   # Added to imagePullSecrets if imageRegistry is set.
+#   # Added to imagePullSecrets.
 #   imagePullSecrets: [mirror-login]
 
 # What a commit waits for.

@@ -255,7 +255,8 @@ def registry(release):
         assert all(c["image"].startswith("r.example:5000/m/")
                    for c in pod["spec"]["containers"] + pod["spec"].get("initContainers", []))
         assert pod["spec"]["imagePullSecrets"] == [{"name": name} for name in ("a", "123", "c")]
-    assert render(release, {"global": {"imageRegistry": "", "imagePullSecrets": ["a"]}}) == render(release, {})
+    assert render(release, {"global": {"imageRegistry": "", "imagePullSecrets": ["a"]}}) == render(
+        release, {"imagePullSecrets": [{"name": "a"}]})
 
 
 @check

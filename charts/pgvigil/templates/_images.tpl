@@ -16,11 +16,10 @@
 {{- toYaml $containers }}
 {{- end }}
 
-{{/* global.imagePullSecrets counts only with global.imageRegistry: releases that inherit it alone from a parent chart
-     must keep their pod templates. */}}
+{{/* A parent chart may use global.imagePullSecrets for something other than a list, which must not block an upgrade. */}}
 {{- define "pgvigil.pullSecrets" -}}
 {{- $secrets := .Values.imagePullSecrets | default list }}
-{{- if (.Values.global).imageRegistry }}
+{{- if kindIs "slice" (.Values.global).imagePullSecrets }}
 {{- range .Values.global.imagePullSecrets }}
 {{- $secrets = append $secrets (ternary (dict "name" .) . (kindIs "string" .)) | uniq }}
 {{- end }}
