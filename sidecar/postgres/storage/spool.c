@@ -213,8 +213,9 @@ enum err_code spool_save(const struct place *place, const char *wal, const char 
                          const char *redo, struct err *err)
 {
     char next[WAL_NAME_MAX];
+    /* The name may come from a scan during pg_rewind, which copies the source's .ready files. */
     if (name != NULL)
-        return save(place, wal, name, redo, err);
+        return wal_is_ready(wal, name) ? save(place, wal, name, redo, err) : ERR_OK;
     enum err_code code = ERR_OK;
     auto_dir DIR *status = open_status(wal);
     while (code == ERR_OK && next_file(status, ".ready", next))

@@ -1,0 +1,68 @@
+/* Which files of pg_wal are saved for later archiving. */
+#include "sidecar/postgres/storage/spool.h"
+
+#include <stdlib.h>
+
+#include "base/text.h"
+#include "sidecar/postgres/datadir/files.h"
+#include "tests/unit/support/suite.h"
+
+static const char history[] = "00000002.history";
+static struct place place;
+static char wal[LIMIT_PATH];
+
+static void setup(void)
+{
+    char path[LIMIT_PATH];
+    (void)text_copy(place.parent, sizeof(place.parent), "/tmp/pgvigil-spool-XXXXXX");
+    ck_assert_ptr_nonnull(mkdtemp(place.parent));
+    ck_assert_int_eq(dir_make(path_join(place.data, place.parent, "data"), 0700, NULL), ERR_OK);
+    ck_assert_int_eq(dir_make(path_join(wal, place.data, "pg_wal"), 0700, NULL), ERR_OK);
+    ck_assert_int_eq(dir_make(path_join(path, wal, "archive_status"), 0700, NULL), ERR_OK);
+    ck_assert_int_eq(file_replace(path_join(path, wal, history), "1", 1, 0600, NULL), ERR_OK);
+    ck_assert_int_eq(wal_mark_ready(wal, history, NULL), ERR_OK);
+}
+
+static void teardown(void)
+{
+    (void)file_remove_tree(place.parent, NULL);
+}
+
+static struct spool_scan scan(void)
+{
+    struct spool_scan result;
+    spool_scan(&place, &(struct spool_question){ .tli = 0 }, &result);
+    return result;
+}
+
+START_TEST(ready_file_is_saved)
+{
+    struct spool_scan before = scan();
+    ck_assert_int_eq(spool_save(&place, wal, before.oldest_ready, "", NULL), ERR_OK);
+    struct spool_scan after = scan();
+    ck_assert_uint_eq(after.ready, 0);
+    ck_assert_str_eq(after.next_spooled, history);
+}
+END_TEST
+
+/* As at the end of pg_rewind, which has copied a file that the source will archive. */
+START_TEST(file_marked_done_since_the_scan_is_not_saved)
+{
+    struct spool_scan before = scan();
+    ck_assert_str_eq(before.oldest_ready, history);
+    ck_assert_int_eq(wal_mark_done(wal, NULL, NULL), ERR_OK);
+    ck_assert_int_eq(spool_save(&place, wal, before.oldest_ready, "", NULL), ERR_OK);
+    ck_assert_uint_eq(scan().spooled, 0);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("postgres/spool");
+    TCase *tests = tcase_create("spool");
+    tcase_add_checked_fixture(tests, setup, teardown);
+    tcase_add_test(tests, ready_file_is_saved);
+    tcase_add_test(tests, file_marked_done_since_the_scan_is_not_saved);
+    suite_add_tcase(suite, tests);
+    return suite_run(suite);
+}
