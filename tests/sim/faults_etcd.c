@@ -308,6 +308,9 @@ static bool accepts_at(struct sim *sim, int i)
     bool allowed = true;
     if (!sim->node[i].alive || !view->store.loaded || !view->store.reachable)
         return false;
+    /* A frozen node takes no request, and one that has not noticed the restore would ask again. */
+    if (!sim_lives(sim, i, PROC_SIDECAR) || sim->node[i].cache_of != sim->store.cluster_id)
+        return false;
     for (int j = 0; j < sim->n; j++) {
         struct accept_answer answer = answer_of(sim, i, j);
         char why[ACCEPT_WHY];
@@ -330,6 +333,7 @@ static void on_accepted(struct sim *sim, const struct event *event)
         if ((event->arg[0] >> i & 1) || !accepts_at(sim, i))
             continue;
         next.arg[0] |= 1 << i;
+        say_line(sim, i, "accept: accepted");
         sim->tainted = true;
         node_send(sim, i, &(struct machine_event){ .kind = MACHINE_ACCEPT });
     }

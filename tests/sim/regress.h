@@ -46,6 +46,7 @@ static const struct {
     { 11260, NULL, "a walsender that read the names after the last answer, and asked for none" },
     { 16590, NULL, "a word of a member that had not looked at its disk" },
     { 99668, NULL, "a guard killed in a stop left the etcd of its node down for good" },
+    { 33276, NULL, "the operator counted an accept on a frozen node as done" },
     { 99, "two-processes", "a removed standby released a commit that a remaining one lacked (S2)" },
 };
 
