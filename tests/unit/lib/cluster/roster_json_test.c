@@ -77,6 +77,43 @@ START_TEST(addresses_and_limit)
 }
 END_TEST
 
+START_TEST(an_unregistered_alias_keeps_the_registered_name)
+{
+    auto_json json_t *roster = json_array();
+    auto_json json_t *alias = json_pack("{s:s,s:s,s:b,s:s}", "name", "etcd-a", "api_url",
+                                        "http://h:8008", "registered", false, "etcd_url", "e");
+    json_t *a = add(roster, "a", "http://h:8008/patroni", true);
+    roster_merge(roster, alias);
+    ck_assert_uint_eq(json_array_size(roster), 1);
+    ck_assert_ptr_eq(roster_find(roster, "a"), a);
+    ck_assert_ptr_nonnull(json_object_get(a, "etcd_url"));
+}
+END_TEST
+
+START_TEST(an_entry_without_a_name_is_ignored)
+{
+    auto_json json_t *roster = json_array();
+    add(roster, "", "http://h:8008", true);
+    ck_assert_uint_eq(json_array_size(roster), 0);
+}
+END_TEST
+
+START_TEST(the_reply_identifies_a_witness)
+{
+    auto_json json_t *roster = json_array();
+    json_t *a = add(roster, "a", "http://a", true);
+    json_t *w = add(roster, "w", "http://w", true);
+    roster_take_reply(a, NULL, 200,
+                      "{\"patroni\":{\"name\":\"a\"},\"pgvigil\":{\"witness\":false}}");
+    roster_take_reply(w, NULL, 200,
+                      "{\"patroni\":{\"name\":\"w\"},\"pgvigil\":{\"witness\":true}}");
+    roster_fold_aliases(roster);
+    ck_assert_uint_eq(json_array_size(roster), 2);
+    ck_assert_ptr_null(json_object_get(a, "witness"));
+    ck_assert(json_is_true(json_object_get(w, "witness")));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("roster_json");
@@ -86,6 +123,9 @@ int main(void)
     tcase_add_loop_test(tcase, only_the_members_own_reply_counts, 0,
                         (int)(sizeof(replies) / sizeof(replies[0])));
     tcase_add_test(tcase, addresses_and_limit);
+    tcase_add_test(tcase, an_unregistered_alias_keeps_the_registered_name);
+    tcase_add_test(tcase, an_entry_without_a_name_is_ignored);
+    tcase_add_test(tcase, the_reply_identifies_a_witness);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

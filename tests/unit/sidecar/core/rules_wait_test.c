@@ -407,6 +407,22 @@ START_TEST(each_alone)
 }
 END_TEST
 
+/* L8: the name alone does not prove that the primary which ran without a deadline is down. */
+START_TEST(only_valid_data_end_a_lift)
+{
+    struct view view;
+    struct decision decision = { .action = ACT_WAIT };
+    view_of_stopped(&view);
+    view.store.leader_exists = false;
+    view.store.holder = (struct lease_holder){ .exists = true, .lifted = true, .name = "a" };
+    view.pg.was_primary = true;
+    ck_assert(rule_lift_over(&view, &decision));
+    ck_assert_int_eq(decision.action, ACT_UNLIFT);
+    view.pg.dir = DATA_DIR_UNKNOWN;
+    ck_assert(!rule_lift_over(&view, &decision));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/rules_wait");
@@ -435,6 +451,7 @@ int main(void)
     tcase_add_test(tests, idle_with_one_copy);
     tcase_add_test(tests, idle_in_strict_mode);
     tcase_add_test(tests, each_alone);
+    tcase_add_test(tests, only_valid_data_end_a_lift);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

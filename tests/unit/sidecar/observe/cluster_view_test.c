@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "tests/unit/support/suite.h"
 #include "json/json.h"
 
@@ -144,6 +145,65 @@ START_TEST(too_many_members_are_cut)
 }
 END_TEST
 
+/* L6: an unreadable list names a member that can never answer. */
+START_TEST(an_unreadable_failsafe_key_is_not_empty)
+{
+    put("failsafe", "{\"a\":");
+    for (int cycle = 0; cycle < 2; cycle++) {
+        ck_assert_uint_eq(read()->failsafe.n, 1);
+        ck_assert(!names_has(&words.view.failsafe, "a"));
+    }
+}
+END_TEST
+
+START_TEST(the_failsafe_list_is_bounded)
+{
+    struct text list = text_new(LIMIT_FILE);
+    text_addf(&list, "{\"%0*d\":\"\"", (int)LIMIT_NAME, 0);
+    for (int member = 0; member < 2 * LIMIT_MEMBERS; member++)
+        text_addf(&list, ",\"m%d\":\"\"", member);
+    text_add(&list, "}");
+    put("failsafe", text_str(&list));
+    text_done(&list);
+    ck_assert(names_full(&read()->failsafe));
+    ck_assert_str_eq(words.view.failsafe.name[0], "m0");
+}
+END_TEST
+
+START_TEST(keys_with_impossible_names_are_not_members)
+{
+    char name[LIMIT_NAME + 16];
+    (void)snprintf(name, sizeof(name), "members/%0*d", (int)LIMIT_NAME, 0);
+    put(name, "{\"state\":\"running\"}");
+    put("members/", "{\"state\":\"running\"}");
+    ck_assert_uint_eq(read()->n_peers, 0);
+}
+END_TEST
+
+START_TEST(unreadable_status_and_own_key_claim_nothing)
+{
+    put("status", "{\"optime\":");
+    put("members/a", "{\"pause\":true");
+    ck_assert_uint_eq(read()->optime, LSN_NONE);
+    ck_assert(!words.view.self_paused);
+}
+END_TEST
+
+START_TEST(an_unusable_history_gives_no_timeline)
+{
+    static const char *const histories[] = {
+        "[[1,", "[]",
+        "[[1,100,\"x\",\"2026-01-31T00:00:00+00:00\",\"b\"]]", /* ends at timeline 2 */
+    };
+    put("members/b", "{\"state\":\"running\",\"role\":\"primary\",\"timeline\":3}");
+    for (size_t i = 0; i < sizeof(histories) / sizeof(histories[0]); i++) {
+        put("history", histories[i]);
+        ck_assert_uint_eq(read()->n_peers, 1);
+        ck_assert_uint_eq(words.view.peers[0].timeline.tli, 0);
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cluster_view");
@@ -155,6 +215,11 @@ int main(void)
     tcase_add_test(tcase, an_emptied_wish_is_none);
     tcase_add_test(tcase, history_gives_content_to_its_leader_only);
     tcase_add_test(tcase, too_many_members_are_cut);
+    tcase_add_test(tcase, an_unreadable_failsafe_key_is_not_empty);
+    tcase_add_test(tcase, the_failsafe_list_is_bounded);
+    tcase_add_test(tcase, keys_with_impossible_names_are_not_members);
+    tcase_add_test(tcase, unreadable_status_and_own_key_claim_nothing);
+    tcase_add_test(tcase, an_unusable_history_gives_no_timeline);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

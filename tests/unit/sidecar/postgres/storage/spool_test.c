@@ -56,6 +56,44 @@ START_TEST(file_marked_done_since_the_scan_is_not_saved)
 }
 END_TEST
 
+START_TEST(a_file_that_cannot_be_saved_stays_ready)
+{
+    char path[LIMIT_PATH];
+    path_join(path, place.parent, "data.unarchived");
+    ck_assert_int_eq(file_replace(path, "", 0, 0600, NULL), ERR_OK);
+    ck_assert_int_ne(spool_save(&place, wal, NULL, "", NULL), ERR_OK);
+    ck_assert(wal_is_ready(wal, history));
+}
+END_TEST
+
+START_TEST(received_segments_are_marked_done_unless_ready)
+{
+    static const char *const names[] = { "000000010000000000000001", "000000010000000000000002",
+                                         "000000010000000000000003" };
+    char path[LIMIT_PATH], newest[WAL_NAME_MAX];
+    for (size_t i = 0; i < 3; i++)
+        ck_assert_int_eq(file_replace_soon(path_join(path, wal, names[i]), "x", 1, 0600, NULL),
+                         ERR_OK);
+    ck_assert_int_eq(wal_mark_ready(wal, names[0], NULL), ERR_OK);
+    wal_mark_received(wal, 16 << 20, 3);
+    spool_newest_complete(&place, newest);
+    ck_assert_str_eq(newest, names[1]);
+    ck_assert(wal_is_ready(wal, names[0]));
+    ck_assert_int_eq(spool_save(&place, wal, NULL, "", NULL), ERR_OK);
+    ck_assert_uint_eq(scan().spooled, 2);
+    ck_assert_int_eq(spool_remove(&place, names[0], NULL), ERR_OK);
+    ck_assert_uint_eq(scan().spooled, 1);
+}
+END_TEST
+
+START_TEST(the_spool_name_needs_no_shell_quoting)
+{
+    static const struct place odd = { .data = "/srv/my data;$1" };
+    char name[LIMIT_PATH];
+    ck_assert_str_eq(spool_name(&odd, name), "my+20data+3b+241.unarchived");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("postgres/spool");
@@ -63,6 +101,9 @@ int main(void)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_test(tests, ready_file_is_saved);
     tcase_add_test(tests, file_marked_done_since_the_scan_is_not_saved);
+    tcase_add_test(tests, a_file_that_cannot_be_saved_stays_ready);
+    tcase_add_test(tests, received_segments_are_marked_done_unless_ready);
+    tcase_add_test(tests, the_spool_name_needs_no_shell_quoting);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
