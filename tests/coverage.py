@@ -17,7 +17,7 @@ FLOORS = {"sidecar/core": 100, "lib/cluster": 100,
           "controller": 69, "controller/core": 93, "controller/kube": 73, "controller/pki": 70, "controller/status": 76,
           "controller/store": 62, "ctl": 17, "lib/base": 59, "lib/etcd": 81, "lib/http": 89, "lib/json": 91, "lib/loop": 78,
           "lib/settings": 89, "sidecar": 22, "sidecar/act": 74, "sidecar/api": 72, "sidecar/etcd_member": 79,
-          "guard": 34, "sidecar/observe": 81, "sidecar/postgres": 29}
+          "guard": 34, "sidecar/observe": 81, "sidecar/postgres": 45, "sidecar/postgres/storage": 28, "ctl/doctor": 54}
 # Folders that share one floor.
 COUNTED_WITH = {"sidecar/guard_client": "guard", "sidecar/core/membership": "sidecar/etcd_member",
                 **{f"sidecar/{part}": "sidecar" for part in ("config", "replay", "report", "state")},
@@ -40,6 +40,10 @@ def branches():
     """(source, line, function, index, taken) of each branch of each program source."""
     notes = [n for n in sorted(objects.rglob("*.gcno")) if n.relative_to(objects).parts[0] != "tests"]
     for note in notes:
+        # Tests that drop root create these in advance (tests/unit/support/pg_node.c); gcov rejects an empty one.
+        counts = note.with_suffix(".gcda")
+        if counts.exists() and counts.stat().st_size == 0:
+            counts.unlink()
         said = subprocess.run(["gcov", "-b", "-j", "-t", str(note)], capture_output=True, text=True, check=True).stdout
         own = str(note.relative_to(objects).with_suffix(".c"))
         for file in json.loads(said)["files"]:

@@ -2,6 +2,8 @@
 
 #include <check.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
 #include <grp.h>
 #include <libpq-fe.h>
 #include <pwd.h>
@@ -32,6 +34,42 @@ static const char *bin_dir(void)
     return NULL;
 }
 
+static uid_t counts_owner;
+
+static int hand_over_counts_of(const char *path, const struct stat *st, int type, struct FTW *at)
+{
+    char counts[LIMIT_PATH];
+    const char *suffix = strrchr(path + at->base, '.');
+    (void)st;
+    if (type != FTW_F || suffix == NULL || strcmp(suffix, ".gcno") != 0)
+        return 0;
+    snprintf(counts, sizeof(counts), "%.*s.gcda", (int)(suffix - path), path);
+    int fd = open(counts, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0644);
+    if (fd < 0 || fchown(fd, counts_owner, (gid_t)-1) != 0)
+        perror(counts);
+    if (fd >= 0)
+        close(fd);
+    return 0;
+}
+
+/* A coverage build writes its .gcda files at exit, when the test is no longer root and cannot
+ * create them in BUILD/obj. Other builds have no .gcno files, so nothing happens there. */
+static void hand_over_counts(uid_t owner)
+{
+    char build[LIMIT_PATH] = "", objects[LIMIT_PATH + 8];
+    if (readlink("/proc/self/exe", build, sizeof(build) - 1) < 0)
+        return;
+    for (char *slash; (slash = strrchr(build, '/')) != NULL;) {
+        *slash = '\0';
+        if (strcmp(slash + 1, "unit") != 0)
+            continue;
+        snprintf(objects, sizeof(objects), "%s/obj", build);
+        counts_owner = owner;
+        (void)nftw(objects, hand_over_counts_of, 16, FTW_PHYS);
+        return;
+    }
+}
+
 bool pg_node_become_postgres(void)
 {
     if (bin_dir() == NULL)
@@ -39,8 +77,10 @@ bool pg_node_become_postgres(void)
     if (geteuid() != 0)
         return true;
     const struct passwd *user = getpwnam("postgres");
-    return user != NULL && setgroups(0, NULL) == 0 && setgid(user->pw_gid) == 0 &&
-           setuid(user->pw_uid) == 0;
+    if (user == NULL)
+        return false;
+    hand_over_counts(user->pw_uid);
+    return setgroups(0, NULL) == 0 && setgid(user->pw_gid) == 0 && setuid(user->pw_uid) == 0;
 }
 
 static void start_guard(struct pg_node *node)
