@@ -199,10 +199,10 @@ def node_killed(context, ttl, raft_leader_there):
         bound = ttl + 2 + 2 * election
     else:
         cluster.move_raft_leader(cluster.witness)
+    elected = cluster.elections()
     began = now()
     old.cut()   # a dead node sends no FIN
     old.kill()
-    elected = cluster.elections()
     cluster.wait_leader(bound + 20, other_than=old)
     writer.wait_writes(30)
     assert not raft_leader_there or cluster.elections() > elected, "the raft leader was moved before the node was lost"
