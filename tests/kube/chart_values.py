@@ -1,4 +1,5 @@
 """Checks of the rendered objects for names, labels, placement, images and modes. tests/kube/render runs them."""
+
 import contextlib
 import json
 import pathlib
@@ -7,15 +8,22 @@ import shutil
 import tempfile
 
 import yaml
+
 from kubelab.release import CHART
 from lab.docker import CommandFailed
 
 NAME, INSTANCE, COMPONENT = (f"app.kubernetes.io/{key}" for key in ("name", "instance", "component"))
 REQUIRED, PREFERRED = (f"{when}DuringSchedulingIgnoredDuringExecution" for when in ("required", "preferred"))
-EVERYTHING = {"rolloutHook": {"enabled": True}, "controller": {"watchNodes": True}, "tls": {"mode": "make"},
-              "monitoring": dict.fromkeys(("podMonitor", "serviceMonitor", "prometheusRule", "dashboard"), True)}
+EVERYTHING = {
+    "rolloutHook": {"enabled": True},
+    "controller": {"watchNodes": True},
+    "tls": {"mode": "make"},
+    "monitoring": dict.fromkeys(("podMonitor", "serviceMonitor", "prometheusRule", "dashboard"), True),
+}
 STRICT = {"synchronousMode": "strict"}
-NODES = {"nodeAffinity": {REQUIRED: {"nodeSelectorTerms": [{"matchExpressions": [{"key": "a", "operator": "Exists"}]}]}}}
+NODES = {
+    "nodeAffinity": {REQUIRED: {"nodeSelectorTerms": [{"matchExpressions": [{"key": "a", "operator": "Exists"}]}]}}
+}
 CHECKS = []
 
 
@@ -39,7 +47,7 @@ def refused(release, values, word, chart=CHART):
 
 
 def one(objects, kind, name):
-    found, = (o for o in objects if (o["kind"], o["metadata"]["name"]) == (kind, name))
+    (found,) = (o for o in objects if (o["kind"], o["metadata"]["name"]) == (kind, name))
     return found
 
 
@@ -58,8 +66,15 @@ def selectors(tree):
         return [found for item in tree for found in selectors(item)]
     if not isinstance(tree, dict):
         return []
-    return [found for key, value in tree.items() for found in (
-        [value.get("matchLabels", value)] if key in ("selector", "podSelector", "labelSelector") else selectors(value))]
+    return [
+        found
+        for key, value in tree.items()
+        for found in (
+            [value.get("matchLabels", value)]
+            if key in ("selector", "podSelector", "labelSelector")
+            else selectors(value)
+        )
+    ]
 
 
 def settings(objects):
@@ -83,9 +98,19 @@ def parent_chart(*aliases):
     with chart_copy() as chart:
         parent = chart.parents[1]
         version = yaml.safe_load((chart / "Chart.yaml").read_text())["version"]
-        (parent / "Chart.yaml").write_text(json.dumps({
-            "apiVersion": "v2", "name": "parent", "version": "1.0.0", "dependencies": [
-                {"name": "pgvigil", "version": version, "alias": a, "condition": f"{a}.enabled"} for a in aliases]}))
+        (parent / "Chart.yaml").write_text(
+            json.dumps(
+                {
+                    "apiVersion": "v2",
+                    "name": "parent",
+                    "version": "1.0.0",
+                    "dependencies": [
+                        {"name": "pgvigil", "version": version, "alias": a, "condition": f"{a}.enabled"}
+                        for a in aliases
+                    ],
+                }
+            )
+        )
         yield parent
 
 
@@ -99,15 +124,23 @@ def mock_lookup(chart, objects):
         kind[""]["items"].append(o)
     (chart / "cluster.json").write_text(json.dumps(cluster))
     for template in (chart / "templates").glob("*.*"):
-        template.write_text(re.sub(r'lookup "[^"]+" ("\w+") \$?\.Release\.Namespace (""|\$\w+|\((?:[^()]|\([^()]*\))*\))',
-                                   r'dig \1 \2 dict ($.Files.Get "cluster.json" | fromJson)', template.read_text()))
+        template.write_text(
+            re.sub(
+                r'lookup "[^"]+" ("\w+") \$?\.Release\.Namespace (""|\$\w+|\((?:[^()]|\([^()]*\))*\))',
+                r'dig \1 \2 dict ($.Files.Get "cluster.json" | fromJson)',
+                template.read_text(),
+            )
+        )
 
 
 @check
 def names(release):
-    for values, name, label in (({"fullnameOverride": "orders"}, "orders", "pgvigil"), ({"nameOverride": "pg"}, "shop-pg", "pg"),
-                                ({"nameOverride": "shop"}, "shop", "shop"),
-                                ({"nameOverride": "pg", "fullnameOverride": "orders"}, "orders", "pg")):
+    for values, name, label in (
+        ({"fullnameOverride": "orders"}, "orders", "pgvigil"),
+        ({"nameOverride": "pg"}, "shop-pg", "pg"),
+        ({"nameOverride": "shop"}, "shop", "shop"),
+        ({"nameOverride": "pg", "fullnameOverride": "orders"}, "orders", "pg"),
+    ):
         objects = render(release, {**EVERYTHING, **values})
         assert all(name in o["metadata"]["name"] for o in objects)
         assert name != "orders" or "shop" not in json.dumps(objects)
@@ -115,16 +148,23 @@ def names(release):
         assert {(s[NAME], s[INSTANCE]) for s in labels if NAME in s} == {(label, name)}
         env = {e["name"]: e.get("value") for e in pods(objects)["controller"]["spec"]["containers"][0]["env"]}
         assert env["PGVIGIL_RELEASE"] == name
-        assert env.get("PGVIGIL_POD_SELECTOR", f"{NAME}=pgvigil,{INSTANCE}={name}") == f"{NAME}={label},{INSTANCE}={name}"
+        assert (
+            env.get("PGVIGIL_POD_SELECTOR", f"{NAME}=pgvigil,{INSTANCE}={name}") == f"{NAME}={label},{INSTANCE}={name}"
+        )
         assert yaml.safe_load(one(objects, "ConfigMap", f"{name}-config")["data"]["data.yml"])["scope"] == name
         for kind, key in (("PodMonitor", "podMetricsEndpoints"), ("ServiceMonitor", "endpoints")):
-            relabelled = {r["targetLabel"]: r["replacement"] for r in one(objects, kind, name)["spec"][key][0].get("relabelings", [])}
+            relabelled = {
+                r["targetLabel"]: r["replacement"]
+                for r in one(objects, kind, name)["spec"][key][0].get("relabelings", [])
+            }
             assert relabelled.get("job", label) == "pgvigil"
 
 
 @check
 def notes(release):
-    text = release.helm("install", "shop", CHART, "--dry-run=client", "--set", "fullnameOverride=orders").split("NOTES:")[1]
+    text = release.helm("install", "shop", CHART, "--dry-run=client", "--set", "fullnameOverride=orders").split(
+        "NOTES:"
+    )[1]
     assert re.findall(r"\S+ shop\S*", text) == ["test shop"] and "orders-primary" in text, text
 
 
@@ -132,6 +172,7 @@ def notes(release):
 def renaming(release):
     def claim(name):
         return {"kind": "PersistentVolumeClaim", "metadata": {"name": f"data-{name}-0", "labels": {NAME: "pgvigil"}}}
+
     orders = {"fullnameOverride": "orders"}
     with chart_copy() as chart:
         mock_lookup(chart, [*render(release, {}), claim("shop")])
@@ -160,7 +201,9 @@ def subchart(release):
         assert [o["metadata"]["name"] for o in first] == [o["metadata"]["name"] for o in render(release, {})]
         refused(release, {}, "fullnameOverride", parent)
         mock_lookup(parent / "charts/pgvigil", first)
-        both = render(release, {"db-2": {"fullnameOverride": "second"}, "global": {"imageRegistry": "r.example"}}, parent)
+        both = render(
+            release, {"db-2": {"fullnameOverride": "second"}, "global": {"imageRegistry": "r.example"}}, parent
+        )
         assert len({(o["kind"], o["metadata"]["name"]) for o in both}) == 2 * len(first)
         for name in ("shop", "second"):
             spec = one(both, "StatefulSet", name)["spec"]
@@ -177,31 +220,56 @@ def common_labels(release):
     for old, new in zip(before + list(pods(before).values()), objects + list(pods(objects).values()), strict=True):
         assert new["metadata"]["labels"] == {**old["metadata"]["labels"], **common}, new["metadata"]
     assert selectors(objects) == selectors(before)
-    assert len({json.dumps(one(o, "StatefulSet", "shop")["spec"]["volumeClaimTemplates"]) for o in (before, objects)}) == 1
-    objects = render(release, {"commonLabels": common, "podLabels": {"tier": "pod"},
-                               "monitoring": {"podMonitor": True, "labels": {"tier": "monitor"}}})
+    assert (
+        len({json.dumps(one(o, "StatefulSet", "shop")["spec"]["volumeClaimTemplates"]) for o in (before, objects)}) == 1
+    )
+    objects = render(
+        release,
+        {
+            "commonLabels": common,
+            "podLabels": {"tier": "pod"},
+            "monitoring": {"podMonitor": True, "labels": {"tier": "monitor"}},
+        },
+    )
     assert {pods(objects)[part]["metadata"]["labels"]["tier"] for part in ("data", "witness", "controller")} == {"pod"}
     assert one(objects, "PodMonitor", "shop")["metadata"]["labels"]["tier"] == "monitor"
 
 
 @check
 def placement(release):
-    shared = {"nodeSelector": {"pool": "db"}, "priorityClassName": "high", "tolerations": [{"key": "db"}], "affinity": NODES}
+    shared = {
+        "nodeSelector": {"pool": "db"},
+        "priorityClassName": "high",
+        "tolerations": [{"key": "db"}],
+        "affinity": NODES,
+    }
     objects = render(release, {**EVERYTHING, **shared})
     for part, pod in pods(objects).items():
         spec = pod["spec"]
-        assert (spec["nodeSelector"], spec["priorityClassName"], spec["tolerations"][-1], spec["affinity"]["nodeAffinity"]) \
-            == ({"pool": "db"}, "high", {"key": "db"}, NODES["nodeAffinity"]), part
-    own = {"nodeSelector": {"zone": "1"}, "priorityClassName": "123", "tolerations": [{"key": "own"}],
-           "affinity": {"nodeAffinity": {PREFERRED: [{"weight": 1, "preference": {}}]}}}
+        assert (
+            spec["nodeSelector"],
+            spec["priorityClassName"],
+            spec["tolerations"][-1],
+            spec["affinity"]["nodeAffinity"],
+        ) == ({"pool": "db"}, "high", {"key": "db"}, NODES["nodeAffinity"]), part
+    own = {
+        "nodeSelector": {"zone": "1"},
+        "priorityClassName": "123",
+        "tolerations": [{"key": "own"}],
+        "affinity": {"nodeAffinity": {PREFERRED: [{"weight": 1, "preference": {}}]}},
+    }
     empty = {"nodeSelector": {}, "priorityClassName": "", "tolerations": [], "affinity": {}}
     plain = pods(render(release, {}))
     for part, cleared in (("witness", "controller"), ("controller", "witness")):
         found = pods(render(release, {**shared, part: own, cleared: empty}))
         assert found[cleared] == plain[cleared]
         default = plain[part]["spec"]
-        assert found[part]["spec"] == {**default, **own, "tolerations": default["tolerations"] + own["tolerations"],
-                                       "affinity": {**default["affinity"], **own["affinity"]}}
+        assert found[part]["spec"] == {
+            **default,
+            **own,
+            "tolerations": default["tolerations"] + own["tolerations"],
+            "affinity": {**default["affinity"], **own["affinity"]},
+        }
         assert found["data"]["spec"]["nodeSelector"] == {"pool": "db"}
 
 
@@ -226,7 +294,9 @@ def user_text(release):
     container = {"name": "seed", "image": "busybox:1", "args": [text, "007"]}
     objects = render(release, {"extraInitContainers": [container], "serviceAccount": {"annotations": {"note": text}}})
     found = specs(objects, "initContainers")
-    assert [c["name"] for c in found["data"]] == ["prepare", "seed", "etcd", "sidecar"] and found["data"][1] == container
+    assert [c["name"] for c in found["data"]] == ["prepare", "seed", "etcd", "sidecar"] and found["data"][
+        1
+    ] == container
     assert container not in found["witness"]
     assert one(objects, "ServiceAccount", "shop-controller")["metadata"]["annotations"] == {"note": text}
 
@@ -234,29 +304,51 @@ def user_text(release):
 @check
 def source_ranges(release):
     key, ranges = "loadBalancerSourceRanges", ["10.0.0.0/8", "::/0", "2001:db8::/32"]
-    for replicas, expected in (({}, ranges), ({key: ["192.0.2.0/24"]}, ["192.0.2.0/24"]), ({"type": "ClusterIP"}, None)):
+    for replicas, expected in (
+        ({}, ranges),
+        ({key: ["192.0.2.0/24"]}, ["192.0.2.0/24"]),
+        ({"type": "ClusterIP"}, None),
+    ):
         objects = render(release, {"service": {"type": "LoadBalancer", key: ranges, "replicas": replicas}})
-        assert [one(objects, "Service", name)["spec"].get(key) for name in ("shop-primary", "shop-replicas", "shop")] \
-            == [ranges, expected, None]
+        assert [
+            one(objects, "Service", name)["spec"].get(key) for name in ("shop-primary", "shop-replicas", "shop")
+        ] == [ranges, expected, None]
 
 
 @check
 def registry(release):
-    images = {"busybox:1": "busybox:1", "quay.io/a/b:1": "a/b:1", "localhost/b:1": "b:1", "host:5000/b@sha256:0": "b@sha256:0",
-              "a/b.c:1": "a/b.c:1", "r.example:5000/m/b:1": "b:1"}
+    images = {
+        "busybox:1": "busybox:1",
+        "quay.io/a/b:1": "a/b:1",
+        "localhost/b:1": "b:1",
+        "host:5000/b@sha256:0": "b@sha256:0",
+        "a/b.c:1": "a/b.c:1",
+        "r.example:5000/m/b:1": "b:1",
+    }
     extra = [{"name": f"c{n}", "image": image} for n, image in enumerate(images)]
-    objects = render(release, {
-        **EVERYTHING, "extraContainers": extra, "extraInitContainers": [{"name": "i", "image": "i:1"}],
-        "imagePullSecrets": [{"name": "a"}],
-        "global": {"imageRegistry": "r.example:5000/m/", "imagePullSecrets": ["a", "123", {"name": "c"}]}})
-    assert [c["image"] for c in specs(objects, "containers")["data"][1:]] == [f"r.example:5000/m/{i}" for i in images.values()]
+    objects = render(
+        release,
+        {
+            **EVERYTHING,
+            "extraContainers": extra,
+            "extraInitContainers": [{"name": "i", "image": "i:1"}],
+            "imagePullSecrets": [{"name": "a"}],
+            "global": {"imageRegistry": "r.example:5000/m/", "imagePullSecrets": ["a", "123", {"name": "c"}]},
+        },
+    )
+    assert [c["image"] for c in specs(objects, "containers")["data"][1:]] == [
+        f"r.example:5000/m/{i}" for i in images.values()
+    ]
     assert len(pods(objects)) == 5
     for pod in pods(objects).values():
-        assert all(c["image"].startswith("r.example:5000/m/")
-                   for c in pod["spec"]["containers"] + pod["spec"].get("initContainers", []))
+        assert all(
+            c["image"].startswith("r.example:5000/m/")
+            for c in pod["spec"]["containers"] + pod["spec"].get("initContainers", [])
+        )
         assert pod["spec"]["imagePullSecrets"] == [{"name": name} for name in ("a", "123", "c")]
     assert render(release, {"global": {"imageRegistry": "", "imagePullSecrets": ["a"]}}) == render(
-        release, {"imagePullSecrets": [{"name": "a"}]})
+        release, {"imagePullSecrets": [{"name": "a"}]}
+    )
 
 
 @check
@@ -264,8 +356,12 @@ def online_settings(release):
     before = render(release, {})
     assert "synchronous_mode_strict" not in settings(before)
     strict = {"synchronous_mode_strict": True}
-    for values, changed in (({"ttl": 3}, {"ttl": 3}), ({"ttl": 3600}, {"ttl": 3600}), (STRICT, strict),
-                            ({**STRICT, "settings": {"synchronous_mode": "on", **strict}}, strict)):
+    for values, changed in (
+        ({"ttl": 3}, {"ttl": 3}),
+        ({"ttl": 3600}, {"ttl": 3600}),
+        (STRICT, strict),
+        ({**STRICT, "settings": {"synchronous_mode": "on", **strict}}, strict),
+    ):
         objects = render(release, values)
         assert settings(objects) == {**settings(before), **changed}
         assert pods(objects) == pods(before) and revision(objects) != revision(before)
@@ -275,9 +371,15 @@ def online_settings(release):
 
 @check
 def revisions(release):
-    changes = ({}, {"commonLabels": {"a": "b"}}, {"affinity": NODES}, {"witness": {"nodeSelector": {"a": "b"}}},
-               {"extraInitContainers": [{"name": "i", "image": "i:1"}]}, {"global": {"imageRegistry": "r.example"}},
-               {"global": {"imageRegistry": "r.example", "imagePullSecrets": ["a"]}})
+    changes = (
+        {},
+        {"commonLabels": {"a": "b"}},
+        {"affinity": NODES},
+        {"witness": {"nodeSelector": {"a": "b"}}},
+        {"extraInitContainers": [{"name": "i", "image": "i:1"}]},
+        {"global": {"imageRegistry": "r.example"}},
+        {"global": {"imageRegistry": "r.example", "imagePullSecrets": ["a"]}},
+    )
     assert len({revision(render(release, values)) for values in changes}) == len(changes)
 
 
@@ -286,8 +388,16 @@ def reused_values(release):
     """helm upgrade --reuse-values replaces the chart's defaults with those of the installed version."""
     with chart_copy() as chart:
         values = yaml.safe_load((chart / "values.yaml").read_text())
-        for key in ("enabled", "nameOverride", "fullnameOverride", "commonLabels", "witness", "serviceAccount", "affinity",
-                    "extraInitContainers"):
+        for key in (
+            "enabled",
+            "nameOverride",
+            "fullnameOverride",
+            "commonLabels",
+            "witness",
+            "serviceAccount",
+            "affinity",
+            "extraInitContainers",
+        ):
             del values[key]
         del values["service"]["loadBalancerSourceRanges"], values["service"]["replicas"]
         (chart / "values.yaml").write_text(json.dumps(values))
@@ -297,25 +407,43 @@ def reused_values(release):
 @check
 def bad_values(release):
     for key, wrong in {
-        "enabled": ["false"], "ttl": [2, 3601, 3.5], "fullnameOverride": ["Db", "a.b", "no", "a" * 41, "a\nb: c"],
-        "nameOverride": ["a_b", "on", "a" * 36], "serviceAccount": [{"annotations": {"a": 1}}],
-        "commonLabels": [{"a": 1}, {"a": "b c"}, {"a b": "c"},
-                         *({key: "x"} for key in (NAME, INSTANCE, COMPONENT, "role", "pgvigil/member", "helm.sh/chart"))],
-        "affinity": [{"nodeAfinity": {}}, {"podAffinity": {REQUIRED: {}}}], "witness": [{"nodeSelector": {"a": 1}}],
-        "extraInitContainers": [[{"name": "a"}], [{"name": "etcd", "image": "i:1"}], [{"name": "a", "image": "i:1"}] * 2],
+        "enabled": ["false"],
+        "ttl": [2, 3601, 3.5],
+        "fullnameOverride": ["Db", "a.b", "no", "a" * 41, "a\nb: c"],
+        "nameOverride": ["a_b", "on", "a" * 36],
+        "serviceAccount": [{"annotations": {"a": 1}}],
+        "commonLabels": [
+            {"a": 1},
+            {"a": "b c"},
+            {"a b": "c"},
+            *({key: "x"} for key in (NAME, INSTANCE, COMPONENT, "role", "pgvigil/member", "helm.sh/chart")),
+        ],
+        "affinity": [{"nodeAfinity": {}}, {"podAffinity": {REQUIRED: {}}}],
+        "witness": [{"nodeSelector": {"a": 1}}],
+        "extraInitContainers": [
+            [{"name": "a"}],
+            [{"name": "etcd", "image": "i:1"}],
+            [{"name": "a", "image": "i:1"}] * 2,
+        ],
         "global": [{"imageRegistry": "https://r.example"}, {"imageRegistry": "r.example", "imagePullSecrets": "a"}],
-        "service": [{"loadBalancerSourceRanges": ["10.0.0.0/8"]}, {"replicas": {"loadBalancerSourceRanges": ["10.0.0.0/8"]}},
-                    *({"type": "LoadBalancer", "loadBalancerSourceRanges": [r]} for r in ("10.0.0.1", "10.0.0.256/32"))],
+        "service": [
+            {"loadBalancerSourceRanges": ["10.0.0.0/8"]},
+            {"replicas": {"loadBalancerSourceRanges": ["10.0.0.0/8"]}},
+            *({"type": "LoadBalancer", "loadBalancerSourceRanges": [r]} for r in ("10.0.0.1", "10.0.0.256/32")),
+        ],
     }.items():
         for value in wrong:
             refused(release, {key: value}, key)
     refused(release, {"commonLabels": {"spilo-role": "master"}, "controller": {"labels": "spilo"}}, "spilo-role")
     refused(release, {"ttl": 4, "sidecar": {"resources": {"limits": {"cpu": "1"}}}}, "CPU limit")
     refused(release, {"ttl": 7, "settings": {"ttl": 20}}, "settings.ttl")
-    for values, word in (({"settings": {"synchronous_mode": "off"}}, "settings.synchronous_mode"),
-                         ({"settings": {"synchronous_mode_strict": False}}, "settings.synchronous_mode_strict"),
-                         ({"settings": {"postgresql": {"use_slots": False}}}, "use_slots"),
-                         ({"settings": {"postgresql": {"parameters": {"synchronous_commit": False}}}}, "synchronous_commit"),
-                         ({"postgresql": {"parameters": {"Synchronous_Commit": "local"}}}, "synchronous_commit"),
-                         ({"tags": {"sync_priority": 0}}, "sync_priority"), ({"tags": {"nosync": "on"}}, "nosync")):
+    for values, word in (
+        ({"settings": {"synchronous_mode": "off"}}, "settings.synchronous_mode"),
+        ({"settings": {"synchronous_mode_strict": False}}, "settings.synchronous_mode_strict"),
+        ({"settings": {"postgresql": {"use_slots": False}}}, "use_slots"),
+        ({"settings": {"postgresql": {"parameters": {"synchronous_commit": False}}}}, "synchronous_commit"),
+        ({"postgresql": {"parameters": {"Synchronous_Commit": "local"}}}, "synchronous_commit"),
+        ({"tags": {"sync_priority": 0}}, "sync_priority"),
+        ({"tags": {"nosync": "on"}}, "nosync"),
+    ):
         refused(release, {**STRICT, **values}, word)

@@ -1,7 +1,9 @@
 """An installation with overridden names, labels, placement and strict mode."""
+
 import json
 
 import yaml
+
 from kubelab.cluster import wait_for
 from kubelab.release import CHART, Release
 
@@ -28,15 +30,28 @@ def values(witness_host):
     mount = {"name": "seed", "mountPath": "/seed"}
     elsewhere = {"matchExpressions": [{"key": HOSTNAME, "operator": "NotIn", "values": [witness_host]}]}
     return {
-        "fullnameOverride": CLUSTER, "nameOverride": "pg", "commonLabels": {"team": "007"}, "ttl": 12,
-        "synchronousMode": "strict", "postgresql.initSQL": "create table seeded as select 42 as answer;",
-        "affinity": {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [elsewhere]}}},
+        "fullnameOverride": CLUSTER,
+        "nameOverride": "pg",
+        "commonLabels": {"team": "007"},
+        "ttl": 12,
+        "synchronousMode": "strict",
+        "postgresql.initSQL": "create table seeded as select 42 as answer;",
+        "affinity": {
+            "nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [elsewhere]}}
+        },
         "witness": {"nodeSelector": {HOSTNAME: witness_host}, "affinity": {}},
-        "extraVolumes": [{"name": "seed", "emptyDir": {}}], "postgres.extraVolumeMounts": [mount],
-        "extraInitContainers": [{
-            "name": "seed", "image": yaml.safe_load(text_of("charts/pgvigil/values.yaml"))["sidecar"]["image"],
-            "command": ["/bin/sh", "-ec", "echo ready >/seed/mark"], "volumeMounts": [mount],
-            "securityContext": {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}}}]}
+        "extraVolumes": [{"name": "seed", "emptyDir": {}}],
+        "postgres.extraVolumeMounts": [mount],
+        "extraInitContainers": [
+            {
+                "name": "seed",
+                "image": yaml.safe_load(text_of("charts/pgvigil/values.yaml"))["sidecar"]["image"],
+                "command": ["/bin/sh", "-ec", "echo ready >/seed/mark"],
+                "volumeMounts": [mount],
+                "securityContext": {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}},
+            }
+        ],
+    }
 
 
 def configuration(release):
@@ -60,8 +75,18 @@ def exercise(context, witness_node):
     rows = json.loads(output(release, "status", "-f", "json"))
     assert [row["Member"] for row in rows if row["Role"] == "Leader"] == [primary]
     release.test()
-    expect_refusal(release, "orphan", "a new name", "upgrade", release.name, CHART, "--reuse-values", "--dry-run=server",
-                   "--set", "fullnameOverride=other")
+    expect_refusal(
+        release,
+        "orphan",
+        "a new name",
+        "upgrade",
+        release.name,
+        CHART,
+        "--reuse-values",
+        "--dry-run=server",
+        "--set",
+        "fullnameOverride=other",
+    )
 
     writer = context.load()
     began, before = writer.now(), release.uids()
@@ -77,7 +102,7 @@ def exercise(context, witness_node):
 
 @case("customized")
 def customized(context):
-    """Overridden names, commonLabels, witness placement, an init container, ttl 12 and strict mode: failover under load."""
+    """Name overrides, labels, witness placement, an init container, ttl 12 and strict mode: failover under load."""
     shared = context.release
     nodes = [node["metadata"] for node in shared.get("nodes")["items"] if not node["spec"].get("taints")]
     if len(nodes) < 3:
