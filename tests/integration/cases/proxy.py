@@ -18,6 +18,7 @@ TEMPLATE = os.path.join(os.path.dirname(__file__), "..", "..", "..", "deploy", "
 class Proxy:
     """HAProxy as a process here, on an address of this machine; looks to a Writer like the one node of a cluster."""
     name = "haproxy"
+    pg_port = 5432
 
     def __init__(self, cluster, lane):
         self.cluster = cluster
