@@ -4,15 +4,15 @@
  * secrets. */
 #include <stdbool.h>
 
-/* Most urgent first. */
+/* Most urgent first, and a cause before its consequence: the key "alarm" in REST shows only the first. */
 #define ALARM_CODES(X)                                                                             \
     X(START_FAILED, "start-failed")                                                                \
     X(CONFIG_REJECTED, "config-rejected")                                                          \
     X(HBA_REJECTED, "hba-rejected")                                                                \
     X(PROBE_FAILING, "probe-failing")                                                              \
     X(BOOTSTRAP_FAILED, "bootstrap-failed")                                                        \
-    X(REINIT_REQUIRED, "reinit-required")                                                          \
     X(OPERATION_FAILED, "operation-failed")                                                        \
+    X(REINIT_REQUIRED, "reinit-required")                                                          \
     X(SYNC_STALLED, "sync-stalled")                                                                \
     X(DISK_LOW, "disk-low")                                                                        \
     X(SLOT_RETENTION, "slot-retention")                                                            \
