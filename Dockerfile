@@ -81,6 +81,9 @@ RUN apt-get update \
 RUN apt-get update \
     && apt-get install -y python3-pytest python3-pytest-xdist \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
+RUN apt-get update \
+    && apt-get install -y pgbackrest pgbouncer \
+    && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 
 FROM base AS postgres
 RUN apt-get update \
@@ -129,6 +132,9 @@ RUN apt-get update \
     && install -d -o postgres -g postgres -m 0700 /var/lib/pgvigil
 COPY --from=etcd-build /usr/local/bin/ /usr/local/bin/
 RUN ln -s /usr/local/bin/etcd* /usr/bin/
+RUN apt-get update \
+    && apt-get install -y pgbackrest pgbouncer \
+    && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 ENV PATH=/usr/lib/postgresql/$PG/bin:$PATH
 USER postgres
 WORKDIR /var/lib/pgvigil
