@@ -1,0 +1,104 @@
+#include "controller/login_secret.h"
+
+#include <string.h>
+#include <sys/random.h>
+
+#include "base/clean.h"
+#include "base/limits.h"
+#include "controller/kube/kube.h"
+#include "settings/password.h"
+
+enum { PASSWORD_LEN = 32, ENCODED_MAX = 3 * PASSWORD_MAX + 1 };
+
+json_t *login_secret_password(void)
+{
+    static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
+    char password[PASSWORD_LEN + 1] = "";
+    size_t len = 0;
+    while (len < PASSWORD_LEN) {
+        unsigned char byte;
+        if (getrandom(&byte, 1, 0) == 1 && byte < 248) /* 4 * 62: no letter is more likely */
+            password[len++] = letters[byte % 62];
+    }
+    json_t *json = json_string(password);
+    explicit_bzero(password, sizeof(password));
+    return json;
+}
+
+static const char *value(const json_t *data, const char *key)
+{
+    return json_string_value(json_object_get(data, key));
+}
+
+/* Takes `fallback`, and returns the value that the Secret will have. */
+static const char *settle(json_t *news, const json_t *data, const char *key, json_t *fallback)
+{
+    if (value(data, key) != NULL) {
+        json_decref(fallback);
+        return value(data, key);
+    }
+    json_object_set_new(news, key, fallback);
+    return value(news, key);
+}
+
+/* Of "scheme://user:password@..." or "...?user=user&password=..."; NULL: none, or another user's. */
+static const char *find_password(const char *uri, const char *user, size_t *ret_len)
+{
+    auto_text struct text prefix = text_new(LIMIT_PATH);
+    text_addf(&prefix, "://%s:", user);
+    const char *at = strstr(uri, text_str(&prefix));
+    if (at != NULL && at[prefix.len + strcspn(at + prefix.len, "@/")] == '@') {
+        *ret_len = strcspn(at + prefix.len, "@");
+        return at + prefix.len;
+    }
+    text_clear(&prefix);
+    text_addf(&prefix, "user=%s&password=", user);
+    at = strstr(uri, text_str(&prefix));
+    if (at == NULL)
+        return NULL;
+    *ret_len = strcspn(at + prefix.len, "&");
+    return at + prefix.len;
+}
+
+/* Only the password changes, so that options that an administrator added to the URI stay. */
+static void follow_password(json_t *news, const char *key, const char *uri, const char *user,
+                            const char *password)
+{
+    size_t len;
+    const char *at = find_password(uri, user, &len);
+    if (at != NULL && (len != strlen(password) || strncmp(at, password, len) != 0))
+        json_object_set_new(news, key,
+                            json_sprintf("%.*s%s%s", (int)(at - uri), uri, password, at + len));
+}
+
+json_t *login_secret_news(const json_t *data, const struct login_defaults *defaults)
+{
+    json_t *news = json_object();
+    const char *host = settle(news, data, "host",
+                              json_sprintf("%s-primary.%s.svc", defaults->release, defaults->ns));
+    const char *port = settle(news, data, "port", json_sprintf("%d", defaults->port));
+    auto_text struct text user = text_new(LIMIT_PATH);
+    auto_text struct text database = text_new(LIMIT_PATH);
+    kube_add_query(&user, settle(news, data, "user", json_string(defaults->user)));
+    kube_add_query(&database, settle(news, data, "dbname", json_string(defaults->dbname)));
+    const char *given = defaults->password;
+    if (given == NULL)
+        given = settle(news, data, "password", login_secret_password());
+    else if (!text_equal(given, value(data, "password")))
+        json_object_set_new(news, "password", json_string(given));
+    auto_free char *clean = NULL;
+    if (password_clean(given, &clean, NULL) != ERR_OK)
+        return news; /* the role keeps its password, so the URIs do too */
+    auto_text struct text password = text_new(ENCODED_MAX);
+    kube_add_query(&password, clean);
+    const char *uri = settle(news, data, "uri",
+                             json_sprintf("postgresql://%s:%s@%s:%s/%s", text_str(&user),
+                                          text_str(&password), host, port, text_str(&database)));
+    const char *jdbc =
+        settle(news, data, "jdbc-uri",
+               json_sprintf("jdbc:postgresql://%s:%s/%s?user=%s&password=%s", host, port,
+                            text_str(&database), text_str(&user), text_str(&password)));
+    follow_password(news, "uri", uri, text_str(&user), text_str(&password));
+    follow_password(news, "jdbc-uri", jdbc, text_str(&user), text_str(&password));
+    return news;
+}

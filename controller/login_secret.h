@@ -1,0 +1,17 @@
+#pragma once
+/* The content of a Secret with which an application logs in: host, port, user, password, dbname, uri and
+ * jdbc-uri. */
+#include "json/json.h"
+
+struct login_defaults {
+    const char *release, *ns;
+    int port;
+    const char *user, *dbname;
+    const char *password; /* replaces the Secret's; NULL: keep it, or generate one */
+};
+
+/* New reference: 32 random letters and digits. */
+json_t *login_secret_password(void);
+/* The keys to write, given those in `data` (NULL: no Secret); new reference, possibly empty. Existing
+ * values stay, except that the password in the URIs follows the key `password`. */
+json_t *login_secret_news(const json_t *data, const struct login_defaults *defaults);
