@@ -1,6 +1,6 @@
 apiVersion: v2
 name: pgvigil
-description: PostgreSQL 17 with automatic failover and synchronous replication
+description: PostgreSQL with automatic failover and synchronous replication
 type: application
 version: 0.2.0
 appVersion: 0.2.0

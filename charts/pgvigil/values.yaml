@@ -53,19 +53,16 @@ postgresql:
   # only superusers can connect to the database; the database setting pgvigil.first records success. If it fails,
   # the Event BootstrapFailed has the error: correct it with `helm upgrade`.
   initSQL: ""
-  # Options for initdb.
-  initdb:
-    - encoding: UTF8
-    - locale-provider: builtin
-    - builtin-locale: C.UTF-8
-    - locale: C.UTF-8
-    - data-checksums
+  # Options for initdb, such as [{encoding: UTF8}, {locale: en_US.UTF-8}, data-checksums]. They replace the defaults:
+  # UTF8, the locale C.UTF-8 (builtin from PostgreSQL 17 on) and data checksums.
+  initdb: []
 
 postgres:
-  # Any PostgreSQL 17 image. Use an exact tag or a digest: a different C library can change the sort order and
-  # corrupt indexes.
+  # Any PostgreSQL 16, 17 or 18 image; an installed cluster cannot change its major version. Use an exact tag or a
+  # digest: a different C library can change the sort order and corrupt indexes.
   image: postgres:17.12-trixie
-  binDir: /usr/lib/postgresql/17/bin
+  # Directory of the PostgreSQL programs in that image. Empty: found at run time.
+  binDir: ""
   resources:
     requests: {cpu: 100m, memory: 256Mi}
   # Size of /dev/shm. It counts towards the container's memory.

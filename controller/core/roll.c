@@ -200,7 +200,7 @@ static bool any_current_in(const struct roll_view *view, const struct names *mem
 static const char *member_failure(const struct roll_view *view)
 {
     if (any_current_in(view, &view->failed))
-        return "a member reports start-failed or config-rejected; see pgvigilctl list, then correct the values or roll back";
+        return "a member reports start-failed, config-rejected or version-mismatch; see pgvigilctl list, then correct the values or roll back";
     return any_current_in(view, &view->unchecked) ? "waiting for each member to report its alarms"
                                                   : NULL;
 }

@@ -9,6 +9,8 @@ static const struct known_alarm {
     enum level level;
     const char *remedy;
 } known[] = {
+    { "version-mismatch", "alarms", LEVEL_CRITICAL,
+      "Restore the previous PostgreSQL image or packages" },
     { "start-failed", "alarms", LEVEL_CRITICAL, "Correct the cause in the PostgreSQL log" },
     { "config-rejected", "alarms", LEVEL_WARNING,
       "Correct the setting with \"pgvigilctl edit-config\"" },

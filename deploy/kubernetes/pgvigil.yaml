@@ -222,7 +222,6 @@ data:
     postgresql:
       listen: "*:5432"
       data_dir: /var/lib/postgresql/data/pgdata
-      bin_dir: /usr/lib/postgresql/17/bin
       use_unix_socket: true
       parameters: {unix_socket_directories: /var/run/postgresql}
       authentication:
@@ -267,12 +266,6 @@ data:
           use_slots: true
         synchronous_mode: true
         ttl: 10
-      initdb: 
-        - encoding: UTF8
-        - locale-provider: builtin
-        - builtin-locale: C.UTF-8
-        - locale: C.UTF-8
-        - data-checksums
       post_bootstrap: /bin/sh /etc/pgvigil/first.sh
   witness.yml: |
     scope: "db"
@@ -344,8 +337,8 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     helm.sh/chart: pgvigil-0.2.0
   annotations:
-    pgvigil/revision: "e6a003aacaf4adde"
-    pgvigil/bootstrap: "aa9ad06c6c69b2b7"
+    pgvigil/revision: "b5d6b7d3406331a9"
+    pgvigil/bootstrap: "bdb74aec154a3bd6"
 data:
   config.yml: |
     maximum_lag_on_failover: 1048576
@@ -640,7 +633,7 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     helm.sh/chart: pgvigil-0.2.0
   annotations: 
-    pgvigil/revision: e6a003aacaf4adde
+    pgvigil/revision: b5d6b7d3406331a9
     pgvigil/template: d1df267c1c3ff52c
 spec:
   replicas: 1
@@ -816,7 +809,7 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     helm.sh/chart: pgvigil-0.2.0
   annotations:
-    pgvigil/revision: "e6a003aacaf4adde"
+    pgvigil/revision: "b5d6b7d3406331a9"
 spec:
   serviceName: db
   replicas: 2
@@ -842,7 +835,7 @@ spec:
       annotations:
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: run,tmp,socket,shm
         kubectl.kubernetes.io/default-container: postgres
-        pgvigil/config: "12e5bd6e85ec43ba"
+        pgvigil/config: "1e508de8769cb9ef"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false

@@ -90,6 +90,7 @@ struct config_postgresql {
 struct config_bootstrap {
     json_t *dcs;             /* the first `config`; NULL: settings_default_config() */
     json_t *initdb;          /* array or object, or NULL */
+    json_t *initdb_extra;    /* the same */
     char *method;            /* default "initdb" */
     char *post_bootstrap;    /* or post_init */
     struct text_list pg_hba; /* added to initdb's pg_hba.conf where nothing replaces it */

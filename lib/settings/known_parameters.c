@@ -130,7 +130,7 @@ static const struct known_parameter known[] = {
     { "extra_float_digits", PARAMETER_INTEGER, .min = -15, .max = 3 },
     { "file_copy_method", PARAMETER_TEXT, .since = 180000 },
     { "file_extend_method", PARAMETER_WORD, .words = "posix_fallocate|write_zeros",
-      .since = 170012 },
+      .since = 160014 },
     { "force_parallel_mode", PARAMETER_TEXT, .until = 160000 },
     { "from_collapse_limit", PARAMETER_INTEGER, .min = 1, .max = 2147483647 },
     { "fsync", PARAMETER_BOOL },

@@ -179,7 +179,10 @@ static const struct option rows[] = {
              .help = "how to initialize a new cluster: initdb, or the name of a "
                      "`bootstrap.<method>` section"),
     FILE_ROW("bootstrap.initdb", OPTION_TREE, bootstrap.initdb,
-             .help = "initdb options: a list of strings and single-key mappings"),
+             .help = "initdb options: a list of strings and single-key mappings; default: "
+                     "UTF8, the C.UTF-8 locale and data checksums"),
+    FILE_ROW("bootstrap.initdb_extra", OPTION_TREE, bootstrap.initdb_extra,
+             .help = "options that are added to bootstrap.initdb or its default"),
     FILE_ROW("bootstrap.post_bootstrap", OPTION_TEXT, bootstrap.post_bootstrap,
              .help = "command to run after a new cluster is initialized; receives a "
                      "connection string"),
@@ -201,7 +204,8 @@ static const struct option rows[] = {
     ENV_ROW("postgresql.data_dir", OPTION_TEXT, postgresql.data_dir, "POSTGRESQL_DATA_DIR",
             .required = true, .help = "the data directory, a subdirectory of its volume"),
     ENV_ROW("postgresql.bin_dir", OPTION_TEXT, postgresql.bin_dir, "POSTGRESQL_BIN_DIR",
-            .help = "directory of the PostgreSQL executables; default: search PATH"),
+            .help = "directory of the PostgreSQL executables; default: search PATH and "
+                    "the usual directories for the version of the data"),
     ENV_ROW("postgresql.config_dir", OPTION_TEXT, postgresql.config_dir, "POSTGRESQL_CONFIG_DIR",
             .help = "directory of postgresql.conf; default: data_dir"),
     ENV_ROW("postgresql.pgpass", OPTION_TEXT, postgresql.pgpass, "POSTGRESQL_PGPASS",

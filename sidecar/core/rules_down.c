@@ -105,6 +105,10 @@ bool rule_data_broken(const struct view *view, struct decision *decision)
 {
     if (!down_without_key(view) || view->pg.dir != DATA_DIR_BROKEN)
         return false;
+    if (view->pg.wrong_version)
+        return say(decision, ACT_WAIT,
+                   "the data directory is of another major version than the PostgreSQL programs, "
+                   "so PostgreSQL is not started; restore the previous image or packages");
     decision->needs_reinit = true;
     return say(decision, ACT_WAIT,
                "the data directory is not usable, so PostgreSQL is not started; fix the cause "

@@ -41,6 +41,7 @@ struct walsender {
 struct pg_view {
     enum pg_state state;
     enum data_dir dir;
+    bool wrong_version; /* DATA_DIR_BROKEN only because the programs are of another major version */
     uint64_t system_id; /* 0: not known (empty directory) */
     bool in_recovery; /* PG_UP: pg_is_in_recovery(). Otherwise: it was (or is) started as standby */
     struct timeline timeline; /* of the running server, else of the control file */

@@ -36,5 +36,8 @@ void postgres_set_trouble(struct postgres *postgres, const char *text)
 int postgres_version(const struct postgres *postgres)
 {
     int running = probe_state(postgres->probe)->facts.server_version;
+    if (postgres->state == PG_DOWN && postgres->binary_version != 0)
+        return postgres
+            ->binary_version; /* the server that ran last may have been another version */
     return running != 0 ? running : postgres->binary_version;
 }

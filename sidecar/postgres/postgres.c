@@ -143,6 +143,8 @@ static void begin_life(struct postgres *postgres, const struct guard_status *gua
     postgres->pending_for = 0;
     if (!same_guard)
         postgres->binary_version = 0; /* perhaps of another image */
+    if (!same_guard && postgres->usable && postgres->state == PG_DOWN)
+        look_again(postgres);
     if (!running && same_guard)
         count_end(postgres, guard); /* it came and went between two words of the guard */
     /* Taken over from a former sidecar: a change of the files may not have reached it. */
@@ -329,6 +331,7 @@ static void fill_down(const struct postgres *postgres, struct pg_view *pg)
     pg->dir = look->dir_known ? look->found.dir.dir : DATA_DIR_UNKNOWN;
     if (!postgres->usable)
         pg->dir = DATA_DIR_BROKEN;
+    pg->wrong_version = look->dir_known && look->found.wrong_version;
     pg->in_recovery = look->found.dir.standby_signal;
     if (!look->dir_known || !look->found.control_known)
         return;

@@ -14,11 +14,9 @@
 
 enum { RETRY_MS = 50, MAX_ENV = 16, ENV_MAX_BYTES = LIMIT_FRAME * 3 / 4, LINE_MAX_BYTES = 1024 };
 
-/* Where the images that we know keep their programs; used when bin_dir is not set. */
+/* The guard inserts its own PATH after the first directory. */
 static const char *const usual_path =
-    "/usr/lib/postgresql/17/bin:/usr/local/bin:/usr/local/sbin:/usr/bin:/bin:/usr/sbin:/sbin:"
-    "/usr/pgsql-17/bin:/usr/lib/postgresql/18/bin:/usr/lib/postgresql/16/bin:"
-    "/usr/lib/postgresql/15/bin";
+    "/usr/local/sbin:/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin";
 
 struct tool_call {
     struct tools *tools;
@@ -44,6 +42,7 @@ struct tools {
     struct loop *loop;
     struct guard_client *guard;
     char *bin_dir;
+    bool configured; /* bin_dir is the user's */
     char *path;
     struct tool_call *first;
     struct tool_run *run;
@@ -52,18 +51,36 @@ struct tools {
 
 static void on_next(void *arg);
 
-struct tools *tools_new(struct loop *loop, struct guard_client *guard, const char *bin_dir)
+void tools_set_bin_dir(struct tools *tools, const char *bin_dir)
 {
-    struct tools *tools = mem_struct(struct tools);
     struct text path = text_new(LIMIT_PATH + 512);
-    tools->loop = loop;
-    tools->guard = guard;
+    free(tools->bin_dir);
+    free(tools->path);
     tools->bin_dir = mem_strdup(bin_dir);
     text_add(&path, "PATH=");
     if (bin_dir != NULL)
         text_addf(&path, "%s:", bin_dir);
     text_add(&path, usual_path);
     tools->path = text_take(&path);
+}
+
+const char *tools_bin_dir(const struct tools *tools)
+{
+    return tools->bin_dir != NULL ? tools->bin_dir : "";
+}
+
+bool tools_is_configured(const struct tools *tools)
+{
+    return tools->configured;
+}
+
+struct tools *tools_new(struct loop *loop, struct guard_client *guard, const char *bin_dir)
+{
+    struct tools *tools = mem_struct(struct tools);
+    tools->loop = loop;
+    tools->guard = guard;
+    tools->configured = bin_dir != NULL;
+    tools_set_bin_dir(tools, bin_dir);
     tools->next = loop_timer(loop, on_next, tools);
     return tools;
 }

@@ -32,9 +32,14 @@ struct tool_spec {
     void *arg;
 };
 
-/* `guard` is borrowed; `bin_dir` (NULL: found in PATH by env(1)) is copied. */
+/* `guard` is borrowed; `bin_dir` is copied. NULL: programs are found in PATH until tools_set_bin_dir. */
 struct tools *tools_new(struct loop *loop, struct guard_client *guard, const char *bin_dir);
 struct tools *tools_free(struct tools *tools);
+
+/* Applies to the calls that are made from now on. */
+void tools_set_bin_dir(struct tools *tools, const char *bin_dir);
+const char *tools_bin_dir(const struct tools *tools); /* "": not known yet */
+bool tools_is_configured(const struct tools *tools);  /* tools_new was given a directory */
 
 /* Never NULL. The call is freed by its owner, also after `done`; before: it is cancelled. */
 struct tool_call *tools_run(struct tools *tools, const struct tool_spec *spec);

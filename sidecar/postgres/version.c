@@ -1,6 +1,7 @@
 #include "sidecar/postgres/version.h"
 
 #include <stddef.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -25,4 +26,42 @@ bool version_waits_from_the_start(int version)
         if (version / 10000 == fixed[i] / 10000)
             return version >= fixed[i];
     return version >= 180000;
+}
+
+static bool parse_line(const char *line, size_t len, struct installation *ret)
+{
+    char banner[128];
+    const char *end = line + len;
+    const char *dir = memchr(line, '\t', len);
+    const char *rest = dir != NULL ? memchr(dir + 1, '\t', (size_t)(end - dir - 1)) : NULL;
+    if (rest == NULL || dir[1] != '/' || (size_t)(rest - dir) > sizeof(ret->bin_dir))
+        return false;
+    (void)snprintf(ret->bin_dir, sizeof(ret->bin_dir), "%.*s", (int)(rest - dir - 1), dir + 1);
+    (void)snprintf(banner, sizeof(banner), "%.*s", (int)(end - rest), rest);
+    ret->version = version_parse(banner);
+    return true;
+}
+
+/* Higher is better. All of PATH ranks alike, so that its first entry stays. */
+static int rank(const struct installation *found, bool in_path, int major)
+{
+    enum { IN_PATH = 1000000, WANTED = 2 * IN_PATH }; /* above every version number */
+    bool wanted = major != 0 && version_major(found->version) == major;
+    return (wanted ? WANTED : 0) + (in_path ? IN_PATH : found->version);
+}
+
+bool version_choose(const char *listing, int major, struct installation *ret)
+{
+    int best = -1;
+    for (const char *line = listing; *line != '\0';) {
+        struct installation found;
+        size_t len = strcspn(line, "\n");
+        bool in_path = strncmp(line, "path\t", 5) == 0;
+        if (parse_line(line, len, &found) && rank(&found, in_path, major) > best) {
+            best = rank(&found, in_path, major);
+            *ret = found;
+        }
+        line += len + (line[len] == '\n');
+    }
+    return best >= 0;
 }

@@ -76,6 +76,7 @@ static const struct field walsender_fields[] = {
 static const struct field pg_fields[] = {
     WORD_AT(struct pg_view, state, pg_states),
     WORD_AT(struct pg_view, dir, data_dirs),
+    AT(struct pg_view, FIELD_BOOL, wrong_version),
     AT(struct pg_view, FIELD_ID, system_id),
     AT(struct pg_view, FIELD_BOOL, in_recovery),
     STRUCT_AT(struct pg_view, timeline, timeline_fields),

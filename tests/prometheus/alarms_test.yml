@@ -6,6 +6,7 @@ tests:
   - name: every alarm is active from minute 10 to minute 20
     interval: 1m
     input_series:
+      - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="version-mismatch"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="start-failed"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="config-rejected"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="hba-rejected"}', values: '0x9 1x9 0x5'}
@@ -27,6 +28,7 @@ tests:
       - expr: count by (alertname, code, severity) (ALERTS{alertstate="firing"})
         eval_time: 12m
         exp_samples:
+          - {labels: '{alertname="PgvigilVersionMismatch", code="version-mismatch", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilStartFailed", code="start-failed", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilConfigRejected", code="config-rejected", severity="warning"}', value: 1}
           - {labels: '{alertname="PgvigilConfigRejected", code="hba-rejected", severity="warning"}', value: 1}
@@ -39,6 +41,7 @@ tests:
       - expr: count by (alertname, code, severity) (ALERTS{alertstate="firing"})
         eval_time: 16m
         exp_samples:
+          - {labels: '{alertname="PgvigilVersionMismatch", code="version-mismatch", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilStartFailed", code="start-failed", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilConfigRejected", code="config-rejected", severity="warning"}', value: 1}
           - {labels: '{alertname="PgvigilConfigRejected", code="hba-rejected", severity="warning"}', value: 1}

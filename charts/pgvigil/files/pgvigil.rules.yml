@@ -114,6 +114,15 @@ groups:
           summary: "{{ $labels.name }} ({{ $labels.scope }}) requires manual intervention"
           description: "pgvigil.alarm in its GET /patroni shows the cause."
           runbook_url: "docs/runbook.md#pgvigilalarm"
+      - alert: PgvigilVersionMismatch
+        expr: pgvigil_alarm_active{code="version-mismatch"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.name }} ({{ $labels.scope }}) lacks the cluster's major version of PostgreSQL"
+          description: "Restore the previous image or packages. Until then, do not delete the primary's pod."
+          runbook_url: "docs/runbook.md#version-mismatch"
       - alert: PgvigilStartFailed
         expr: pgvigil_alarm_active{code="start-failed"} == 1
         for: 1m

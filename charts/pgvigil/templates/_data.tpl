@@ -4,7 +4,11 @@
 bootstrap:
   dcs: {{ include "pgvigil.settings" . | nindent 4 }}
   {{- $wal := ternary (list (dict "waldir" "/var/lib/postgresql/wal/pg_wal")) list (ne .Values.storage.wal.size "") }}
-  initdb: {{ toYaml (concat (default (list) .Values.postgresql.initdb) $wal) | nindent 4 }}
+  {{- if .Values.postgresql.initdb }}
+  initdb: {{ toYaml (concat .Values.postgresql.initdb $wal) | nindent 4 }}
+  {{- else if $wal }}
+  initdb_extra: {{ toYaml $wal | nindent 4 }}
+  {{- end }}
   {{- if .Values.postgresql.database }}
   post_bootstrap: /bin/sh /etc/pgvigil/first.sh
   {{- end }}
@@ -16,7 +20,9 @@ bootstrap:
 postgresql:
   listen: "*:5432"
   data_dir: /var/lib/postgresql/data/pgdata
-  bin_dir: {{ .Values.postgres.binDir }}
+  {{- with include "pgvigil.binDir" . }}
+  bin_dir: {{ . | quote }}
+  {{- end }}
   use_unix_socket: true
   parameters: {unix_socket_directories: /var/run/postgresql}
   authentication:
@@ -163,6 +169,9 @@ spec:
         - {name: run, mountPath: /run/pgvigil}
         - {name: tmp, mountPath: /tmp, subPath: postgres}
         - {name: shm, mountPath: /dev/shm}
+        {{- with include "pgvigil.homeMount" . }}
+        {{ . }}
+        {{- end }}
         - {name: socket, mountPath: /var/run/postgresql}
         - {name: data, mountPath: /var/lib/postgresql/data}
         {{- if .Values.storage.wal.size }}

@@ -81,6 +81,7 @@
 {{- include "pgvigil.refuseStrict" . }}
 {{- include "pgvigil.refuseRename" . }}
 {{- include "pgvigil.refuseStorage" . }}
+{{- include "pgvigil.refuseMajorChange" . }}
 {{- end }}
 
 {{- define "pgvigil.refuseLabels" -}}

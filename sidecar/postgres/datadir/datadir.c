@@ -55,10 +55,21 @@ static enum data_dir classify(const struct place *place, struct datadir *dir)
     return DATA_DIR_VALID;
 }
 
+static int read_major(const char *directory)
+{
+    char path[LIMIT_PATH];
+    auto_text struct text text = text_new(LIMIT_NAME);
+    if (file_read(path_join(path, directory, "PG_VERSION"), &text, NULL) != ERR_OK)
+        return 0;
+    long major = strtol(text_str(&text), NULL, 10);
+    return major > 0 && major < 100 ? (int)major : 0;
+}
+
 void datadir_look(const struct place *place, struct datadir *ret)
 {
     struct datadir dir = { .dir = DATA_DIR_UNKNOWN };
     dir.dir = classify(place, &dir);
+    dir.major = read_major(dir.dir == DATA_DIR_FRESH ? place->fresh_data : place->data);
     if (dir.dir == DATA_DIR_VALID) {
         dir.standby_signal = exists_in(place->data, "standby.signal");
         dir.restoring =

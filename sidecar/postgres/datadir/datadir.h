@@ -11,6 +11,7 @@
 
 struct datadir {
     enum data_dir dir;
+    int major; /* from PG_VERSION; 0: not known */
     bool standby_signal;
     bool restoring; /* bootstrap.<method> made these data, and their recovery has not ended */
     /* A copy that was never started: pg_control speaks of the server it was taken of. */

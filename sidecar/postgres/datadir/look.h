@@ -9,6 +9,8 @@ struct postgres;
 /* What one look has found. */
 struct findings {
     struct datadir dir;
+    bool looked_up;     /* the programs were looked up for these findings */
+    bool wrong_version; /* of pg_view */
     bool control_known;
     struct controldata control;
     struct timeline timeline; /* of the control file's position; tli 0: not known */

@@ -1,4 +1,4 @@
-/* Looking at the data directory:  directory (pool) -> pg_controldata (tool) -> history (pool).
+/* Looking at the data directory:  directory (pool) -> programs, pg_controldata (tools) -> history (pool).
  * While Postgres is down it is looked at again every few seconds: a person may have mended it. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "sidecar/postgres/conf/conf_saved.h"
 #include "sidecar/postgres/context.h"
+#include "sidecar/postgres/programs.h"
 
 enum { LOOK_AGAIN_MS = 5000, LOOK_RETRY_MS = 500, CONTROL_MS = 10000 };
 
@@ -27,6 +28,7 @@ struct look_job {
 
 static void begin(void *arg);
 static void look_done(struct postgres *postgres);
+static void ask_programs(struct postgres *postgres);
 
 static struct look_job *new_job(struct postgres *postgres)
 {
@@ -120,6 +122,13 @@ static void control_not_asked(struct postgres *postgres)
     postgres_changed(postgres);
 }
 
+/* The guard tried to run the program, so the failure is not the guard's own. */
+static bool is_missing(const struct tool_result *result)
+{
+    return result->code != ERR_UNREACHABLE && result->code != ERR_REFUSED &&
+           result->code != ERR_TIMEOUT;
+}
+
 static void on_control(void *arg, const struct tool_result *result)
 {
     struct postgres *postgres = arg;
@@ -134,6 +143,11 @@ static void on_control(void *arg, const struct tool_result *result)
         code = controldata_parse(result->output, &look->coming.control, &err);
     look->tool = tool_call_free(look->tool);
     look->coming.control_known = code == ERR_OK;
+    /* The programs may have been replaced since they were looked up. */
+    if (code != ERR_OK && !look->coming.looked_up && (ran || is_missing(result))) {
+        ask_programs(postgres);
+        return;
+    }
     if (code != ERR_OK && !ran) {
         if (result->code != ERR_UNREACHABLE)
             say_not_asked(postgres, result, err.text);
@@ -163,6 +177,57 @@ static void ask_control(struct postgres *postgres)
     postgres->look.tool = tools_run(postgres->tools, &spec);
 }
 
+/* ---- the programs ---- */
+
+/* Another major version's pg_controldata would call the directory corrupt. */
+static void check_programs(struct postgres *postgres)
+{
+    struct findings *coming = &postgres->look.coming;
+    struct err err = { .code = ERR_OK };
+    if (coming->dir.dir == DATA_DIR_FRESH ||
+        programs_check(postgres, coming->dir.major, "the data directory", &err) == ERR_OK) {
+        ask_control(postgres);
+        return;
+    }
+    coming->wrong_version = true;
+    coming->dir.dir = DATA_DIR_BROKEN;
+    text_copy(coming->dir.trouble, sizeof(coming->dir.trouble), err.text);
+    postgres->look.trouble[0] = '\0';
+    look_done(postgres);
+}
+
+static void on_programs(void *arg, const struct tool_result *result)
+{
+    struct postgres *postgres = arg;
+    struct look *look = &postgres->look;
+    struct err err = { .code = ERR_OK };
+    enum err_code code = programs_take(postgres, result, look->coming.dir.major, &err);
+    look->tool = tool_call_free(look->tool);
+    if (code == ERR_OK) {
+        check_programs(postgres);
+        return;
+    }
+    if (result->code != ERR_UNREACHABLE)
+        say_not_asked(postgres, result, err.text);
+    /* The usual cause is a bin_dir that names the version of the previous image. */
+    if (is_missing(result) && look->coming.dir.major != 0)
+        alarm_raise(&postgres->alarms, ALARM_VERSION_MISMATCH,
+                    "the data directory needs PostgreSQL %d, which cannot be run: %s. Restore the "
+                    "image (helm rollback) or packages, or correct postgresql.bin_dir",
+                    look->coming.dir.major, look->trouble);
+    control_not_asked(postgres);
+}
+
+static void ask_programs(struct postgres *postgres)
+{
+    struct tool_spec spec = programs_lookup(postgres);
+    spec.deadline = mono_add(loop_now(postgres->parts.loop), CONTROL_MS);
+    spec.done = on_programs;
+    spec.arg = postgres;
+    postgres->look.coming.looked_up = true;
+    postgres->look.tool = tools_run(postgres->tools, &spec);
+}
+
 /* ---- the directory ---- */
 
 static void look_at_directory(void *arg)
@@ -186,10 +251,12 @@ static void on_directory(void *arg)
     look->config = take(job->config);
     fallback_loaded(postgres, job->saved);
     free_job(job);
-    if (look->coming.dir.dir == DATA_DIR_VALID || look->coming.dir.dir == DATA_DIR_FRESH)
-        ask_control(postgres);
-    else
+    if (look->coming.dir.dir != DATA_DIR_VALID && look->coming.dir.dir != DATA_DIR_FRESH)
         look_done(postgres);
+    else if (programs_are(postgres, look->coming.dir.major))
+        check_programs(postgres);
+    else
+        ask_programs(postgres);
 }
 
 static void begin(void *arg)

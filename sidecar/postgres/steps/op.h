@@ -83,7 +83,8 @@ struct pg_op {
     enum conf_signal signal;
     bool starting;
     op_after_fn *checked; /* of pg_write_checked */
-    op_fn *versioned;     /* of pg_ask_version */
+    op_fn *versioned;     /* of pg_ask_version and pg_match_source */
+    int source_major;
     unsigned checks;
 };
 
@@ -143,5 +144,9 @@ struct argv {
 };
 /* then() with the version of the programs that the guard runs known: what may stand in the files depends on it. */
 void pg_ask_version(struct pg_op *op, op_fn *then);
+/* then() with programs of the major version that member step.name runs; fails if there are none. `output` is
+ * psql's, for PG_SHOW_VERSION on that member; without a version in it nothing is checked. */
+#define PG_SHOW_VERSION "SHOW server_version_num"
+void pg_match_source(struct pg_op *op, const char *output, op_fn *then);
 void pg_make_argv(const struct pg_op *op, bool primary, struct argv *ret_argv);
 void add_arg(struct argv *argv, const char *format, ...) __attribute__((format(printf, 2, 3)));

@@ -327,12 +327,36 @@ static enum err_code prepare(struct op_job *job, struct err *err)
     return code == ERR_OK ? conf_write_pgpass(&job->place, &job->files, err) : code;
 }
 
+/* A failure is left to the method: a user's own may not need the source at all. */
+static void after_source_version(struct pg_op *op, const struct tool_result *result)
+{
+    pg_match_source(op, result->output, next_method);
+}
+
+static void ask_source_version(struct pg_op *op)
+{
+    struct arguments arguments = { .n = 0 };
+    auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
+    const struct conf_target source = {
+        .login = &op->pg->parts.config->postgresql.replication,
+        .host = op->host,
+        .port = op->port,
+        .application_name = "pgvigil_reach",
+        .version = postgres_version(op->pg),
+        .walsender = true,
+    };
+    conf_conninfo(&op->pg->place, &source, &conninfo);
+    arguments_add_question(&arguments, text_str(&conninfo), PG_SHOW_VERSION);
+    op_tool(op, "psql", (const char *const *)arguments.item, NULL, NULL, after_source_version);
+    arguments_done(&arguments);
+}
+
 static void after_prepare(struct pg_op *op, enum err_code code, const struct err *err)
 {
     if (code != ERR_OK)
         op_fail_with(op, code, err);
     else
-        next_method(op);
+        ask_source_version(op);
 }
 
 static void begin(struct pg_op *op)

@@ -11,6 +11,7 @@
 #include "sidecar/postgres/datadir/fresh.h"
 #include "sidecar/postgres/steps/op.h"
 #include "sidecar/postgres/steps/options.h"
+#include "sidecar/postgres/version.h"
 #include "json/json.h"
 
 static const char *const refused[] = { "pgdata",   "nosync",  "no-sync", "pwfile", "sync-only",
@@ -131,46 +132,27 @@ static void finish(struct pg_op *op)
 
 /* ---- initdb ---- */
 
-enum attempt { INITDB_BUILTIN, INITDB_LIBC };
-
-static void run_initdb(struct pg_op *op);
-
-static enum err_code remove_data(struct op_job *job, struct err *err)
-{
-    return fresh_begin(&job->place, true, err);
-}
-
-static void after_removed(struct pg_op *op, enum err_code code, const struct err *err)
-{
-    if (code != ERR_OK)
-        op_fail_with(op, code, err);
-    else
-        run_initdb(op);
-}
-
 static void after_initdb(struct pg_op *op, const struct tool_result *result)
 {
     struct err err = { .code = ERR_OK };
     enum err_code code = tool_verdict(result, "initdb", &err);
-    if (code == ERR_OK) {
+    if (code == ERR_OK)
         finish(op);
-        return;
-    }
-    /* PostgreSQL before 17 has no builtin provider. */
-    bool no_builtin = op->index == INITDB_BUILTIN && strstr(result->output, "builtin") != NULL;
-    if (code != ERR_OK && no_builtin && op->pg->parts.config->bootstrap.initdb == NULL) {
-        op->index = INITDB_LIBC;
-        op_work(op, op_job_new(op), remove_data, after_removed);
-        return;
-    }
-    op_fail(op, code, "%s", err.text);
+    else if (result->exit_code == 1 && op->pg->parts.config->bootstrap.initdb != NULL)
+        op_fail(op, code,
+                "%.330s. If an option is the cause, correct bootstrap.initdb (Helm: "
+                "postgresql.initdb) for PostgreSQL %d, or remove it to use that version's defaults",
+                err.text, version_major(op->pg->binary_version));
+    else
+        op_fail_with(op, code, &err);
 }
 
+/* The builtin provider is new in 17. The C library's C.UTF-8 also sorts by code point. */
 static void add_defaults(const struct pg_op *op, struct arguments *arguments)
 {
     arguments_add(arguments, "--data-checksums");
     arguments_add(arguments, "--encoding=UTF8");
-    if (op->index == INITDB_BUILTIN)
+    if (version_major(op->pg->binary_version) >= 17)
         arguments_add(arguments, "--locale-provider=builtin");
     arguments_add(arguments, "--locale=C.UTF-8");
 }
@@ -191,6 +173,7 @@ static void run_initdb(struct pg_op *op)
         arguments_add_options(&arguments, config->bootstrap.initdb, refused);
     else
         add_defaults(op, &arguments);
+    arguments_add_options(&arguments, config->bootstrap.initdb_extra, refused);
     op_command(op, "initdb", (const char *const *)arguments.item, NULL, NULL, after_initdb);
     arguments_done(&arguments);
 }
@@ -263,7 +246,7 @@ static void after_prepare(struct pg_op *op, enum err_code code, const struct err
         run_initdb(op);
 }
 
-void pg_initdb(struct pg_op *op)
+static void begin(struct pg_op *op)
 {
     const char *password = op->pg->parts.config->postgresql.superuser.password;
     struct op_job *job = op_job_new(op);
@@ -272,6 +255,11 @@ void pg_initdb(struct pg_op *op)
     job->text = mem_strdup(password);
     job->own = !is_custom(&op->pg->parts.config->bootstrap);
     op_work(op, job, prepare, after_prepare);
+}
+
+void pg_initdb(struct pg_op *op)
+{
+    pg_ask_version(op, begin);
 }
 
 /* ---- ADOPT_NEW ---- */

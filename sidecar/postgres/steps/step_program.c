@@ -1,7 +1,11 @@
 /* The postgres program as the steps run it: its arguments and its version. */
 #include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "base/text.h"
+#include "sidecar/postgres/programs.h"
 #include "sidecar/postgres/steps/op.h"
 #include "sidecar/postgres/version.h"
 
@@ -34,24 +38,74 @@ void pg_make_argv(const struct pg_op *op, bool primary, struct argv *ret_argv)
     parameters_done(&parameters);
 }
 
-static void when_version(struct pg_op *op, const struct tool_result *result)
+static void look_up(struct pg_op *op, op_tool_fn *after)
+{
+    const struct tool_spec spec = programs_lookup(op->pg);
+    op_tool(op, spec.program, spec.args, NULL, NULL, after);
+}
+
+/* False: the operation has failed. */
+static bool take_programs(struct pg_op *op, const struct tool_result *result, int major)
 {
     struct err err = { .code = ERR_OK };
-    enum err_code code = tool_verdict(result, "postgres", &err);
-    if (code != ERR_OK) {
-        op_fail(op, code, "%s", err.text);
-        return;
-    }
-    op->pg->binary_version = version_parse(result->output);
-    op->versioned(op);
+    enum err_code code = programs_take(op->pg, result, major, &err);
+    if (code != ERR_OK)
+        op_fail_with(op, code, &err);
+    return code == ERR_OK;
+}
+
+static void when_version(struct pg_op *op, const struct tool_result *result)
+{
+    if (take_programs(op, result, op->pg->look.found.dir.major))
+        op->versioned(op);
 }
 
 void pg_ask_version(struct pg_op *op, op_fn *then)
 {
-    static const char *const args[] = { "--version", NULL };
     op->versioned = then;
-    if (op->pg->binary_version != 0)
+    if (programs_are(op->pg, 0))
         then(op);
     else
-        op_tool(op, "postgres", args, NULL, NULL, when_version);
+        look_up(op, when_version);
+}
+
+static void check_source(struct pg_op *op)
+{
+    char owner[LIMIT_NAME + 8];
+    struct err err = { .code = ERR_OK };
+    (void)snprintf(owner, sizeof(owner), "member %s", op->step.name);
+    if (programs_check(op->pg, op->source_major, owner, &err) == ERR_OK)
+        op->versioned(op);
+    else
+        op_fail_with(op, err.code, &err);
+}
+
+static void when_source_version(struct pg_op *op, const struct tool_result *result)
+{
+    if (take_programs(op, result, op->source_major))
+        check_source(op);
+}
+
+/* psql's output also has the server's warnings. */
+static int major_in(const char *output)
+{
+    for (const char *line = output; *line != '\0';) {
+        size_t len = strcspn(line, "\n");
+        if (len == 6 && strspn(line, "0123456789") == len)
+            return version_major((int)strtol(line, NULL, 10));
+        line += len + (line[len] == '\n');
+    }
+    return 0;
+}
+
+void pg_match_source(struct pg_op *op, const char *output, op_fn *then)
+{
+    op->versioned = then;
+    op->source_major = major_in(output);
+    if (op->source_major == 0)
+        then(op);
+    else if (programs_are(op->pg, op->source_major))
+        check_source(op);
+    else
+        look_up(op, when_source_version);
 }

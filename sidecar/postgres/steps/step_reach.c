@@ -22,7 +22,7 @@ static void after_answer(struct pg_op *op, const struct tool_result *result)
                 "identifier %llu, expected %llu)",
                 op->host, op->port, op->step.name, id, (unsigned long long)op->system_id);
     else
-        op_done(op);
+        pg_match_source(op, result->output, op_done);
 }
 
 static void ask(struct pg_op *op)
@@ -40,6 +40,7 @@ static void ask(struct pg_op *op)
     };
     conf_conninfo(&op->pg->place, &leader, &conninfo);
     arguments_add_question(&arguments, text_str(&conninfo), "IDENTIFY_SYSTEM");
+    arguments_add(&arguments, "--command=" PG_SHOW_VERSION);
     op_tool(op, "psql", (const char *const *)arguments.item, NULL, NULL, after_answer);
     arguments_done(&arguments);
 }
@@ -54,7 +55,7 @@ static void after_password(struct pg_op *op, enum err_code code, const struct er
     if (code != ERR_OK)
         op_fail_with(op, code, err);
     else
-        ask(op);
+        pg_ask_version(op, ask);
 }
 
 void pg_reach_leader(struct pg_op *op)

@@ -36,6 +36,7 @@ spec:
         - /bin/sh
         - -ec
         - |
+          {{- include "pgvigil.findPrograms" . | nindent 10 }}
           mark="$(hostname)-$(date +%s)"
           until psql -X -q -h {{ include "pgvigil.fullname" . }}-primary -c "CREATE TABLE IF NOT EXISTS pgvigil_helm_test (mark text)" \
               -c "INSERT INTO pgvigil_helm_test VALUES ('$mark')"; do sleep 1; done

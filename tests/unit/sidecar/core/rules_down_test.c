@@ -199,6 +199,8 @@ START_TEST(broken_stays_out)
     struct decision decision = DECIDES(&view, "data-broken", ACT_WAIT);
     ck_assert(decision.needs_reinit);
     SAYS(decision, "pgvigilctl reinit a");
+    view.pg.wrong_version = true;
+    ck_assert(!DECIDES(&view, "data-broken", ACT_WAIT).needs_reinit);
 }
 END_TEST
 

@@ -1,0 +1,74 @@
+#include "sidecar/postgres/programs.h"
+
+#include <string.h>
+
+#include "base/log.h"
+#include "sidecar/postgres/context.h"
+#include "sidecar/postgres/version.h"
+
+/* Prints the listing of version_choose. The directories are those of Debian, RHEL, Alpine, SUSE, a source
+ * build and Bitnami; the chart's pgvigil.findPrograms has the same list. */
+static const char list_installations[] =
+    "show() { [ -x \"$2/postgres\" ] && [ -x \"$2/pg_controldata\" ] &&"
+    " v=$(\"$2/postgres\" --version 2>/dev/null) && printf '%s\\t%s\\t%s\\n' \"$1\" \"$2\" \"$v\"; };"
+    "set -f; IFS=:; for d in $PATH; do show path \"$d\"; done; set +f;"
+    "for d in /usr/lib/postgresql/*/bin /usr/pgsql-*/bin /usr/libexec/postgresql*"
+    " /usr/lib/postgresql[0-9]*/bin /usr/local/pgsql/bin /opt/bitnami/postgresql/bin;"
+    " do case :$PATH: in *:\"$d\":*) ;; *) show other \"$d\";; esac; done; exit 0";
+
+struct tool_spec programs_lookup(const struct postgres *postgres)
+{
+    static const char *const search[] = { "-c", list_installations, NULL };
+    static const char *const version[] = { "--version", NULL };
+    if (tools_is_configured(postgres->tools))
+        return (struct tool_spec){ .program = "postgres", .args = version };
+    return (struct tool_spec){ .program = "/bin/sh", .args = search };
+}
+
+enum err_code programs_take(struct postgres *postgres, const struct tool_result *result, int major,
+                            struct err *err)
+{
+    struct installation found;
+    enum err_code code = tool_verdict(result, programs_lookup(postgres).program, err);
+    if (code != ERR_OK)
+        return code;
+    if (tools_is_configured(postgres->tools)) {
+        postgres->binary_version = version_parse(result->output);
+        return ERR_OK;
+    }
+    if (!version_choose(result->output, major, &found))
+        return err_set(
+            err, ERR_NOT_FOUND,
+            "found no PostgreSQL programs in PATH or the usual directories; install "
+            "PostgreSQL, or set postgresql.bin_dir (Helm: postgres.binDir) to their directory");
+    if (strcmp(found.bin_dir, tools_bin_dir(postgres->tools)) != 0)
+        log_info("found PostgreSQL %d.%d in %s", version_major(found.version),
+                 found.version % 10000, found.bin_dir);
+    tools_set_bin_dir(postgres->tools, found.bin_dir);
+    postgres->binary_version = found.version;
+    return ERR_OK;
+}
+
+bool programs_are(const struct postgres *postgres, int major)
+{
+    int version = postgres->binary_version;
+    return version != 0 && (major == 0 || version_major(version) == major);
+}
+
+enum err_code programs_check(struct postgres *postgres, int major, const char *owner,
+                             struct err *err)
+{
+    if (postgres->binary_version == 0 || programs_are(postgres, major)) {
+        alarm_clear(&postgres->alarms, ALARM_VERSION_MISMATCH);
+        return ERR_OK;
+    }
+    err_set(
+        err, ERR_REFUSED,
+        "%s has PostgreSQL version %d, but the programs in %.120s are version %d; no data was "
+        "changed. Restore the PostgreSQL %d image (helm rollback) or packages%s. Until then, do "
+        "not delete the primary's pod",
+        owner, major, tools_bin_dir(postgres->tools), version_major(postgres->binary_version),
+        major, tools_is_configured(postgres->tools) ? ", or correct postgresql.bin_dir" : "");
+    alarm_raise(&postgres->alarms, ALARM_VERSION_MISMATCH, "%s", err->text);
+    return ERR_REFUSED;
+}

@@ -1,0 +1,65 @@
+"""Checks of the rendered objects for what depends on postgres.image. tests/kube/render runs them."""
+
+import yaml
+from chart_values import check, render
+
+OLD_BIN_DIR = "/usr/lib/postgresql/17/bin"
+DIGEST = "@sha256:" + "18" * 32
+
+
+def member_config(release, values):
+    texts = [o["data"]["data.yml"] for o in render(release, values) if "data.yml" in o.get("data", {})]
+    return yaml.safe_load(texts[0])
+
+
+@check
+def bin_dir(release):
+    for postgres, expected in (
+        ({}, None),
+        ({"binDir": None}, None),
+        ({"binDir": "/opt/pg #1"}, "/opt/pg #1"),
+        ({"binDir": OLD_BIN_DIR}, OLD_BIN_DIR),
+        ({"binDir": OLD_BIN_DIR, "image": "example/all-versions:18.1"}, OLD_BIN_DIR),
+        ({"binDir": OLD_BIN_DIR, "image": "postgres:16.9-bookworm"}, None),
+    ):
+        assert member_config(release, {"postgres": postgres})["postgresql"].get("bin_dir") == expected, postgres
+
+
+@check
+def initdb_options(release):
+    wal, waldir = {"storage": {"wal": {"size": "1Gi"}}}, {"waldir": "/var/lib/postgresql/wal/pg_wal"}
+    for values, expected in (
+        ({}, (None, None)),
+        (wal, (None, [waldir])),
+        ({"postgresql": {"initdb": None}}, (None, None)),
+        ({**wal, "postgresql": {"initdb": ["no-locale"]}}, (["no-locale", waldir], None)),
+    ):
+        bootstrap = member_config(release, values)["bootstrap"]
+        assert (bootstrap.get("initdb"), bootstrap.get("initdb_extra")) == expected, values
+
+
+@check
+def home_mount(release):
+    def mounts(**postgres):
+        (pods,) = (o for o in render(release, {"postgres": postgres}) if o["kind"] == "StatefulSet")
+        paths = [m["mountPath"] for m in pods["spec"]["template"]["spec"]["containers"][0]["volumeMounts"]]
+        return paths.count("/var/lib/postgresql")
+
+    for image in (
+        "postgres:18.0-trixie",
+        "postgres:18.1-alpine3.22" + DIGEST,
+        "postgres" + DIGEST,
+        "registry:5000/postgis/postgis:18-3.6",
+        "timescale/timescaledb:2.23.0-pg18",
+    ):
+        assert mounts(image=image) == 1, image
+    for image in (
+        "postgres:17.5-alpine3.22",
+        "timescale/timescaledb:2.18.0-pg17",
+        "registry:18/db:v1",
+        "a/db" + DIGEST,
+    ):
+        assert mounts(image=image) == 0, image
+    assert (
+        mounts(image="postgres:18.0-trixie", extraVolumeMounts=[{"name": "a", "mountPath": "/var/lib/postgresql"}]) == 1
+    )
