@@ -18,7 +18,7 @@
 # this machine; PGVIGIL_NATIVE=1 forces that and PGVIGIL_NATIVE=0 forbids it. See CONTRIBUTING.md.
 #
 # Variables: BUILD (directory), SANITIZE=address,undefined, WERROR=1, CC, V=1, CHECKS (of lint),
-# PG=15 (integration: the main cases on Debian 12's PostgreSQL), ETCD=3.6 (integration: the main cases on
+# PG=15, 16 or 18 (integration: the main cases on that PostgreSQL), ETCD=3.6 (integration: the main cases on
 # etcd 3.6; images: the etcd image with it).
 
 VERSION := 0.2.0
@@ -63,7 +63,7 @@ PORTABLE := check check-all check-kube unit fuzz sim mutations mutation-seeds li
 INNER := $(PORTABLE) soak cross bench images node-image kube-check bench-kube \
 	kube-cluster-up kube-cluster-down dev-shell
 # What this machine does itself, or hands on under another name.
-OUTER := demo-down push kube-up kube-down kube-programs kube-programs-here kube-helm etcd-next
+OUTER := demo-down push kube-up kube-down kube-programs kube-programs-here kube-helm etcd-next other-postgres
 
 # ---- which compiler, which flags --------------------------------------------------
 
@@ -353,6 +353,13 @@ $(if $(CASE),$(if $(filter etcd-upgrade%,$(CASE)),integration),integration): etc
 endif
 etcd-next:
 	@scripts/setup/etcd.sh --optional 3.6 >/dev/null
+
+# micromamba is only on the host. Without it, the cases that need these versions fail and the others run.
+ifeq ($(filter 1,$(PGVIGIL_NATIVE)),)
+check-all $(if $(CASE),$(if $(filter postgres-1% major-change%,$(CASE)),kube-check),kube-check): other-postgres
+endif
+other-postgres:
+	@for major in 16 18; do scripts/setup/conda.sh postgresql=$$major >/dev/null || true; done
 
 INNER_MAKE = make --no-print-directory $(if $(filter -j%,$(MAKEFLAGS)),,-j$$(nproc)) $(HANDED_ON) $@
 $(PORTABLE):

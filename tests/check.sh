@@ -46,6 +46,8 @@ rest=(
 	"processes||make $jobs all && tests/integration/run --processes"
 	"integration|engine|$nodes && tests/integration/run"
 	"integration-sanitized|engine|export NODE_IMAGE=pgvigil/node:sanitized && $nodes $sanitized && tests/integration/run --sanitized"
+	"postgres-16|engine|make $jobs integration PG=16 NODE_IMAGE=pgvigil/node:pg16"
+	"postgres-18|engine|make $jobs integration PG=18 NODE_IMAGE=pgvigil/node:pg18"
 	"kubernetes|engine|$kubernetes"
 )
 case $target in

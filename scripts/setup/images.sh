@@ -1,7 +1,7 @@
 #!/bin/sh
 # images.sh STAGE…: builds these stages of the Dockerfile as pgvigil/STAGE, where
 # they are not what the Dockerfile says. Layers that did not change come from
-# the engine's cache. PG=15 in the environment: node-base with that PostgreSQL, as
+# the engine's cache. PG=15, 16 or 18 in the environment: node-base with that PostgreSQL, as
 # pgvigil/node-base:pg15. ETCD=3.6: node-base and etcd with that etcd, tagged etcd3.6
 # (with both: pg15-etcd3.6).
 set -eu
@@ -69,6 +69,13 @@ for stage; do
 	tag=${pg:+pg$pg}
 	[ "$etcd" = 3.5 ] || tag=${tag:+$tag-}etcd$etcd
 	image=pgvigil/$stage${tag:+:$tag}
+	# Debian has neither of these versions.
+	case $pg in 16 | 18)
+		PG=17 scripts/setup/images.sh node-base
+		scripts/setup/postgres_image.sh "$pg" "$image" "$(echo "$image" | sed -E 's/pg[0-9]+-//; s/:pg[0-9]+$//')"
+		continue
+		;;
+	esac
 	case $stage in
 	build | sidecar | controller | node)
 		prepare_etcd

@@ -12,9 +12,10 @@ from lab.released import NoHistory
 
 NATIVE = os.environ.get("PGVIGIL_NATIVE") == "1"
 
-# What a PostgreSQL other than 17 must pass: PG=15 in the environment.
+# What a PostgreSQL other than 17 must pass: PG=15, 16 or 18 in the environment.
 MAIN = ("empty-start-one-late", "postmaster-killed", "switchover", "node-killed-ttl3", "diverged-old-primary",
-        "container-stop", "sidecar-restarted", "standby-killed", "postgres-data-lost", "settings-reload-and-restart")
+        "container-stop", "sidecar-restarted", "standby-killed", "postgres-data-lost", "settings-reload-and-restart",
+        "other-major-refused")
 # With ETCD=3.6 also: replacing an etcd member, and the JSON gateway with TLS and authentication.
 MAIN_ETCD = MAIN + ("both-data-lost", "external-etcd-tls-password")
 # Formation and clone, both ways of a failover, a lost volume, the sidecar's own restart, settings through REST.
