@@ -147,13 +147,14 @@ CONTROLLER_SRC := $(call sources,controller)
 CONTROLLER_LIB_SRC := $(filter-out controller/main.c,$(CONTROLLER_SRC))
 CTL_SRC        := $(call sources,ctl)
 CTL_LIB_SRC    := $(filter-out ctl/main.c,$(CTL_SRC))
+POOLER_SRC     := $(call sources,pooler)
 FAKE_SRC       := $(call sources,tests/fake)
 SIM_SRC        := $(call sources,tests/sim)
 SUPPORT_SRC    := $(call sources,tests/unit/support)
 TEST_SRC       := $(filter %_test.c,$(call sources,tests/unit))
 FUZZ_SRC       := $(call sources,tests/fuzz)
 
-PROGRAM_SRC := $(LIB_SRC) $(GUARD_SRC) $(SIDECAR_SRC) $(CONTROLLER_SRC) $(CTL_SRC)
+PROGRAM_SRC := $(LIB_SRC) $(GUARD_SRC) $(SIDECAR_SRC) $(CONTROLLER_SRC) $(CTL_SRC) $(POOLER_SRC)
 ALL_SRC     := $(PROGRAM_SRC) $(FAKE_SRC) $(SIM_SRC) $(SUPPORT_SRC) $(TEST_SRC) $(FUZZ_SRC)
 ALL_OBJ     := $(call objects,$(ALL_SRC))
 
@@ -164,6 +165,7 @@ LIBSIDECAR := $(BUILD)/libsidecar.a
 LIBGUARD   := $(BUILD)/libguard.a
 LIBCONTROLLER := $(BUILD)/libcontroller.a
 LIBCTL     := $(BUILD)/libctl.a
+LIBPOOLER  := $(BUILD)/libpooler.a
 LIBFAKE    := $(BUILD)/libfake.a
 LIBSUPPORT := $(BUILD)/libsupport.a
 
@@ -171,6 +173,7 @@ LIBSUPPORT := $(BUILD)/libsupport.a
 PROGRAMS := $(if $(wildcard guard/main.c),$(BUILD)/pgvigil-guard) \
             $(if $(wildcard sidecar/main.c),$(BUILD)/pgvigil-sidecar) \
             $(if $(wildcard controller/main.c),$(BUILD)/pgvigil-controller) \
+            $(if $(wildcard pooler/main.c),$(BUILD)/pgvigil-pooler) \
             $(if $(CTL_SRC),$(BUILD)/pgvigilctl)
 PROGRAMS := $(strip $(PROGRAMS))
 
@@ -236,6 +239,7 @@ $(LIBSIDECAR): $(call objects,$(SIDECAR_LIB_SRC))
 $(LIBGUARD): $(call objects,$(GUARD_LIB_SRC))
 $(LIBCONTROLLER): $(call objects,$(CONTROLLER_LIB_SRC))
 $(LIBCTL): $(call objects,$(CTL_LIB_SRC))
+$(LIBPOOLER): $(call objects,$(filter-out pooler/main.c,$(POOLER_SRC)))
 $(LIBFAKE): $(call objects,$(FAKE_SRC))
 $(LIBSUPPORT): $(call objects,$(SUPPORT_SRC))
 
@@ -254,10 +258,13 @@ $(BUILD)/pgvigil-controller: $(call objects,$(wildcard controller/main.c)) $(LIB
 $(BUILD)/pgvigilctl: $(call objects,$(CTL_SRC)) $(LIBPGVIGIL)
 	$(call LINK)
 
-$(BUILD)/pgvigil-sim: $(call objects,$(SIM_SRC)) $(LIBFAKE) $(LIBSIDECAR) $(LIBGUARD) $(LIBPGVIGIL)
+$(BUILD)/pgvigil-pooler: $(call objects,$(wildcard pooler/main.c)) $(LIBPOOLER) $(LIBPGVIGIL)
 	$(call LINK)
 
-$(BUILD)/unit/%: $(BUILD)/obj/tests/unit/%.o $(LIBSUPPORT) $(LIBFAKE) $(LIBSIDECAR) $(LIBCONTROLLER) $(LIBCTL) $(LIBGUARD) $(LIBPGVIGIL)
+$(BUILD)/pgvigil-sim: $(call objects,$(SIM_SRC)) $(LIBFAKE) $(LIBSIDECAR) $(LIBPOOLER) $(LIBGUARD) $(LIBPGVIGIL)
+	$(call LINK)
+
+$(BUILD)/unit/%: $(BUILD)/obj/tests/unit/%.o $(LIBSUPPORT) $(LIBFAKE) $(LIBSIDECAR) $(LIBCONTROLLER) $(LIBCTL) $(LIBPOOLER) $(LIBGUARD) $(LIBPGVIGIL)
 	$(call LINK,$(CHECK_LIBS))
 
 # A harness stands in for parts of the libraries: it comes first.
@@ -393,7 +400,7 @@ lint:
 	@tests/lint/run $(CHECKS)
 
 format:
-	clang-format -i $(shell find include lib guard sidecar controller ctl tests -name '*.[ch]' 2>/dev/null)
+	clang-format -i $(shell find include lib guard sidecar controller ctl pooler tests -name '*.[ch]' 2>/dev/null)
 
 # Branches of the pure part that unit tests and simulation take.
 ifeq ($(COVERAGE),)

@@ -207,6 +207,7 @@ static void build_postgres(struct sidecar *sidecar)
         .stale = sidecar_urgent,
         .arg = sidecar,
     });
+    sidecar->pooler_role = pooler_role_new(sidecar->postgres);
     sidecar->confirmed = confirmed_key_new();
     sidecar->announcer = announcer_new(&sidecar->machine, sidecar->postgres, sidecar->publish);
     sidecar->steps_store = steps_store_new(&(struct steps_store_spec){
@@ -348,6 +349,7 @@ struct sidecar *sidecar_free(struct sidecar *sidecar)
     steps_store_free(sidecar->steps_store);
     peers_free(sidecar->peers);
     failsafe_round_free(sidecar->failsafe);
+    pooler_role_free(sidecar->pooler_role);
     postgres_free(sidecar->postgres);
     supervisor_free(sidecar->supervisor);
     publish_free(sidecar->publish);

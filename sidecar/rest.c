@@ -51,6 +51,13 @@ static void accepted(void *arg)
     sidecar_send(arg, &(struct machine_event){ .kind = MACHINE_ACCEPT });
 }
 
+static void describe_to_poolers(void *arg, struct member *ret_self, bool *ret_login_ready)
+{
+    const struct sidecar *sidecar = arg;
+    *ret_self = member_key_self(sidecar->config);
+    *ret_login_ready = pooler_role_ready(sidecar->pooler_role);
+}
+
 static void new_controls(struct sidecar *sidecar)
 {
     sidecar->control_store = control_store_new(&(struct control_store_spec){
@@ -94,6 +101,16 @@ static void new_controls(struct sidecar *sidecar)
         .arg = sidecar,
     });
     control_accept_install(sidecar->control_accept, &sidecar->control);
+    const struct pooler_polls_spec poolers = {
+        .loop = sidecar->loop,
+        .machine = &sidecar->machine,
+        .config = &sidecar->config,
+        .state = known_state,
+        .describe = describe_to_poolers,
+        .changed = sidecar_urgent,
+        .arg = sidecar,
+    };
+    sidecar->pooler_polls = pooler_polls_new(&poolers, &sidecar->control);
 }
 
 /* --- the server --- */
@@ -133,6 +150,8 @@ enum err_code sidecar_rest_new(struct sidecar *sidecar, struct err *err)
 
 void sidecar_rest_free(struct sidecar *sidecar)
 {
+    sidecar->control.ops[API_POOLER].run = NULL; /* freeing the server runs the loop */
+    pooler_polls_free(sidecar->pooler_polls);
     control_accept_free(sidecar->control_accept);
     control_local_free(sidecar->control_local);
     control_store_free(sidecar->control_store);

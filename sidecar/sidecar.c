@@ -76,6 +76,7 @@ static void observe(struct sidecar *sidecar)
                           view->guard.lifted && view->policy.pause);
     view->lease = *lease_keeper_lease(sidecar->keeper);
     postgres_fill(sidecar->postgres, view);
+    view->poolers = pooler_polls_observe(sidecar->pooler_polls, view->now);
 }
 
 /* --- decide --- */
@@ -130,6 +131,8 @@ void sidecar_send(void *arg, const struct machine_event *event)
         recorder_write(sidecar->recorder);
     if (effects.reinit_canceled)
         log_warn("reinit: request canceled because this member is now the leader");
+    if (effects.ended.step == OUTCOME_FAILED && effects.ended.kind == STEP_PAUSE_POOLERS)
+        pooler_polls_log_late(sidecar->pooler_polls);
     if (effects.ended.step != OUTCOME_NONE)
         runner_end_step(sidecar->runner, &effects.ended);
     if (effects.withdraw_nosync)
@@ -196,6 +199,8 @@ static void cycle_of_member(struct sidecar *sidecar)
 
     failsafe_key_set_round(sidecar->failsafe, sidecar->cluster, &self, &sidecar->view);
     snapshot_update(sidecar->snapshot);
+    pooler_role_update(sidecar->pooler_role, &sidecar->view);
+    pooler_polls_update(sidecar->pooler_polls);
     tell_etcd_member(sidecar);
     arm_next_cycle(sidecar);
     end_when_stopped(sidecar);

@@ -9,6 +9,7 @@
 #include "sidecar/api/control_accept.h"
 #include "sidecar/api/control_local.h"
 #include "sidecar/api/control_store.h"
+#include "sidecar/api/pooler_polls.h"
 #include "sidecar/api/server.h"
 #include "sidecar/config/file_watch.h"
 #include "sidecar/config/live_settings.h"
@@ -18,6 +19,7 @@
 #include "sidecar/observe/cluster.h"
 #include "sidecar/observe/etcd_health.h"
 #include "sidecar/observe/peers.h"
+#include "sidecar/postgres/pooler_role.h"
 #include "sidecar/postgres/postgres.h"
 #include "sidecar/report/announcer.h"
 #include "sidecar/report/decision_log.h"
@@ -72,6 +74,8 @@ struct sidecar {
     struct announcer *announcer;
     struct control_local *control_local;
     struct control_accept *control_accept;
+    struct pooler_polls *pooler_polls;
+    struct pooler_role *pooler_role;
 };
 
 /* reload.c */

@@ -8,6 +8,7 @@ enum {
     LIMIT_PATH = 1024,         /* bytes of a file path */
     LIMIT_MEMBERS = 16,        /* data members and witnesses of a cluster */
     LIMIT_ENDPOINTS = 8,       /* etcd endpoints */
+    LIMIT_POOLERS = 32,        /* poolers registered with a member */
     LIMIT_TIMELINES = 128,     /* entries of a timeline history that we compare */
     LIMIT_SSN = 2304,          /* bytes of synchronous_standby_names: all members, all quoted */
     LIMIT_REASON = 320,        /* bytes of a decision's reason */

@@ -25,4 +25,5 @@
 #define REST_ETCD_RECOVER REST_ETCD "/recover"
 #define REST_MEMBERS REST_PGVIGIL "/members/" /* + member name */
 #define REST_OVERVIEW REST_PGVIGIL "/overview"
+#define REST_POOLER REST_PGVIGIL "/pooler"
 #define REST_VIEWS REST_PGVIGIL "/views"

@@ -110,6 +110,7 @@ struct config {
     struct config_managed_etcd managed;
     struct config_postgresql postgresql;
     struct config_bootstrap bootstrap;
+    char *pooler_password; /* NULL: poolers cannot register */
     json_t *tags;          /* object, or NULL; cluster/tags_json.h reads it */
     char *postgres_socket; /* pgvigil.guard.postgres_socket; NULL: the sidecar starts a guard */
     char *etcd_socket;     /* pgvigil.guard.etcd_socket */

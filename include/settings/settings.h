@@ -28,6 +28,7 @@ struct settings {
     bool failsafe_mode;
     bool pause;
     int64_t member_slots_ttl_s;
+    int64_t pooler_pause_timeout_s;
     char *archive_ignore_before;
 
     /* postgresql.*: the store's, over which the local file goes */

@@ -232,6 +232,9 @@ static const struct option rows[] = {
     IGNORED("postgresql.before_stop", "not implemented; the command is never run"),
     IGNORED("postgresql.bin_name", "provide the executables under their standard names in bin_dir"),
     IGNORED("postgresql.krbsrvname", "not implemented"),
+    ENV_ROW("pooler.password", OPTION_SECRET, pooler_password, "POOLER_PASSWORD",
+            .help = "password shared with pgvigil-pooler; lets poolers register, and makes the "
+                    "primary set up the role pgvigil_pooler"),
     FILE_ROW("tags", OPTION_TREE, tags, .shape = OPTION_OBJECT,
              .help =
                  "nofailover, failover_priority, nosync, sync_priority, clonefrom, "
@@ -295,6 +298,10 @@ static const struct option rows[] = {
     STORE_ROW("pause", OPTION_BOOL, pause, .fallback = "false",
               .help = "maintenance mode: no automatic promotion, demotion or start; the "
                       "primary keeps running without etcd"),
+    STORE_ROW("pooler_pause_timeout", OPTION_DURATION, pooler_pause_timeout_s, .min = 1, .max = 20,
+              .fallback = "2",
+              .help = "how long a planned stop of the primary waits for the poolers' running "
+                      "transactions, from 1 to 20 seconds"),
     STORE_ROW("member_slots_ttl", OPTION_DURATION, member_slots_ttl_s, .fallback = "30min",
               .help = "how long the slot of an absent member is kept"),
     STORE_ROW(

@@ -27,11 +27,21 @@
     X(ETCD_RECOVER, "recover quorum") /* E4 */                                                     \
     X(DETAILS, "details")             /* GET /patroni?details=1 */                                 \
     X(OVERVIEW, "overview")           /* GET /pgvigil/overview */                                  \
+    X(POOLER, "pooler poll")          /* GET /pgvigil/pooler */                                    \
     X(MEMBER_REMOVE, "remove member") /* DELETE /pgvigil/members/<name> */
 
 #define API_ORDER_ENUM(name, text) API_##name,
 enum api_order_kind { API_ORDERS(API_ORDER_ENUM) API_ORDER_MAX };
 #undef API_ORDER_ENUM
+
+/* The texts are borrowed during the call; NULL if absent. */
+struct api_pooler_poll {
+    const char *name;
+    const char *authorization;
+    const char *tag;
+    int64_t paused;
+    bool leaving;
+};
 
 struct api_order {
     enum api_order_kind kind;
@@ -43,6 +53,7 @@ struct api_order {
     int64_t timeout_ms;           /* RESTART: 0 default */
     bool force;                   /* REINITIALIZE: cancel what runs */
     bool from_leader;             /* REINITIALIZE */
+    struct api_pooler_poll pooler;
 };
 
 /* A request that waits for its answer. Valid until api_pending_reply, also when the client has gone

@@ -237,6 +237,9 @@ static void add_ours(struct metrics *to, const struct api_state *state, struct m
           view != NULL && view->guard.connected);
     gauge(to, "pgvigil_sync_waiters", "Backends that wait for a synchronous standby.",
           view != NULL ? view->pg.waiters : 0);
+    if (view != NULL && view->policy.pooler_pause_ms > 0)
+        gauge(to, "pgvigil_poolers", "Connection poolers registered with this member.",
+              view->poolers.registered);
     if (state->etcd.managed)
         gauge(to, "pgvigil_etcd_voter",
               "Value is 1 if the local etcd member is a voting member, 0 otherwise.",

@@ -86,6 +86,8 @@ static bool first_segment_is(const char *path, const char *segment)
 /* E1: no secret is in /pgvigil/etcd, every sidecar may ask; recorded views are for operators. */
 static struct route pgvigil_get(const char *path)
 {
+    if (strcmp(path, REST_POOLER) == 0)
+        return (struct route){ .handler = api_pgvigil_get, .own_login = true };
     bool anonymous = strcmp(path, REST_ETCD) == 0 || strcmp(path, REST_OVERVIEW) == 0;
     return (
         struct route){ .handler = api_pgvigil_get, .unsafe = !anonymous, .open_to_peers = true };

@@ -33,8 +33,9 @@ struct request {
     const char *path; /* decoded, one leading slash, without the query */
     size_t n_args;
     struct request_arg args[REQUEST_ARGS];
-    bool has_length;  /* a Content-Length was given */
-    const char *body; /* 0-terminated; NULL without one */
+    const char *authorization; /* the header, for routes with own_login; else NULL */
+    bool has_length;           /* a Content-Length was given */
+    const char *body;          /* 0-terminated; NULL without one */
     size_t body_len;
     const json_t *json; /* the parsed body of an unsafe request: an object; NULL without one */
     struct mono now;    /* CLOCK_BOOTTIME as the request arrived: L1 is judged by it */
@@ -69,6 +70,7 @@ struct route {
     api_handler_fn *handler; /* NULL: 501 */
     bool unsafe;             /* access is checked first (access.h) */
     bool open_to_peers;      /* the allow-list includes members (not for /failsafe) */
+    bool own_login;          /* the handler checks a credential of its own */
     enum body_rule body;
 };
 

@@ -233,7 +233,8 @@ static void deliver_late(struct lws *wsi)
 /* A failsafe round comes every ttl/4 as long as etcd is away, and the status page polls. */
 static bool is_news(enum api_order_kind kind)
 {
-    return kind != API_FAILSAFE && kind != API_DETAILS && kind != API_OVERVIEW;
+    return kind != API_FAILSAFE && kind != API_DETAILS && kind != API_OVERVIEW &&
+           kind != API_POOLER;
 }
 
 static void give_order(struct exchange *exchange, struct reply *reply)
@@ -351,6 +352,10 @@ static int on_request(struct lws *wsi)
     connection->exchange = exchange;
     read_args(exchange);
     exchange->route = route_find(&exchange->request);
+    if (exchange->route.own_login &&
+        lws_hdr_copy(wsi, exchange->authorization, sizeof(exchange->authorization),
+                     WSI_TOKEN_HTTP_AUTHORIZATION) > 0)
+        exchange->request.authorization = exchange->authorization;
     if (exchange->route.unsafe)
         check_access(exchange, state_for(exchange->server, &exchange->route));
     if (!expects_body(exchange))

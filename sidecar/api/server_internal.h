@@ -54,6 +54,7 @@ struct exchange {
     struct request request; /* points into the fields below */
     char *path;
     char *args[REQUEST_ARGS];
+    char authorization[128];
     struct text body;
     struct reply refusal; /* of the headers; status 0: none */
     size_t body_missing;  /* bytes of the body that are still to come */

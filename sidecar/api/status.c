@@ -6,6 +6,7 @@
 #include <sys/time.h>
 
 #include "base/clock.h"
+#include "cluster/pooler.h"
 #include "cluster/rest.h"
 #include "sidecar/api/patroni.h"
 #include "sidecar/api/routes.h"
@@ -289,10 +290,28 @@ static struct reply recorded_views(const struct api_state *state)
     return (struct reply){ .status = 200, .kind = REPLY_JSON, .body = text_take(&text) };
 }
 
+static struct reply pooler_poll(const struct request *request)
+{
+    const char *paused = request_arg(request, "paused");
+    struct reply reply = reply_order(API_POOLER);
+    reply.order.pooler = (struct api_pooler_poll){
+        .name = request_arg(request, "name"),
+        .authorization = request->authorization,
+        .tag = request_arg(request, "tag"),
+        .paused = paused != NULL ? strtoll(paused, NULL, 10) : 0,
+        .leaving = request_arg(request, "leaving") != NULL,
+    };
+    if (reply.order.pooler.name != NULL && !pooler_name_is_valid(reply.order.pooler.name))
+        return reply_text(400, "name: expected " POOLER_NAME_RULE);
+    return reply;
+}
+
 struct reply api_pgvigil_get(const struct api_state *state, const struct request *request)
 {
     if (strcmp(request->path, REST_OVERVIEW) == 0)
         return reply_order(API_OVERVIEW);
+    if (strcmp(request->path, REST_POOLER) == 0)
+        return pooler_poll(request);
     if (strcmp(request->path, REST_VIEWS) == 0)
         return recorded_views(state);
     if (strcmp(request->path, REST_ETCD) == 0) {

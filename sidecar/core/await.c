@@ -88,6 +88,13 @@ static enum await primary_up(const struct view *view)
     return when(view->pg.state == PG_UP && !view->pg.in_recovery);
 }
 
+/* A server that has died has no transactions to wait for. */
+static enum await poolers_paused(const struct view *view, const struct plan_memory *memory)
+{
+    return when(view->poolers.registered == 0 || view->poolers.paused == memory->pause ||
+                view->pg.state != PG_UP);
+}
+
 enum await step_await(const struct view *view, const struct step *step,
                       const struct plan_memory *memory)
 {
@@ -124,6 +131,8 @@ enum await step_await(const struct view *view, const struct step *step,
         return when(!sync_overlooked(view));
     case STEP_AWAIT_RECEIVED:
         return received(view, step);
+    case STEP_PAUSE_POOLERS:
+        return poolers_paused(view, memory);
     case STEP_CREATE_INITIALIZE:
     case STEP_WRITE_INITIALIZE:
     case STEP_CLAIM:

@@ -16,6 +16,7 @@ struct plan_memory {
     lsn_t flush; /* READ_FLUSH: a primary flush position after commits were seen to wait (S2) */
     int64_t sync_mod_revision;   /* of our last WRITE_SYNC in this plan, 0 none */
     int64_t config_mod_revision; /* compared by TAKE_KEY: as the plan began (L8) */
+    int64_t pause; /* identifies this plan's request to the poolers; 0: it has made none */
 };
 
 enum await step_await(const struct view *view, const struct step *step,

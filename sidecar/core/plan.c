@@ -79,6 +79,13 @@ static void add_hurried_stop(struct plan *plan, const struct names *standbys)
     stop->names = *standbys;
 }
 
+/* P1: only before a planned stop, and its failure changes nothing. */
+static void add_pause_poolers(struct plan *plan, const struct view *view)
+{
+    if (view->policy.pooler_pause_ms > 0)
+        add_optional(plan, STEP_PAUSE_POOLERS, view->policy.pooler_pause_ms);
+}
+
 /* "A restart in place as primary needs an SSN on disk that covers /sync" (S2): the start writes it. */
 static void add_start_primary(struct plan *plan, const struct view *view,
                               const struct names *standbys)
@@ -230,6 +237,7 @@ static void plan_handover(struct plan *plan, const struct view *view,
 {
     if (view->pg.state == PG_UP)
         add_optional(plan, STEP_CHECKPOINT, CHECKPOINT_MS);
+    add_pause_poolers(plan, view);
     const struct peer *ready = view_ready_successor(view);
     if (decision->peer[0] == '\0' && ready == NULL) {
         add_stop(plan, STOP_MS);
@@ -310,6 +318,7 @@ static void plan_restart(struct plan *plan, const struct view *view,
     }
     if (view_is_primary(view)) {
         add_optional(plan, STEP_CHECKPOINT, CHECKPOINT_MS);
+        add_pause_poolers(plan, view);
         add_hurried_stop(plan, &(struct names){ .n = 0 });
         plan_start_primary(plan, view);
         return;

@@ -38,6 +38,8 @@
     X(ASK_OUT, "ask to leave /sync")    /* nosync in our member key is published */                \
     X(AWAIT_OUT, "await leaving /sync") /* /sync does not name us */                               \
     X(WRITE_HISTORY, "write history")                                                              \
+    /* --- poolers --- */                                                                          \
+    X(PAUSE_POOLERS, "pause poolers") /* every registered one has finished its transactions */     \
     /* --- guard --- */                                                                            \
     X(GUARD_DEADLINE, "guard deadline") /* the guard acknowledged a live deadline of this key \
                                                 after a renewal that counts (L4) */    \

@@ -23,6 +23,8 @@ static void begin_step(struct run *run, const struct view *view, struct effects 
     run->step_began = view->now;
     run->deadline = deadline_ms > 0 ? mono_add(view->now, deadline_ms) : MONO_NEVER;
     run->phase = RUN_OPERATING;
+    if (run->plan.steps[run->at].kind == STEP_PAUSE_POOLERS)
+        run->memory.pause = view->now.ms;
     effects->start_step = true;
 }
 

@@ -42,7 +42,13 @@ struct policy {
     bool clone_on_rewind_failure;
     bool auto_reclone; /* otherwise, move the old data aside and clone */
     int64_t primary_start_timeout_ms;
-    bool may_bootstrap; /* the configuration has a bootstrap section, or default initdb */
+    int64_t pooler_pause_ms; /* 0: this member accepts no poolers */
+    bool may_bootstrap;      /* the configuration has a bootstrap section, or default initdb */
+};
+
+struct poolers_view {
+    unsigned registered;
+    int64_t paused; /* the pause that all of them have acknowledged; 0: none */
 };
 
 /* Orders of a person through REST, kept until done. */
@@ -89,6 +95,7 @@ struct view {
     struct guard_view guard;
     struct lease lease;
     struct store_view store;
+    struct poolers_view poolers;
     struct policy policy;
     struct orders orders;
     struct memory memory;

@@ -273,7 +273,14 @@ static const struct field policy_fields[] = {
     AT(struct policy, FIELD_BOOL, clone_on_rewind_failure),
     AT(struct policy, FIELD_BOOL, auto_reclone),
     AT(struct policy, FIELD_I64, primary_start_timeout_ms),
+    AT(struct policy, FIELD_I64, pooler_pause_ms),
     AT(struct policy, FIELD_BOOL, may_bootstrap),
+    END,
+};
+
+static const struct field poolers_fields[] = {
+    AT(struct poolers_view, FIELD_UNSIGNED, registered),
+    AT(struct poolers_view, FIELD_I64, paused),
     END,
 };
 
@@ -319,6 +326,7 @@ const struct field view_fields[] = {
     STRUCT_AT(struct view, guard, guard_fields),
     STRUCT_AT(struct view, lease, lease_fields),
     STRUCT_AT(struct view, store, store_fields),
+    STRUCT_AT(struct view, poolers, poolers_fields),
     STRUCT_AT(struct view, policy, policy_fields),
     STRUCT_AT(struct view, orders, orders_fields),
     STRUCT_AT(struct view, memory, memory_fields),

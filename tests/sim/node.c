@@ -106,6 +106,7 @@ static void on_cycle(struct sim *sim, const struct event *event)
     if (!node->alive)
         return;
     failsafe_cycle(sim, i);
+    pooler_after_cycle(sim, i);
     cycle_at(sim, i, MS(machine_pace(&node->machine).in_ms));
     node->cycle_us = sim->now_us;
 }
@@ -166,6 +167,7 @@ void node_boot(struct sim *sim, int i)
     observe_resync(sim, i);
     keeper_start(sim, i);
     failsafe_start(sim, i);
+    pooler_boot(sim, i);
     cycle_at(sim, i, MS(5));
 }
 

@@ -465,6 +465,7 @@ struct machine_event observe_fill(struct sim *sim, int i)
     view->tags.nofailover = sim->no_failover[i];
     fill_store(sim, i);
     fill_pg(sim, i);
+    pooler_fill(sim, i);
     const struct guard_facts guard = { .ours = !sim->guard[i].apart,
                                        .dying = node->guard_seen_dying };
     return (struct machine_event){ MACHINE_OBSERVED,

@@ -141,6 +141,7 @@ static void tick(struct sim *sim, const struct event *event)
 {
     store_tick(sim);
     pg_tick(sim);
+    pooler_tick(sim);
     check_tick(sim);
     sim_at(sim, MS(100), event);
 }
@@ -216,6 +217,7 @@ void sim_init(struct sim *sim, uint64_t seed, const struct focus *focus)
     draw_hosts(sim);
     store_init(sim);
     pg_init(sim);
+    pooler_init(sim);
     if (sim_moved(sim))
         steps_make_data(sim, 0);
     if (sim_moved(sim) && sim->seed % 40 == 39)

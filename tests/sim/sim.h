@@ -10,6 +10,7 @@
 #include "tests/sim/formation.h"
 #include "tests/sim/node.h"
 #include "tests/sim/pg.h"
+#include "tests/sim/pooler.h"
 #include "tests/sim/queue.h"
 #include "tests/sim/rng.h"
 #include "tests/sim/store.h"
@@ -91,6 +92,7 @@ struct sim {
     struct pg pg[DATA_MAX];
     struct guard guard[DATA_MAX];
     struct node node[DATA_MAX];
+    struct sim_pooler pooler;
 
     const struct focus *focus; /* NULL: the common dice */
     bool quiet;                /* after healing: liveness counts */

@@ -1,0 +1,39 @@
+#pragma once
+/* What a data member tells connection poolers about itself (design part 6, "Poolers"). The wire form
+ * is in cluster/pooler_json.h. */
+#include <stdbool.h>
+#include <stdint.h>
+#include <string.h>
+
+#include "base/limits.h"
+
+#define POOLER_ROLE "pgvigil_pooler" /* runs PgBouncer's auth_query */
+#define POOLER_LOOKUP POOLER_ROLE ".credentials"
+
+enum {
+    POOLER_POLL_MS = 3000, /* a member answers a poll after this long even without news */
+    /* A registration, and a member's report, count for this long. */
+    POOLER_FRESH_MS = POOLER_POLL_MS + 2000,
+};
+
+enum pooler_server {
+    POOLER_SERVER_UNKNOWN,     /* it may be serving clients, for example after a sidecar restart */
+    POOLER_SERVER_UNAVAILABLE, /* down, stopping, recovering from a crash, or a standby */
+    POOLER_SERVER_PRIMARY,     /* writable, under a lease that is held */
+    POOLER_SERVER_MAX,
+};
+
+struct pooler_report {
+    enum pooler_server server;
+    int64_t pause;           /* identifies a request to pause; 0: none */
+    int64_t leader_revision; /* create_revision of the leader key if this member holds it; else 0 */
+};
+
+#define POOLER_NAME_RULE "1 to 255 letters, digits, dots, colons, hyphens or underscores"
+
+/* Such a name needs no quoting in a URL or a log line. */
+static inline bool pooler_name_is_valid(const char *name)
+{
+    size_t len = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.:-_");
+    return len > 0 && len < LIMIT_URL && name[len] == '\0';
+}

@@ -1,0 +1,58 @@
+#pragma once
+/* The order of commands on PgBouncer's admin console. Pure: what is wanted and what is known go in, and
+ * the next command comes out.
+ *
+ * PAUSE returns only when no transaction is running, so it has a connection of its own. The other commands
+ * run one at a time on a second one. */
+#include <stdbool.h>
+
+#include "base/instant.h"
+#include "pooler/core/follow.h"
+
+enum {
+    DRIVE_SETTLE_MS = 250, /* a planned PAUSE or RELOAD waits this long for logins to finish */
+    DRIVE_HURRY_MS = 2,    /* between two COMMAND_COUNT while something waits for the result */
+    DRIVE_CALM_MS = 2000,
+};
+
+enum command {
+    COMMAND_NONE,
+    COMMAND_COUNT, /* SHOW POOLS */
+    COMMAND_PAUSE,
+    COMMAND_EVICT, /* disconnects the clients that have a server connection */
+    COMMAND_RELOAD,
+    COMMAND_RESUME,
+};
+
+enum pause_state {
+    PAUSE_UNKNOWN, /* the console has just been connected */
+    PAUSE_OFF,
+    PAUSE_SENT,     /* PgBouncer may not have read the command yet */
+    PAUSE_DRAINING, /* transactions may be running */
+    PAUSE_DRAINED,
+};
+
+struct drive {
+    /* Set by the caller: */
+    enum intent intent;
+    bool planned;      /* the primary still works, and waits for an acknowledgement */
+    bool reload;       /* the configuration has changed */
+    bool evict;        /* the primary was replaced */
+    bool pause_is_out; /* a PAUSE has not returned */
+
+    enum pause_state pause;
+    struct mono counted_at;
+    bool counted_after_pause;   /* the COMMAND_COUNT under way was sent after the PAUSE */
+    bool no_logins;             /* at counted_at, no server connection was being opened */
+    struct mono settling_since; /* 0: no command is waiting for that */
+};
+
+/* Call while no command other than a PAUSE is under way, and send what it returns. With COMMAND_NONE,
+ * `ret_again_at` is when to ask again if nothing happens. */
+enum command drive_next(struct drive *drive, struct mono now, struct mono *ret_again_at);
+
+void drive_counted(struct drive *drive, int64_t active, int64_t logging_in, struct mono now);
+/* PAUSE has returned. It fails if PgBouncer was paused already. */
+void drive_paused(struct drive *drive, bool succeeded);
+/* The console was lost, perhaps with a command under way. */
+void drive_forget(struct drive *drive);

@@ -1,0 +1,217 @@
+#include "sidecar/api/pooler_polls.h"
+
+#include <inttypes.h>
+#include <openssl/crypto.h>
+#include <openssl/sha.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "cluster/pooler_json.h"
+#include "sidecar/core/poolers.h"
+
+/* An acknowledgement is sent beside the poll that is already open. */
+enum { OPEN_MAX = 2 * LIMIT_POOLERS };
+
+struct open_poll {
+    struct api_pending *pending;
+    struct mono until;
+};
+
+struct pooler_polls {
+    struct pooler_polls_spec spec;
+    struct pooler_roster roster;
+    char tag[LIMIT_NAME]; /* that all open polls have seen */
+    size_t n_open;
+    struct open_poll open[OPEN_MAX]; /* the oldest first */
+    struct source *timer;
+};
+
+/* --- the answer --- */
+
+/* Lets a pooler reach a recreated pod before DNS has its new address. */
+static const char *streams_from(const struct api_state *state, const char *member)
+{
+    const struct walsender *known = view_walsender(state->view, member);
+    for (size_t i = 0; known != NULL && known->only_one && i < state->postgres.n_walsenders; i++) {
+        const struct api_walsender *sender = &state->postgres.walsenders[i];
+        if (text_equal(sender->application_name, member) && sender->client_addr != NULL)
+            return sender->client_addr;
+    }
+    return "";
+}
+
+static void add_members(const struct api_state *state, struct pooler_answer *answer)
+{
+    for (size_t i = 0; state->view != NULL && i < state->view->store.n_peers; i++) {
+        const struct peer *peer = &state->view->store.peers[i];
+        if (!peer->has_key)
+            continue;
+        struct pooler_member *member = &answer->members[answer->n_members++];
+        (void)text_copy(member->name, sizeof(member->name), peer->member.name);
+        (void)text_copy(member->api_url, sizeof(member->api_url), peer->member.api_url);
+        (void)text_copy(member->address, sizeof(member->address),
+                        streams_from(state, peer->member.name));
+    }
+}
+
+static void make_tag(const json_t *json, char ret_tag[LIMIT_NAME])
+{
+    auto_text struct text text = text_new(LIMIT_HTTP_BODY);
+    unsigned char digest[SHA256_DIGEST_LENGTH];
+    uint64_t prefix;
+    json_write(&text, json);
+    SHA256((const unsigned char *)text_str(&text), text.len, digest);
+    memcpy(&prefix, digest, sizeof(prefix));
+    (void)snprintf(ret_tag, LIMIT_NAME, "%016" PRIx64, prefix);
+}
+
+static void write_answer(const struct pooler_polls *polls, struct text *body,
+                         char ret_tag[LIMIT_NAME])
+{
+    const struct pooler_polls_spec *spec = &polls->spec;
+    const struct config *config = *spec->config;
+    const struct api_state *state = spec->state(spec->arg);
+    struct pooler_answer answer = { .report.server = POOLER_SERVER_UNKNOWN };
+    struct member self;
+    spec->describe(spec->arg, &self, &answer.login_ready);
+    if (state->view != NULL)
+        answer.report = poolers_report(state->view, &spec->machine->run);
+    (void)text_copy(answer.scope, sizeof(answer.scope), config->scope);
+    (void)text_copy(answer.name, sizeof(answer.name), self.name);
+    (void)text_copy(answer.api_url, sizeof(answer.api_url), self.api_url);
+    (void)text_copy(answer.conn_url, sizeof(answer.conn_url), self.conn_url);
+    (void)text_copy(answer.database, sizeof(answer.database), config->postgresql.database);
+    add_members(state, &answer);
+    auto_json json_t *json = pooler_answer_to_json(&answer);
+    make_tag(json, ret_tag);
+    json_object_set_new(json, "tag", json_string(ret_tag));
+    json_write_python(body, json);
+}
+
+/* --- open polls --- */
+
+/* A reply can make the server read the connection's next request, which comes back here. */
+static void answer_open(struct pooler_polls *polls, const char *body, const char *tag)
+{
+    struct mono now = loop_now(polls->spec.loop);
+    struct open_poll due[OPEN_MAX];
+    bool news = strcmp(tag, polls->tag) != 0;
+    size_t n = 0;
+    while (n < polls->n_open && (news || !mono_before(now, polls->open[n].until)))
+        n++;
+    memcpy(due, polls->open, n * sizeof(due[0]));
+    polls->n_open -= n;
+    memmove(polls->open, polls->open + n, polls->n_open * sizeof(due[0]));
+    (void)text_copy(polls->tag, sizeof(polls->tag), tag);
+    if (polls->n_open > 0)
+        source_arm_at(polls->timer, polls->open[0].until);
+    for (size_t i = 0; i < n; i++)
+        api_pending_reply(due[i].pending, 200, body);
+}
+
+void pooler_polls_update(struct pooler_polls *polls)
+{
+    if (polls->n_open == 0)
+        return;
+    auto_text struct text body = text_new(LIMIT_HTTP_BODY);
+    char tag[LIMIT_NAME];
+    write_answer(polls, &body, tag);
+    answer_open(polls, text_str(&body), tag);
+}
+
+static void on_timer(void *arg)
+{
+    pooler_polls_update(arg);
+}
+
+/* --- requests --- */
+
+static bool is_authorized(const struct config *config, const char *authorization)
+{
+    char expected[POOLER_AUTHORIZATION_MAX];
+    if (config->pooler_password == NULL || authorization == NULL)
+        return false;
+    pooler_authorization(config->pooler_password, expected);
+    return strlen(authorization) == strlen(expected) &&
+           CRYPTO_memcmp(authorization, expected, strlen(expected)) == 0;
+}
+
+/* The HTTP status. */
+static int admit(struct pooler_polls *polls, const struct api_pooler_poll *poll)
+{
+    const struct run *run = &polls->spec.machine->run;
+    size_t before = polls->roster.n;
+    if (poll->name == NULL)
+        return 200;
+    if (!is_authorized(*polls->spec.config, poll->authorization))
+        return 401;
+    if (poll->leaving)
+        poolers_remove(&polls->roster, poll->name);
+    else if (!poolers_register(&polls->roster, poll->name, poll->paused,
+                               loop_now(polls->spec.loop)))
+        return 503;
+    if (polls->roster.n != before)
+        log_info("pooler: %s %s", poll->name, poll->leaving ? "left" : "registered");
+    if (run->running && run_step(run)->kind == STEP_PAUSE_POOLERS)
+        polls->spec.changed(polls->spec.arg);
+    return 200;
+}
+
+/* A refusal carries the report too. It is as public as /cluster, and with it a pooler follows the
+ * primary while a new password has not reached everyone. */
+static void on_poll(void *arg, const struct api_order *order, struct api_pending *pending)
+{
+    struct pooler_polls *polls = arg;
+    const struct api_pooler_poll *poll = &order->pooler;
+    auto_text struct text body = text_new(LIMIT_HTTP_BODY);
+    char tag[LIMIT_NAME];
+    int status = admit(polls, poll);
+    write_answer(polls, &body, tag);
+    bool waits =
+        status == 200 && poll->name != NULL && !poll->leaving && text_equal(poll->tag, tag);
+    if (waits && polls->n_open == 0)
+        (void)text_copy(polls->tag, sizeof(polls->tag), tag);
+    if (!waits || polls->n_open == OPEN_MAX) {
+        api_pending_reply(pending, waits ? 503 : status, text_str(&body));
+        return;
+    }
+    struct mono until = mono_add(loop_now(polls->spec.loop), POOLER_POLL_MS);
+    polls->open[polls->n_open++] = (struct open_poll){ pending, until };
+    source_arm_at(polls->timer, polls->open[0].until);
+}
+
+struct poolers_view pooler_polls_observe(struct pooler_polls *polls, struct mono now)
+{
+    return poolers_observe(&polls->roster, now);
+}
+
+void pooler_polls_log_late(const struct pooler_polls *polls)
+{
+    for (size_t i = 0; i < polls->roster.n; i++)
+        if (polls->roster.entries[i].paused != polls->spec.machine->run.memory.pause)
+            log_warn(
+                "pooler: %s did not pause within pooler_pause_timeout, because it is down or a "
+                "transaction is still running; the shutdown will abort such transactions",
+                polls->roster.entries[i].name);
+}
+
+struct pooler_polls *pooler_polls_new(const struct pooler_polls_spec *spec,
+                                      struct api_control *control)
+{
+    struct pooler_polls *polls = mem_struct(struct pooler_polls);
+    polls->spec = *spec;
+    polls->timer = loop_timer(spec->loop, on_timer, polls);
+    control->ops[API_POOLER] = (struct api_op){ on_poll, polls };
+    return polls;
+}
+
+void pooler_polls_free(struct pooler_polls *polls)
+{
+    if (polls == NULL)
+        return;
+    source_free(polls->timer);
+    free(polls);
+}

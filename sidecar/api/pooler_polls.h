@@ -1,0 +1,31 @@
+#pragma once
+/* GET /pgvigil/pooler: keeps the poolers' long polls open, and answers them when this member's report
+ * changes. A poll with the poolers' credential also registers its sender and can acknowledge a pause. */
+#include "loop/loop.h"
+#include "settings/config.h"
+#include "sidecar/api/control.h"
+#include "sidecar/api/server.h"
+#include "sidecar/core/machine.h"
+
+struct pooler_polls;
+
+struct pooler_polls_spec {
+    struct loop *loop;
+    const struct machine *machine;
+    struct config *const *config; /* read at each use: a reload replaces it */
+    api_state_fn *state;
+    void (*describe)(void *arg, struct member *ret_self, bool *ret_login_ready);
+    loop_fn *changed; /* a running plan may be able to go on */
+    void *arg;
+};
+
+struct pooler_polls *pooler_polls_new(const struct pooler_polls_spec *spec,
+                                      struct api_control *control);
+/* Before the server is freed. NULL is fine. */
+void pooler_polls_free(struct pooler_polls *polls);
+
+struct poolers_view pooler_polls_observe(struct pooler_polls *polls, struct mono now);
+/* After each cycle. */
+void pooler_polls_update(struct pooler_polls *polls);
+/* Logs the poolers that have not acknowledged the running plan's pause. */
+void pooler_polls_log_late(const struct pooler_polls *polls);

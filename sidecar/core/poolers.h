@@ -1,0 +1,30 @@
+#pragma once
+/* Connection poolers as a member sees them: who is registered, who has paused, and what they are told.
+ * Poolers can only delay a planned stop, and only until the deadline of STEP_PAUSE_POOLERS (P1). */
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "cluster/pooler.h"
+#include "sidecar/core/run.h"
+#include "sidecar/core/view.h"
+
+struct pooler_entry {
+    char name[LIMIT_URL];
+    struct mono polled_at;
+    int64_t paused; /* the last pause that it acknowledged; 0: none */
+};
+
+struct pooler_roster {
+    size_t n;
+    struct pooler_entry entries[LIMIT_POOLERS];
+};
+
+/* Registers or renews a pooler. `paused` 0 keeps an earlier acknowledgement, since polls can overtake
+ * each other. False: the roster is full. */
+bool poolers_register(struct pooler_roster *roster, const char *name, int64_t paused,
+                      struct mono now);
+void poolers_remove(struct pooler_roster *roster, const char *name);
+/* Drops expired registrations, and sums up the others. */
+struct poolers_view poolers_observe(struct pooler_roster *roster, struct mono now);
+
+struct pooler_report poolers_report(const struct view *view, const struct run *run);
