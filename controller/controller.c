@@ -123,6 +123,7 @@ static void on_cycle(void *arg)
     controller->writes = writes;
     secrets_set_oldest_pod(controller->secrets, oldest_pod(controller));
     secrets_set_active(controller->secrets, writes);
+    roles_set_active(controller->roles, writes);
     if (controller->fleet != NULL)
         fleet_set_active(controller->fleet, writes);
     if (writes && kube_watch_current(controller->pods_watch)) {
@@ -384,6 +385,7 @@ static void build_fleet(struct controller *controller)
                                      .options = controller->options,
                                      .pods = &controller->pods.pods,
                                      .values = controller->values,
+                                     .roles = controller->roles,
                                      .rest = controller->rest,
                                      .events = controller->events,
                                      .changed = controller_wake,
@@ -403,6 +405,12 @@ static void build_management(struct controller *controller)
         controller->events = kube_events_new(&events);
     if (options->manages_settings)
         build_values(controller);
+    if (options->roles && options->manages_secrets)
+        controller->roles = roles_new(&(struct roles_spec){ .loop = controller->loop,
+                                                            .kube = controller->kube,
+                                                            .ns = controller->ns,
+                                                            .options = options,
+                                                            .pods = &controller->pods.pods });
     if (options->manages_roll || options->manages_scale || options->watch_nodes)
         build_fleet(controller);
     lend_store(controller, controller->store);
@@ -473,6 +481,7 @@ struct controller *controller_free(struct controller *controller)
     kube_events_free(controller->events);
     values_free(controller->values);
     fleet_free(controller->fleet);
+    roles_free(controller->roles);
     secrets_free(controller->secrets);
     kube_lease_free(controller->lease);
     slices_free(controller->slices);

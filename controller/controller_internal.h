@@ -9,6 +9,7 @@
 #include "controller/kube/slice.h"
 #include "controller/kube/watch.h"
 #include "controller/rest.h"
+#include "controller/roles.h"
 #include "controller/secrets.h"
 #include "controller/status/status.h"
 #include "controller/store/store.h"
@@ -46,6 +47,7 @@ struct controller {
     struct source *end;
     struct values *values; /* NULL: not managed, like the next one */
     struct fleet *fleet;
+    struct roles *roles;
     bool stopping;
     bool store_known;              /* as of the last cycle */
     bool writes;                   /* the Lease was ours in the last cycle */

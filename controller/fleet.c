@@ -197,6 +197,11 @@ static bool roll(struct fleet *fleet, const struct cluster_view *cluster)
 {
     struct roll_view view = roll_view(fleet, cluster);
     struct roll_decision decision = roll_decide(&view);
+    const char *unapplied = NULL;
+    if (decision.move == ROLL_DONE)
+        unapplied = roles_obstacle(fleet->spec.roles, fleet->stamp, fleet->store, cluster->leader);
+    if (unapplied != NULL)
+        decision = (struct roll_decision){ .move = ROLL_WAIT, .reason = unapplied };
     write_rollout(fleet, &decision);
     switch (decision.move) {
     case ROLL_DONE:

@@ -6,6 +6,7 @@
 #include "controller/kube/events.h"
 #include "controller/options.h"
 #include "controller/rest.h"
+#include "controller/roles.h"
 #include "controller/store/store.h"
 #include "controller/values.h"
 
@@ -19,6 +20,7 @@ struct fleet_spec {
     const struct options *options;
     struct pods *pods;           /* the fleet sets `cordoned` */
     const struct values *values; /* NULL: settings are not managed */
+    struct roles *roles;         /* NULL: not managed */
     const struct rest *rest;
     struct kube_events *events; /* NULL: none are written */
     loop_fn *changed;           /* a step may be due */

@@ -34,6 +34,7 @@ struct options {
     char *app_database; /* "": no secret for an application */
     char *app_user;
     bool watch_nodes;
+    bool roles; /* there is a ConfigMap <release>-roles */
     bool manages_secrets, manages_settings, manages_events, manages_roll, manages_scale;
     enum log_level log_level;
     bool log_json;

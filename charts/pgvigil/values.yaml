@@ -53,9 +53,19 @@ postgresql:
   # only superusers can connect to the database; the database setting pgvigil.first records success. If it fails,
   # the Event BootstrapFailed has the error: correct it with `helm upgrade`.
   initSQL: ""
+  # Like initSQL, but as superuser. It runs just before initSQL, in the same transaction.
+  superuserInitSQL: ""
   # Options for initdb, such as [{encoding: UTF8}, {locale: en_US.UTF-8}, data-checksums]. They replace the defaults:
   # UTF8, the locale C.UTF-8 (builtin from PostgreSQL 17 on) and data checksums.
   initdb: []
+
+# Roles and databases that the primary keeps in place; see docs/roles.md. An upgrade applies changes without a
+# restart. Removing an entry drops nothing.
+roles: []
+#  - {name: shop, login: true}  # the password is generated into the Secret <release>-role-shop
+#  - {name: reporting, inRoles: [pg_read_all_data], passwordSecret: {name: reporting-login, key: password}}
+databases: []
+#  - {name: shop, owner: shop, extensions: [pg_trgm, {name: hstore, schema: extensions}]}
 
 postgres:
   # Any PostgreSQL 16, 17 or 18 image; an installed cluster cannot change its major version. Use an exact tag or a

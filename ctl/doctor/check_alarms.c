@@ -17,6 +17,7 @@ static const struct known_alarm {
     { "hba-rejected", "alarms", LEVEL_WARNING, "Correct postgresql.pg_hba or postgresql.pg_ident" },
     { "probe-failing", "alarms", LEVEL_CRITICAL, "Correct the cause in the PostgreSQL log" },
     { "bootstrap-failed", "alarms", LEVEL_WARNING, "Correct the post_bootstrap script" },
+    { "reconcile-failed", "alarms", LEVEL_WARNING, "Correct the declared role or database" },
     { "reinit-required", "alarms", LEVEL_CRITICAL,
       "Replace the member's data with \"pgvigilctl reinit MEMBER\"" },
     { "sync-stalled", "sync-standby", LEVEL_CRITICAL,

@@ -232,6 +232,7 @@ data:
       guard:
         postgres_socket: /run/pgvigil/postgres.sock
         etcd_socket: /run/pgvigil/etcd.sock
+      roles_file: /etc/pgvigil/roles/roles.json
       cpu_limited: false
       etcd: 
         data_dir: /var/lib/etcd/data
@@ -304,6 +305,8 @@ data:
     \set name `cat /etc/pgvigil/app/user`
     \set password `cat /etc/pgvigil/app/password`
     \set db `cat /etc/pgvigil/app/dbname`
+    \set databases `cat /etc/pgvigil/databases.json`
+    \encoding UTF8
     SET log_statement = 'none';
     SET log_min_duration_statement = -1;
     SET log_min_error_statement = 'panic';
@@ -312,9 +315,25 @@ data:
     SELECT format('DROP DATABASE %I WITH (FORCE)', datname)
       FROM pg_database d JOIN pg_db_role_setting s ON s.setdatabase = d.oid AND s.setrole = 0
       WHERE datname = :'db' AND datconnlimit = 0 AND 'pgvigil.first=partial' = ANY (setconfig) \gexec
-    SELECT format('CREATE DATABASE %I OWNER %I CONNECTION LIMIT 0', :'db', :'name')
+    SELECT coalesce((SELECT e FROM json_array_elements(:'databases') e WHERE e->>'name' = :'db'), '{}') AS entry \gset
+    SELECT concat(format('CREATE DATABASE %I OWNER %I CONNECTION LIMIT 0', :'db', :'name'),
+        ' TEMPLATE ' || quote_ident(coalesce(template, CASE WHEN coalesce(encoding, locale) IS NOT NULL THEN 'template0' END)),
+        ' ENCODING ' || quote_literal(encoding),
+        ' LOCALE_PROVIDER ' || CASE locale_provider WHEN 'icu' THEN 'icu ICU_' WHEN 'builtin' THEN 'builtin BUILTIN_' ELSE 'libc ' END
+          || 'LOCALE ' || quote_literal(locale))
+      FROM json_to_record(:'entry') AS e (template text, encoding text, locale text, locale_provider text)
       WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = :'db') \gexec
     \connect :"db"
+    \encoding UTF8
+    \set ON_ERROR_STOP off
+    SELECT concat(
+        CASE WHEN to_regnamespace(quote_ident(target)) IS NULL
+          THEN format('CREATE SCHEMA IF NOT EXISTS %I; GRANT USAGE ON SCHEMA %1$I TO PUBLIC; ', target) END,
+        format('CREATE EXTENSION IF NOT EXISTS %I SCHEMA %I CASCADE', e.name, target), ' VERSION ' || quote_literal(e.version))
+      FROM json_to_recordset(:'entry'::json->'extensions') AS e (name text, schema text, version text),
+        LATERAL (SELECT coalesce(e.schema, max(v.schema::text), 'public') FROM pg_available_extension_versions v
+          WHERE v.name = e.name) AS t (target) \gexec
+    \set ON_ERROR_STOP on
     SELECT current_setting('pgvigil.first', true) IS DISTINCT FROM 'done' AS due \gset
     \if :due
     BEGIN;
@@ -323,6 +342,7 @@ data:
     COMMIT;
     \endif
     SQL
+  databases.json: "[]"
 
 ---
 # Source: pgvigil/templates/configmap.yaml
@@ -337,8 +357,8 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     helm.sh/chart: pgvigil-0.2.0
   annotations:
-    pgvigil/revision: "b5d6b7d3406331a9"
-    pgvigil/bootstrap: "bdb74aec154a3bd6"
+    pgvigil/revision: "ad9156028751750d"
+    pgvigil/bootstrap: "93b3f0432e2f4359"
 data:
   config.yml: |
     maximum_lag_on_failover: 1048576
@@ -357,6 +377,22 @@ data:
       use_slots: true
     synchronous_mode: true
     ttl: 10
+
+---
+# Source: pgvigil/templates/roles.yaml
+# The controller adds the passwords and writes the result to the Secret of the same name.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: db-roles
+  labels: 
+    app.kubernetes.io/name: pgvigil
+    app.kubernetes.io/instance: db
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/version: "0.2.0"
+    helm.sh/chart: pgvigil-0.2.0
+data:
+  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"ad9156028751750d\",\"roles\":[]}"
 
 ---
 # Source: pgvigil/templates/rbac.yaml
@@ -399,6 +435,14 @@ rules:
   - apiGroups: [""]
     resources: [secrets]
     resourceNames: [db-credentials, db-app, db-ca, db-server, db-client]
+    verbs: [get, patch]
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [db-roles]
+    verbs: [get, list, watch]
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: ["db-roles"]
     verbs: [get, patch]
   - apiGroups: [""]
     resources: [events]
@@ -590,6 +634,7 @@ spec:
             
             - {name: PGVIGIL_APP_DATABASE, value: "app"}
             - {name: PGVIGIL_APP_USER, value: "app"}
+            - {name: PGVIGIL_ROLES, value: "true"}
             - {name: PGVIGIL_WATCH_NODES, value: "false"}
             - {name: PGVIGIL_LOG_LEVEL, value: info}
           ports:
@@ -633,7 +678,7 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     helm.sh/chart: pgvigil-0.2.0
   annotations: 
-    pgvigil/revision: b5d6b7d3406331a9
+    pgvigil/revision: ad9156028751750d
     pgvigil/template: d1df267c1c3ff52c
 spec:
   replicas: 1
@@ -809,7 +854,7 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     helm.sh/chart: pgvigil-0.2.0
   annotations:
-    pgvigil/revision: "b5d6b7d3406331a9"
+    pgvigil/revision: "ad9156028751750d"
 spec:
   serviceName: db
   replicas: 2
@@ -835,7 +880,7 @@ spec:
       annotations:
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: run,tmp,socket,shm
         kubectl.kubernetes.io/default-container: postgres
-        pgvigil/config: "1e508de8769cb9ef"
+        pgvigil/config: "4cfbf8d88c763721"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -954,6 +999,7 @@ spec:
             - {name: tmp, mountPath: /tmp, subPath: sidecar}
             - {name: socket, mountPath: /var/run/postgresql}
             - {name: config, mountPath: /etc/pgvigil/pgvigil.yml, subPath: data.yml, readOnly: true}
+            - {name: roles, mountPath: /etc/pgvigil/roles, readOnly: true}
             - {name: data, mountPath: /var/lib/postgresql/data}
             - {name: etcd, mountPath: /var/lib/etcd}
             - {name: run, mountPath: /etc/passwd, subPath: passwd, readOnly: true}
@@ -997,6 +1043,8 @@ spec:
           emptyDir: {medium: Memory, sizeLimit: 256Mi}
         - name: config
           configMap: {name: db-config}
+        - name: roles
+          secret: {secretName: db-roles, defaultMode: 0440, optional: true}
         - name: app
           secret: {secretName: db-app, defaultMode: 0440}
         

@@ -14,6 +14,7 @@ enum {
     LIMIT_STEPS = 24,          /* steps of a plan */
     LIMIT_PARAMETERS = 256,    /* entries of postgresql.parameters */
     LIMIT_HBA_LINES = 256,     /* entries of postgresql.pg_hba */
+    LIMIT_DECLARED = 256,      /* entries of a list in pgvigil.roles_file */
     LIMIT_TAGS = 16,           /* tags of a member */
     LIMIT_SLOTS = 64,          /* replication slots that we look at */
     LIMIT_HTTP_BODY = 1 << 22, /* bytes of a response or request body */

@@ -18,7 +18,8 @@
     X(DISK_LOW, "disk-low")                                                                        \
     X(SLOT_RETENTION, "slot-retention")                                                            \
     X(ARCHIVE_GAP, "archive-gap")                                                                  \
-    X(ARCHIVE_FAILING, "archive-failing")
+    X(ARCHIVE_FAILING, "archive-failing")                                                          \
+    X(RECONCILE_FAILED, "reconcile-failed")
 
 #define ALARM_ENUM(name, text) ALARM_##name,
 enum alarm_code { ALARM_CODES(ALARM_ENUM) ALARM_MAX };

@@ -114,6 +114,7 @@ struct config {
     char *postgres_socket; /* pgvigil.guard.postgres_socket; NULL: the sidecar starts a guard */
     char *etcd_socket;     /* pgvigil.guard.etcd_socket */
     char *state_dir;       /* a default is provisional until state_dir_claim has run */
+    char *roles_file;      /* pgvigil.roles_file; NULL: none */
     bool cpu_limited;      /* pgvigil.cpu_limited: the margin of L3 is 1 s */
     json_t *tree;          /* everything as read, secrets included: never print it */
 };

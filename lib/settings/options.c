@@ -149,6 +149,8 @@ static const struct option rows[] = {
             .help = "directory for pgvigil's state, one per instance; default: "
                     "`<data_dir>.pgvigil`, or `<parent of data_dir>/pgvigil` if this "
                     "instance already uses it or has an external guard"),
+    ENV_ROW("pgvigil.roles_file", OPTION_TEXT, roles_file, "ROLES_FILE",
+            .help = "file of [roles and databases](roles.md) that the primary keeps in place"),
     ENV_ROW("pgvigil.cpu_limited", OPTION_BOOL, cpu_limited, "CPU_LIMITED", .fallback = "false",
             .help = "set if the container has a CPU limit; raises the fencing margin to 1 s. "
                     "A limit on the sidecar's own cgroup is detected automatically"),

@@ -6,6 +6,7 @@
 #include "sidecar/postgres/conf/conf_hba.h"
 #include "sidecar/postgres/datadir/look.h"
 #include "sidecar/postgres/datadir/place.h"
+#include "sidecar/postgres/declared/declared.h"
 #include "sidecar/postgres/postgres.h"
 #include "sidecar/postgres/probe/follower.h"
 #include "sidecar/postgres/probe/probe.h"
@@ -59,6 +60,7 @@ struct postgres {
     struct restore_watch restore;
     struct archiver *archiver;
     struct retention *retention;
+    struct declared *declared;
     struct mono no_room_until; /* pg_view.no_room */
     bool clear_orphans; /* reinit: the next clone may clear the directories of a lost PGDATA */
 

@@ -49,6 +49,7 @@ struct postgres *postgres_new(const struct postgres_parts *parts)
     sweep_begin(postgres);
     postgres->archiver = archiver_new(postgres);
     postgres->retention = retention_new(postgres);
+    postgres->declared = declared_new(postgres);
     if (postgres->usable)
         look_begin(postgres);
     postgres_guard_changed(postgres);
@@ -67,6 +68,7 @@ struct postgres *postgres_free(struct postgres *postgres)
     probe_free(postgres->probe);
     slots_free(postgres->slots);
     session_free(postgres->sweeper);
+    declared_free(postgres->declared);
     retention_free(postgres->retention);
     archiver_free(postgres->archiver);
     tool_call_free(postgres->restore.tool);
@@ -101,6 +103,7 @@ void postgres_settings_changed(struct postgres *postgres, const struct settings 
 void postgres_config_changed(struct postgres *postgres, const struct config *config)
 {
     postgres->parts.config = config;
+    declared_reload(postgres->declared);
     /* A file that was edited by hand may be what lets us connect again. */
     if (postgres->state == PG_STARTING)
         postgres->reload_due = true;
@@ -442,6 +445,7 @@ void postgres_fill(struct postgres *postgres, struct view *view)
     pg.no_room = mono_before(view->now, postgres->no_room_until);
     view->pg = pg;
     restore_watch_update(postgres, view);
+    declared_see(postgres->declared, view);
     slots_see_members(postgres->slots, view, postgres->parts.settings->member_slots_ttl_s);
     slots_adopt(postgres->slots, &probe_state(postgres->probe)->facts);
     view->pg.slots_differ = slots_differ(postgres, view);

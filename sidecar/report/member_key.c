@@ -74,6 +74,10 @@ json_t *member_key_extras(const struct config *config, const struct pg_facts *fa
         json_object_set_new(extras, "pending_restart_reason", member_key_pending_restart(facts));
     if (facts->queryable && facts->in_recovery && facts->archive_recovery)
         json_object_set_new(extras, "replication_state", json_string("in archive recovery"));
+    if (facts->roles_revision[0] != '\0')
+        json_object_set_new(
+            extras, "pgvigil_roles",
+            json_pack("{s:s,s:s}", "revision", facts->roles_revision, "error", facts->roles_error));
     if (scheduled != NULL &&
         json_parse(scheduled, strlen(scheduled), "scheduled restart", &restart, NULL) == ERR_OK)
         json_object_set_new(extras, "scheduled_restart", restart);

@@ -9,7 +9,7 @@ bootstrap:
   {{- else if $wal }}
   initdb_extra: {{ toYaml $wal | nindent 4 }}
   {{- end }}
-  {{- if .Values.postgresql.database }}
+  {{- if include "pgvigil.hasFirst" . }}
   post_bootstrap: /bin/sh /etc/pgvigil/first.sh
   {{- end }}
 {{- end }}
@@ -39,52 +39,11 @@ pgvigil:
   guard:
     postgres_socket: /run/pgvigil/postgres.sock
     etcd_socket: /run/pgvigil/etcd.sock
+  roles_file: /etc/pgvigil/roles/roles.json
   cpu_limited: {{ if (((.Values.postgres.resources).limits).cpu) }}true{{ else }}false{{ end }}
   {{- if not (include "pgvigil.external" .) }}
   etcd: {{ include "pgvigil.etcdMembers" . | nindent 4 }}
   {{- end }}
-{{- end }}
-
-{{/* For a new cluster, in the container of Postgres; $1 is a connection string. Where it was interrupted it is run again: each
-     part looks whether it is done. That of initSQL leaves a mark, in the transaction that it is.
-     The value "partial" survives only if initSQL commits by itself and then fails; the next attempt then recreates the
-     database. Only superusers can connect before initSQL has succeeded, so it holds no application data. */}}
-{{- define "pgvigil.first" -}}
-set -eu
-user=$(cat /etc/pgvigil/app/user)
-case $user in postgres | replicator | rewinder)
-  echo "secret {{ include "pgvigil.fullname" . }}-app: the user name $user is reserved; choose another" >&2
-  exit 1 ;;
-esac
-psql -X -q -v ON_ERROR_STOP=1 "$1" <<'SQL'
-\set name `cat /etc/pgvigil/app/user`
-\set password `cat /etc/pgvigil/app/password`
-\set db `cat /etc/pgvigil/app/dbname`
-SET log_statement = 'none';
-SET log_min_duration_statement = -1;
-SET log_min_error_statement = 'panic';
-SELECT format('CREATE ROLE %I', :'name') WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = :'name') \gexec
-ALTER ROLE :"name" LOGIN PASSWORD :'password';
-SELECT format('DROP DATABASE %I WITH (FORCE)', datname)
-  FROM pg_database d JOIN pg_db_role_setting s ON s.setdatabase = d.oid AND s.setrole = 0
-  WHERE datname = :'db' AND datconnlimit = 0 AND 'pgvigil.first=partial' = ANY (setconfig) \gexec
-SELECT format('CREATE DATABASE %I OWNER %I CONNECTION LIMIT 0', :'db', :'name')
-  WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = :'db') \gexec
-\connect :"db"
-SELECT current_setting('pgvigil.first', true) IS DISTINCT FROM 'done' AS due \gset
-\if :due
-BEGIN;
-{{- if .Values.postgresql.initSQL }}
-ALTER DATABASE :"db" SET pgvigil.first = 'partial';
-SET ROLE :"name";
-\ir /etc/pgvigil/init.sql
-RESET ROLE;
-{{- end }}
-SELECT format('ALTER DATABASE %I SET pgvigil.first = done; ALTER DATABASE %1$I CONNECTION LIMIT %s',
-  datname, coalesce(nullif(datconnlimit, 0), -1)) FROM pg_database WHERE datname = :'db' \gexec
-COMMIT;
-\endif
-SQL
 {{- end }}
 
 {{- define "pgvigil.dataTemplate" -}}
@@ -145,6 +104,7 @@ spec:
         - {name: socket, mountPath: /var/run/postgresql}
         {{- /* Pinned by subPath on purpose: a change replaces the pods one at a time instead of reaching all at once. */}}
         - {name: config, mountPath: /etc/pgvigil/pgvigil.yml, subPath: data.yml, readOnly: true}
+        - {name: roles, mountPath: /etc/pgvigil/roles, readOnly: true}
         - {name: data, mountPath: /var/lib/postgresql/data}
         - {name: etcd, mountPath: /var/lib/etcd}
         {{- if .Values.storage.wal.size }}
@@ -177,9 +137,11 @@ spec:
         {{- if .Values.storage.wal.size }}
         - {name: wal, mountPath: /var/lib/postgresql/wal}
         {{- end }}
-        {{- if .Values.postgresql.database }}
+        {{- if include "pgvigil.hasFirst" . }}
         {{- /* No subPath, so that a corrected script reaches the running pod. */}}
         - {name: config, mountPath: /etc/pgvigil, readOnly: true}
+        {{- end }}
+        {{- if .Values.postgresql.database }}
         - {name: app, mountPath: /etc/pgvigil/app, readOnly: true}
         {{- end }}
         {{- include "pgvigil.names" . | nindent 8 }}
@@ -201,6 +163,8 @@ spec:
       emptyDir: {medium: Memory, sizeLimit: {{ .Values.postgres.shm }}}
     - name: config
       configMap: {name: {{ include "pgvigil.fullname" . }}-config}
+    - name: roles
+      secret: {secretName: {{ include "pgvigil.fullname" . }}-roles, defaultMode: 0440, optional: true}
     {{- if .Values.postgresql.database }}
     - name: app
       secret: {secretName: {{ include "pgvigil.fullname" . }}-app, defaultMode: 0440}

@@ -9,11 +9,8 @@ data:
   {{- if not (include "pgvigil.external" .) }}
   witness.yml: | {{- include "pgvigil.witnessConfig" . | nindent 4 }}
   {{- end }}
-  {{- if .Values.postgresql.database }}
-  first.sh: | {{- include "pgvigil.first" . | nindent 4 }}
-  {{- with .Values.postgresql.initSQL }}
-  init.sql: |2 {{- . | nindent 4 }}
-  {{- end }}
+  {{- if include "pgvigil.hasFirst" . }}
+  {{- include "pgvigil.firstFiles" . | nindent 2 }}
   {{- end }}
 ---
 apiVersion: v1

@@ -95,6 +95,7 @@ spec:
             - {name: PGVIGIL_APP_DATABASE, value: {{ .Values.postgresql.database | quote }}}
             - {name: PGVIGIL_APP_USER, value: {{ .Values.postgresql.owner | default .Values.postgresql.database | quote }}}
             {{- end }}
+            - {name: PGVIGIL_ROLES, value: "true"}
             - {name: PGVIGIL_WATCH_NODES, value: {{ .Values.controller.watchNodes | quote }}}
             - {name: PGVIGIL_LOG_LEVEL, value: {{ .Values.controller.logLevel }}}
           ports:

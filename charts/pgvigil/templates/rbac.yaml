@@ -51,6 +51,7 @@ rules:
     resources: [secrets]
     resourceNames: [{{ range $i, $secret := list "credentials" "app" "ca" "server" "client" }}{{ if $i }}, {{ end }}{{ include "pgvigil.fullname" $ }}-{{ $secret }}{{ end }}]
     verbs: [get, patch]
+  {{- include "pgvigil.rolesRules" . | nindent 2 }}
   - apiGroups: [""]
     resources: [events]
     verbs: [create, patch]

@@ -80,5 +80,7 @@ struct pg_facts {
     enum member_role role;   /* primary or replica by Postgres, not by the key */
     char trouble[512];       /* what keeps Postgres from running or following, for a person; "" */
     int clone_percent;       /* a base backup runs; -1: none */
-    char progress[LIMIT_REASON]; /* the last line of the tool that runs, "" none */
+    char roles_revision[LIMIT_NAME]; /* of the roles_file that was last reconciled; "": none */
+    char roles_error[LIMIT_REASON];  /* "": all of it is applied */
+    char progress[LIMIT_REASON];     /* the last line of the tool that runs, "" none */
 };

@@ -189,6 +189,7 @@ void facts_fill(struct postgres *postgres)
     facts->state = state_of(postgres);
     facts->role = role_of(postgres, probe);
     facts->clone_percent = postgres->clone_percent;
+    declared_fill(postgres->declared, facts);
     fill_pending(postgres, probe);
     text_copy(facts->trouble, sizeof(facts->trouble), trouble_of(postgres, probe));
     say_paused(postgres, facts); /* first: it does not ask for WAL meanwhile */

@@ -30,7 +30,7 @@ enum { MAX_KEYWORDS = 24, SQL_MAX = 1 << 16 };
 
 struct session {
     struct loop *loop;
-    const char *host;
+    const char *host, *database;
     const int *port;
     char *application_name, *settings;
     const struct config *const *config;
@@ -70,6 +70,7 @@ struct session *session_new(struct loop *loop, const struct session_options *opt
     struct session *session = mem_struct(struct session);
     session->loop = loop;
     session->host = options->host;
+    session->database = options->database;
     session->application_name = mem_strdup(options->application_name);
     session->settings = mem_strdup(options->settings);
     session->port = options->port;
@@ -196,7 +197,7 @@ static enum want connect_start(struct session *session)
     put(&keywords, "host", place_host_name(session->host));
     put(&keywords, "hostaddr", local ? NULL : session->host); /* the name is not looked up */
     put(&keywords, "port", port);
-    put(&keywords, "dbname", pg->database);
+    put(&keywords, "dbname", session->database != NULL ? session->database : pg->database);
     put(&keywords, "application_name", session->application_name);
     put(&keywords, "options", text_str(&options));
     put(&keywords, "replication", session->replication || session->crowded ? "database" : NULL);

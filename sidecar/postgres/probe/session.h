@@ -23,6 +23,7 @@ struct session_options {
     const int *port;
     /* The database, and the superuser's login, of which nothing is ever logged. */
     const struct config *const *config;
+    const char *database;         /* borrowed; NULL: the configuration's */
     const char *application_name; /* never a member's name (S7) */
     const char *settings;         /* "-c name=value …" over session_settings.h; may be NULL */
     bool replication;             /* replication=database: SQL and IDENTIFY_SYSTEM */

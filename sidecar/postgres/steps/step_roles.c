@@ -135,6 +135,10 @@ static void after_command(struct pg_op *op, const struct tool_result *result)
 
 static void run_command(struct pg_op *op)
 {
+    if (declared_pending(op->pg->declared)) { /* the script may use the declared roles */
+        op_later(op, 50, run_command);
+        return;
+    }
     const struct config *config = op->pg->parts.config;
     struct arguments arguments = { .n = 0 };
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);

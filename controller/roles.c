@@ -1,0 +1,290 @@
+#include "controller/roles.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "cluster/keys.h"
+#include "controller/kube/refresh.h"
+#include "controller/kube/secret.h"
+#include "controller/kube/watch.h"
+#include "controller/login_secret.h"
+#include "controller/roles_file.h"
+#include "etcd/table.h"
+
+#define FILE_KEY "roles.json"
+
+enum {
+    ROUND_MS = 10000,
+    PER_SECRET_MS = 250, /* added to a round's interval, which bounds the request rate */
+    RETRY_MS = 1000,
+    /* Rounds that wait for an unavailable Secret before it is reported. Helm updates the Role and
+     * creates the parent chart's Secrets at about the same time as the ConfigMap. */
+    PATIENCE = 3,
+};
+
+struct roles {
+    struct roles_spec spec;
+    bool active;
+    struct kube_watch *watch;
+    struct kube_refresh *refresh;
+    struct source *timer;
+    json_t *declared; /* of the ConfigMap; NULL: there is none */
+    bool told, listed;
+    json_t *member; /* keeps the text of roles_obstacle */
+    char complaint[ERR_TEXT_MAX];
+
+    /* The round: each reference in turn, then the members' Secret. */
+    struct kube_secret *current;
+    json_t *references;
+    size_t at;
+    json_t *secrets;
+    bool incomplete, written;
+    unsigned incomplete_rounds;
+};
+
+static void next(struct roles *roles);
+
+static const char *text_at(const json_t *object, const char *key)
+{
+    return json_string_value(json_object_get(object, key));
+}
+
+static json_t *parse(const char *text)
+{
+    json_t *json = NULL;
+    if (text != NULL)
+        (void)json_parse(text, strlen(text), FILE_KEY, &json, NULL);
+    return json;
+}
+
+static void open_secret(struct roles *roles, const char *name, kube_secret_fn *fn,
+                        kube_secret_done_fn *done)
+{
+    const struct kube_secret_spec spec = { .kube = roles->spec.kube,
+                                           .ns = roles->spec.ns,
+                                           .name = name,
+                                           .type = "Opaque",
+                                           .fn = fn,
+                                           .done = done,
+                                           .arg = roles };
+    roles->current = kube_secret_new(&spec);
+}
+
+/* Returns the response's Retry-After. */
+static int64_t close_secret(struct roles *roles)
+{
+    int64_t retry_after_ms = kube_secret_retry_ms(roles->current);
+    roles->current = kube_secret_free(roles->current);
+    return retry_after_ms;
+}
+
+/* ---- the members' Secret ---- */
+
+static json_t *file_news(void *arg, const json_t *data)
+{
+    struct roles *roles = arg;
+    auto_json json_t *previous = parse(text_at(data, FILE_KEY));
+    auto_json json_t *file = roles_file_make(roles->declared, roles->secrets, previous);
+    if (json_equal(file, previous))
+        return NULL;
+    auto_text struct text text = text_new(LIMIT_HTTP_BODY);
+    json_write(&text, file);
+    if (roles->complaint[0] == '\0')
+        log_info("roles: writing the Secret %s-roles", roles->spec.options->release);
+    roles->written = true;
+    return json_pack("{s:s}", FILE_KEY, text_str(&text));
+}
+
+static void on_file(void *arg, const json_t *data, const struct err *err)
+{
+    struct roles *roles = arg;
+    (void)data;
+    if (err != NULL && strcmp(roles->complaint, err->text) != 0)
+        log_warn("roles: Secret %s-roles: %s; will retry", roles->spec.options->release, err->text);
+    (void)text_copy(roles->complaint, sizeof(roles->complaint), err != NULL ? err->text : "");
+    if (err == NULL && roles->written)
+        kube_refresh_request(roles->refresh);
+    int64_t delay_ms = err != NULL ? RETRY_MS : ROUND_MS + (int64_t)roles->at * PER_SECRET_MS;
+    source_arm_in(roles->timer, delay_ms + close_secret(roles));
+}
+
+/* ---- the referenced Secrets ---- */
+
+static json_t *reference_news(void *arg, const json_t *data)
+{
+    const struct roles *roles = arg;
+    const json_t *reference = json_array_get(roles->references, roles->at);
+    const struct login_defaults defaults = { .release = roles->spec.options->release,
+                                             .ns = roles->spec.ns,
+                                             .port = roles->spec.options->postgres_port,
+                                             .user = text_at(reference, "user"),
+                                             .dbname = text_at(reference, "dbname") };
+    if (defaults.user == NULL || defaults.dbname == NULL)
+        return NULL;
+    auto_json json_t *news = login_secret_news(data, &defaults);
+    if (json_object_size(news) == 0)
+        return NULL;
+    log_info("roles: writing the Secret %s", text_at(reference, "name"));
+    return json_incref(news);
+}
+
+static void on_reference(void *arg, const json_t *data, const struct err *err)
+{
+    struct roles *roles = arg;
+    const char *name = text_at(json_array_get(roles->references, roles->at++), "name");
+    json_t *found =
+        err != NULL    ? json_sprintf("is unavailable (%s); check the controller's Role", err->text)
+        : data != NULL ? json_deep_copy(data)
+                       : json_string("does not exist; create it, or correct passwordSecret.name");
+    json_object_set_new(roles->secrets, name,
+                        found != NULL ? found : json_string("is unavailable"));
+    roles->incomplete |= data == NULL;
+    /* An outage of the API server says nothing about the Secret. */
+    bool outage = err != NULL && (err->code == ERR_UNREACHABLE || err->code == ERR_TIMEOUT);
+    int64_t retry_after_ms = close_secret(roles);
+    if (outage)
+        source_arm_in(roles->timer, ROUND_MS + retry_after_ms);
+    else
+        next(roles);
+}
+
+static void next(struct roles *roles)
+{
+    const json_t *reference = json_array_get(roles->references, roles->at);
+    if (reference != NULL) {
+        open_secret(roles, text_at(reference, "name"), reference_news, on_reference);
+        return;
+    }
+    if (!roles->incomplete) {
+        roles->incomplete_rounds = 0;
+    } else if (roles->incomplete_rounds < PATIENCE) {
+        roles->incomplete_rounds++;
+        source_arm_in(roles->timer, RETRY_MS);
+        return;
+    }
+    auto_text struct text name = text_new(LIMIT_KUBE_NAME);
+    text_addf(&name, "%s-roles", roles->spec.options->release);
+    open_secret(roles, text_str(&name), file_news, on_file);
+}
+
+static void on_timer(void *arg)
+{
+    struct roles *roles = arg;
+    json_decref(roles->references);
+    json_decref(roles->secrets);
+    roles->references = roles_file_references(roles->declared);
+    roles->secrets = json_object();
+    roles->at = 0;
+    roles->incomplete = false;
+    roles->written = false;
+    next(roles);
+}
+
+static void restart(struct roles *roles)
+{
+    roles->current = kube_secret_free(roles->current);
+    roles->incomplete_rounds = 0;
+    if (roles->active && roles->declared != NULL)
+        source_arm_in(roles->timer, 0);
+    else
+        source_disarm(roles->timer);
+}
+
+/* ---- the ConfigMap ---- */
+
+/* Takes the reference. */
+static void set_declared(struct roles *roles, json_t *declared)
+{
+    bool same = json_equal(declared, roles->declared);
+    json_decref(roles->declared);
+    roles->declared = declared;
+    if (!same)
+        restart(roles);
+}
+
+static void on_map(void *arg, enum kube_news news, const json_t *object)
+{
+    struct roles *roles = arg;
+    switch (news) {
+    case KUBE_NEWS_LIST:
+        roles->told = false;
+        break;
+    case KUBE_NEWS_PUT:
+        roles->told = true;
+        set_declared(roles, parse(text_at(json_object_get(object, "data"), FILE_KEY)));
+        if (roles->declared == NULL)
+            log_warn("roles: the ConfigMap %s-roles has no valid " FILE_KEY "; run helm upgrade",
+                     roles->spec.options->release);
+        break;
+    case KUBE_NEWS_GONE:
+        set_declared(roles, NULL);
+        break;
+    case KUBE_NEWS_LISTED:
+        roles->listed = true;
+        if (!roles->told)
+            set_declared(roles, NULL);
+        break;
+    }
+}
+
+const char *roles_obstacle(struct roles *roles, const char *revision, const struct store *store,
+                           const char *leader)
+{
+    if (roles == NULL || (roles->listed && roles->declared == NULL))
+        return NULL;
+    auto_text struct text key = text_new(LIMIT_PATH);
+    text_addf(&key, KEY_MEMBERS "%s", leader);
+    const struct etcd_entry *entry = store_get(store, text_str(&key));
+    json_decref(roles->member);
+    roles->member = NULL;
+    if (entry != NULL)
+        (void)json_parse(entry->value, entry->len, entry->name, &roles->member, NULL);
+    return roles_file_obstacle(roles->declared, revision, roles->member);
+}
+
+void roles_set_active(struct roles *roles, bool active)
+{
+    if (roles == NULL || roles->active == active)
+        return;
+    roles->active = active;
+    restart(roles);
+}
+
+struct roles *roles_new(const struct roles_spec *spec)
+{
+    struct roles *roles = mem_struct(struct roles);
+    roles->spec = *spec;
+    roles->timer = loop_timer(spec->loop, on_timer, roles);
+    roles->refresh = kube_refresh_new(spec->loop, spec->kube, spec->ns, spec->pods);
+    auto_text struct text path = text_new(LIMIT_PATH);
+    auto_text struct text query = text_new(LIMIT_PATH);
+    text_addf(&path, "/api/v1/namespaces/%s/configmaps", spec->ns);
+    text_addf(&query, "fieldSelector=metadata.name%%3D%s-roles", spec->options->release);
+    roles->watch = kube_watch_new(&(struct kube_watch_spec){ .loop = spec->loop,
+                                                             .kube = spec->kube,
+                                                             .what = "roles",
+                                                             .path = text_str(&path),
+                                                             .query = text_str(&query),
+                                                             .fn = on_map,
+                                                             .arg = roles });
+    return roles;
+}
+
+struct roles *roles_free(struct roles *roles)
+{
+    if (roles == NULL)
+        return NULL;
+    kube_secret_free(roles->current);
+    kube_watch_free(roles->watch);
+    kube_refresh_free(roles->refresh);
+    source_free(roles->timer);
+    json_decref(roles->declared);
+    json_decref(roles->member);
+    json_decref(roles->references);
+    json_decref(roles->secrets);
+    free(roles);
+    return NULL;
+}

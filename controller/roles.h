@@ -1,0 +1,27 @@
+#pragma once
+/* Declared roles and databases (docs/roles.md). Watches the ConfigMap <release>-roles, reads or generates
+ * the Secrets that it names, and writes the result to the Secret <release>-roles, which the data pods
+ * mount. Entries and passwords thus arrive together, and the pod template never changes. */
+#include "controller/core/view.h"
+#include "controller/kube/kube.h"
+#include "controller/options.h"
+#include "controller/store/store.h"
+
+struct roles;
+
+/* Everything is borrowed. */
+struct roles_spec {
+    struct loop *loop;
+    struct kube *kube;
+    const char *ns;
+    const struct options *options;
+    const struct pods *pods;
+};
+
+struct roles *roles_new(const struct roles_spec *spec);
+struct roles *roles_free(struct roles *roles);
+/* Whether this controller holds the Lease; only then does it read and write Secrets. NULL is fine. */
+void roles_set_active(struct roles *roles, bool active);
+/* Why the rollout of `revision` is not complete; NULL: it is. Valid until the next call. NULL is fine. */
+const char *roles_obstacle(struct roles *roles, const char *revision, const struct store *store,
+                           const char *leader);

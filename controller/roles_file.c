@@ -1,0 +1,135 @@
+#include "controller/roles_file.h"
+
+static const char *text_at(const json_t *object, const char *key)
+{
+    return json_string_value(json_object_get(object, key));
+}
+
+static json_t *role_named(const json_t *file, const char *name)
+{
+    size_t at;
+    json_t *role;
+    json_array_foreach (json_object_get(file, "roles"), at, role)
+        if (text_equal(text_at(role, "name"), name))
+            return role;
+    return NULL;
+}
+
+static bool is_reference(const json_t *reference)
+{
+    return text_at(reference, "name") != NULL && text_at(reference, "key") != NULL;
+}
+
+static const json_t *secret_of(const json_t *secrets, const json_t *reference)
+{
+    return is_reference(reference) ? json_object_get(secrets, text_at(reference, "name")) : NULL;
+}
+
+static const char *password_of(const json_t *secrets, const json_t *reference)
+{
+    const json_t *secret = secret_of(secrets, reference);
+    return secret != NULL ? text_at(secret, text_at(reference, "key")) : NULL;
+}
+
+static void set_password(json_t *role, const json_t *reference, const json_t *secrets)
+{
+    const json_t *secret = secret_of(secrets, reference);
+    const char *name = text_at(reference, "name"), *password = password_of(secrets, reference);
+    if (password != NULL)
+        json_object_set_new(role, "password", json_string(password));
+    else if (json_is_string(secret))
+        json_object_set_new(role, "password_error",
+                            json_sprintf("Secret %s %s", name, json_string_value(secret)));
+    else if (secret != NULL)
+        json_object_set_new(role, "password_error",
+                            json_sprintf("Secret %s has no text in the key %s; add it, or correct "
+                                         "passwordSecret.key",
+                                         name, text_at(reference, "key")));
+}
+
+/* In a cluster from a release that did not apply this Secret, the role may have a newer password than the
+ * Secret. It is kept until the Secret changes, unless the values supply the password. */
+static bool keeps_password(const json_t *application, const json_t *secrets, const json_t *role,
+                           const json_t *previous)
+{
+    const json_t *before = role_named(previous, text_at(role, "name"));
+    if (!json_is_true(json_object_get(application, "keep_existing")) ||
+        password_of(secrets, json_object_get(application, "source")) != NULL)
+        return false;
+    return text_at(before, "password") == NULL ||
+           (json_is_true(json_object_get(before, "keep_existing")) &&
+            text_equal(text_at(before, "password"), text_at(role, "password")));
+}
+
+/* The role's name comes from the Secret, which an administrator may have created with another one. */
+static void add_application(json_t *file, const json_t *application, const json_t *secrets,
+                            const json_t *previous)
+{
+    const json_t *reference = json_object_get(application, "secret");
+    const char *user = text_at(secret_of(secrets, reference), "user");
+    if (user == NULL)
+        return;
+    json_t *role = role_named(file, user);
+    if (role == NULL) {
+        role = json_pack("{s:s,s:b}", "name", user, "password_only", 1);
+        if (json_array_append_new(json_object_get(file, "roles"), role) != 0)
+            return;
+    }
+    if (text_at(role, "password") != NULL || text_at(role, "password_error") != NULL)
+        return;
+    set_password(role, reference, secrets);
+    json_object_set_new(role, "password_policy", json_string("on-change"));
+    json_object_set_new(role, "keep_existing",
+                        json_boolean(keeps_password(application, secrets, role, previous)));
+}
+
+json_t *roles_file_make(const json_t *declared, const json_t *secrets, const json_t *previous)
+{
+    json_t *file = json_deep_copy(declared);
+    size_t at;
+    json_t *role;
+    json_array_foreach (json_object_get(file, "roles"), at, role) {
+        set_password(role, json_object_get(role, "password_secret"), secrets);
+        (void)json_object_del(role, "password_secret");
+    }
+    add_application(file, json_object_get(declared, "application"), secrets, previous);
+    (void)json_object_del(file, "application");
+    return file;
+}
+
+static void add_reference(json_t *references, const json_t *reference, const char *user)
+{
+    if (!is_reference(reference))
+        return;
+    json_t *copy = json_deep_copy(reference);
+    if (user != NULL && json_is_true(json_object_get(reference, "generate")))
+        json_object_set_new(copy, "user", json_string(user));
+    json_array_append_new(references, copy);
+}
+
+json_t *roles_file_references(const json_t *declared)
+{
+    json_t *references = json_array();
+    const json_t *application = json_object_get(declared, "application");
+    size_t at;
+    const json_t *role;
+    json_array_foreach (json_object_get(declared, "roles"), at, role)
+        add_reference(references, json_object_get(role, "password_secret"), text_at(role, "name"));
+    add_reference(references, json_object_get(application, "secret"), NULL);
+    add_reference(references, json_object_get(application, "source"), NULL);
+    return references;
+}
+
+const char *roles_file_obstacle(const json_t *declared, const char *revision, const json_t *member)
+{
+    const json_t *report = json_object_get(member, "pgvigil_roles");
+    if (!text_equal(text_at(declared, "revision"), revision))
+        return "the ConfigMap of roles and databases has not been updated yet";
+    if (json_array_size(json_object_get(declared, "roles")) == 0 &&
+        json_array_size(json_object_get(declared, "databases")) == 0)
+        return NULL;
+    if (!text_equal(text_at(report, "revision"), revision))
+        return "the primary has not applied the roles and databases yet";
+    const char *error = text_at(report, "error");
+    return error != NULL && error[0] != '\0' ? error : NULL;
+}

@@ -1,0 +1,15 @@
+#pragma once
+/* Turns the chart's roles.json into the members' pgvigil.roles_file, by replacing each reference to a
+ * Secret with the password in it. No I/O. */
+#include "json/json.h"
+
+/* `secrets` has an entry for each Secret that was read: its data, or the reason (a string) why there is
+ * none. `previous` is the file as last written, or NULL. New reference. */
+json_t *roles_file_make(const json_t *declared, const json_t *secrets, const json_t *previous);
+
+/* The references {name, key, ...} of `declared`; new reference. One that is generated also has `user`. */
+json_t *roles_file_references(const json_t *declared);
+
+/* Why the rollout of `revision` is not complete, given the primary's member key; NULL: it is. The text
+ * is static or borrowed from `member`. */
+const char *roles_file_obstacle(const json_t *declared, const char *revision, const json_t *member);

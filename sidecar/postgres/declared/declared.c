@@ -1,0 +1,236 @@
+#include "sidecar/postgres/declared/declared.h"
+
+#include <stdlib.h>
+
+#include "base/clean.h"
+#include "base/mem.h"
+#include "sidecar/postgres/context.h"
+#include "sidecar/postgres/declared/file.h"
+#include "sidecar/postgres/declared/pass.h"
+
+enum {
+    START_MS = 250, /* leaves the first moments after a promotion to the clients */
+    POLL_MS = 2000,
+    POLL_SLACK_MS = 3000,
+    RETRY_MS = 1000,
+    RETRY_MAX_MS = 30000,
+    MISSING_ATTEMPTS = 4, /* before a missing file is reported; a volume may be filled late */
+};
+
+struct declared {
+    struct postgres *postgres;
+    bool active;
+    bool settled;
+    bool forced;       /* the next load reads the files even if they are unchanged */
+    unsigned attempts; /* passes begun since the last success or change */
+    struct mono retry_at;
+    struct source *timer;
+    struct source *work;
+    struct declared_file *file; /* as last loaded */
+    struct pass *pass;
+    char revision[LIMIT_NAME]; /* of the last pass that ended */
+};
+
+struct load {
+    struct declared *declared; /* only for the loop */
+    struct declared_file *file;
+};
+
+static struct loop *loop_of(const struct declared *declared)
+{
+    return declared->postgres->parts.loop;
+}
+
+static int64_t retry_delay_ms(const struct declared *declared)
+{
+    return declared->attempts > 5 ? RETRY_MAX_MS : (int64_t)RETRY_MS << (declared->attempts - 1);
+}
+
+static void poll_later(struct declared *declared)
+{
+    source_arm_loosely(declared->timer, POLL_MS, POLL_SLACK_MS);
+}
+
+static void retry_later(struct declared *declared)
+{
+    int64_t delay_ms = retry_delay_ms(declared);
+    declared->retry_at = mono_add(loop_now(loop_of(declared)), delay_ms);
+    source_arm_in(declared->timer, delay_ms < POLL_MS ? delay_ms : POLL_MS);
+}
+
+static void settle(struct declared *declared, const char *revision)
+{
+    declared->settled = true;
+    (void)text_copy(declared->revision, sizeof(declared->revision), revision);
+    postgres_changed(declared->postgres);
+}
+
+static void on_passed(void *arg, size_t failures, const char *first)
+{
+    struct declared *declared = arg;
+    struct alarms *alarms = &declared->postgres->alarms;
+    if (failures == 0) {
+        alarm_clear(alarms, ALARM_RECONCILE_FAILED);
+        declared->attempts = 0;
+        poll_later(declared);
+    } else {
+        alarm_raise(alarms, ALARM_RECONCILE_FAILED,
+                    "%s. Failures: %zu, retried automatically; the other entries are applied",
+                    first, failures);
+        retry_later(declared);
+    }
+    declared->pass = pass_free(declared->pass);
+    settle(declared, declared->file->spec->revision);
+}
+
+static void report_unreadable(struct declared *declared)
+{
+    const struct err *err = &declared->file->err;
+    retry_later(declared);
+    if (err->code == ERR_NOT_FOUND && declared->attempts < MISSING_ATTEMPTS)
+        return;
+    alarm_raise(&declared->postgres->alarms, ALARM_RECONCILE_FAILED,
+                "cannot use pgvigil.roles_file: %s. Roles and databases stay as they are until the "
+                "file is corrected",
+                err->text);
+    settle(declared, "");
+}
+
+static void begin_pass(struct declared *declared, struct declared_file *file)
+{
+    struct postgres *postgres = declared->postgres;
+    if (declared->file == NULL || !json_equal(declared->file->stamps, file->stamps))
+        declared->attempts = 0;
+    declared_file_free(declared->file);
+    declared->file = file;
+    declared->attempts++;
+    declared->retry_at = MONO_NEVER;
+    if (file->spec == NULL) {
+        report_unreadable(declared);
+        return;
+    }
+    declared->pass = pass_new(&(struct pass_spec){
+        .loop = loop_of(declared),
+        .host = postgres->place.local_host,
+        .port = &postgres->place.port,
+        .config = &postgres->parts.config,
+        .declared = file->spec,
+        .bootstrap = file->bootstrap,
+        .log_failures = declared->attempts == 1,
+        .done = on_passed,
+        .arg = declared,
+    });
+}
+
+static void load_work(void *arg)
+{
+    struct load *load = arg;
+    declared_file_load(load->file);
+}
+
+static void load_free(void *arg)
+{
+    struct load *load = arg;
+    declared_file_free(load->file);
+    free(load);
+}
+
+static void on_loaded(void *arg)
+{
+    struct load *load = arg;
+    struct declared *declared = load->declared;
+    declared->work = source_free(declared->work);
+    if (load->file->loaded)
+        begin_pass(declared, take(load->file));
+    else
+        poll_later(declared);
+    load_free(load);
+}
+
+static void on_timer(void *arg)
+{
+    struct declared *declared = arg;
+    const struct postgres *postgres = declared->postgres;
+    bool due = declared->forced || declared->file == NULL ||
+               !mono_before(loop_now(loop_of(declared)), declared->retry_at);
+    declared->forced = false;
+    struct load *load = mem_struct(struct load);
+    load->declared = declared;
+    load->file = declared_file_new(postgres->parts.config, postgres->place.post_bootstrap,
+                                   due ? NULL : declared->file->stamps);
+    declared->work = loop_work(loop_of(declared), load_work, on_loaded, load_free, load);
+}
+
+static void deactivate(struct declared *declared)
+{
+    declared->active = false;
+    declared->settled = false;
+    declared->revision[0] = '\0';
+    declared->work = source_free(declared->work);
+    declared->pass = pass_free(declared->pass);
+    source_disarm(declared->timer);
+    alarm_clear(&declared->postgres->alarms, ALARM_RECONCILE_FAILED);
+}
+
+static bool is_configured(const struct declared *declared)
+{
+    return declared->postgres->parts.config->roles_file != NULL;
+}
+
+void declared_see(struct declared *declared, const struct view *view)
+{
+    bool wanted = is_configured(declared) && view_is_primary(view) && view->pg.state == PG_UP &&
+                  view_self_leads(view);
+    if (wanted == declared->active)
+        return;
+    if (!wanted) {
+        deactivate(declared);
+        return;
+    }
+    declared->active = true;
+    declared->forced = true;
+    /* The delay keeps growing across restarts, in case a statement crashes the server. */
+    source_arm_in(declared->timer, declared->attempts > 0 ? retry_delay_ms(declared) : START_MS);
+}
+
+void declared_reload(struct declared *declared)
+{
+    declared->forced = true;
+    if (!is_configured(declared))
+        deactivate(declared);
+    else if (source_armed(declared->timer))
+        source_arm_in(declared->timer, 0);
+}
+
+bool declared_pending(const struct declared *declared)
+{
+    return is_configured(declared) && !declared->settled;
+}
+
+void declared_fill(const struct declared *declared, struct pg_facts *facts)
+{
+    (void)text_copy(facts->roles_revision, sizeof(facts->roles_revision), declared->revision);
+    (void)text_copy(facts->roles_error, sizeof(facts->roles_error),
+                    declared->postgres->alarms.message[ALARM_RECONCILE_FAILED]);
+    text_make_printable(facts->roles_error);
+}
+
+struct declared *declared_new(struct postgres *postgres)
+{
+    struct declared *declared = mem_struct(struct declared);
+    declared->postgres = postgres;
+    declared->retry_at = MONO_NEVER;
+    declared->timer = loop_timer(loop_of(declared), on_timer, declared);
+    return declared;
+}
+
+struct declared *declared_free(struct declared *declared)
+{
+    if (declared == NULL)
+        return NULL;
+    deactivate(declared);
+    source_free(declared->timer);
+    declared_file_free(declared->file);
+    free(declared);
+    return NULL;
+}

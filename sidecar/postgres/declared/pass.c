@@ -1,0 +1,231 @@
+#include "sidecar/postgres/declared/pass.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "cluster/alarm.h"
+#include "sidecar/postgres/declared/sql.h"
+
+enum {
+    OBSERVE_MS = 10000,
+    CHANGE_MS = 610000, /* a little more than statement_timeout */
+    MAX_CHANGES = 3,    /* of one object in one pass */
+    SQL_MAX = 65000,    /* below the limit of session_query */
+};
+
+/* A short lock_timeout, because clients queue behind a statement that waits for a lock. The CONTEXT
+ * of an error can quote statements. */
+static const char settings[] =
+    "-c lock_timeout=2s -c statement_timeout=10min -c log_error_verbosity=terse";
+
+struct pass {
+    struct pass_spec spec;
+    struct source *next;
+    struct session *session;
+    const char *database; /* of the session; NULL: postgresql.database */
+    size_t at;
+    unsigned changes; /* of the current task */
+    bool present;     /* its object existed when it was last observed */
+    bool no_ledger;
+    bool *skipped; /* by task */
+    size_t failures;
+    struct text first;
+};
+
+static void observe(struct pass *pass);
+
+static const struct task *current(const struct pass *pass)
+{
+    return &pass->spec.declared->tasks[pass->at];
+}
+
+static bool is_about_role(const struct task *task)
+{
+    return task->kind != TASK_DATABASE && task->kind != TASK_EXTENSION;
+}
+
+/* The later tasks of a role or database that does not exist would only repeat its failure. */
+static void skip_dependents(struct pass *pass)
+{
+    const struct task *task = current(pass);
+    for (size_t i = pass->at + 1; i < pass->spec.declared->n; i++) {
+        const struct task *other = &pass->spec.declared->tasks[i];
+        if (is_about_role(other) == is_about_role(task) && strcmp(other->name, task->name) == 0)
+            pass->skipped[i] = true;
+    }
+}
+
+static void advance(struct pass *pass)
+{
+    pass->at++;
+    source_trigger(pass->next);
+}
+
+static void fail(struct pass *pass, const char *cause, const char *remedy)
+{
+    const struct task *task = current(pass);
+    auto_text struct text line = text_new(LIMIT_LOG_LINE);
+    task_describe(task, &line);
+    text_addf(&line, ": %s%s%s", cause, remedy != NULL ? "; " : "", remedy != NULL ? remedy : "");
+    text_make_printable(line.data);
+    if (pass->spec.log_failures)
+        log_warn("roles: %s", text_str(&line));
+    if (pass->failures++ == 0)
+        text_addf(&pass->first, "%.600s", text_str(&line));
+    else if (pass->first.len + 2 + line.len <= pass->first.max)
+        text_addf(&pass->first, ". %s", text_str(&line));
+    pass->no_ledger |= task->kind == TASK_LEDGER;
+    if ((task->kind == TASK_ROLE || task->kind == TASK_DATABASE) && task->problem == NULL &&
+        !pass->present)
+        skip_dependents(pass);
+    advance(pass);
+}
+
+static void fail_with(struct pass *pass, const struct session_answer *answer)
+{
+    const char *cause = answer->err->text;
+    if (text_starts_with(cause, "ERROR:  "))
+        cause += strlen("ERROR:  ");
+    fail(pass, cause, declared_sql_remedy(current(pass), answer->sqlstate));
+}
+
+static void on_changed(void *arg, const struct session_answer *answer)
+{
+    struct pass *pass = arg;
+    if (answer->code == ERR_OK)
+        observe(pass);
+    else
+        fail_with(pass, answer);
+}
+
+static void succeed(struct pass *pass)
+{
+    if (pass->changes > 0) {
+        auto_text struct text what = text_new(LIMIT_LOG_LINE);
+        task_describe(current(pass), &what);
+        text_make_printable(what.data);
+        log_info("roles: reconciled %s", text_str(&what));
+    }
+    advance(pass);
+}
+
+static void change(struct pass *pass, const json_t *state)
+{
+    const struct task *task = current(pass);
+    auto_free char *verifier =
+        task->password != NULL ? session_verifier(pass->session, task->name, task->password) : NULL;
+    const struct task_facts facts = { state, pass->spec.bootstrap, verifier };
+    auto_text struct text sql = text_new(SQL_MAX);
+    struct err err;
+    pass->present = json_is_true(json_object_get(state, "present"));
+    if (declared_sql_change(task, &facts, &sql, &err) != ERR_OK)
+        fail(pass, err.text, NULL);
+    else if (sql.overflow)
+        fail(pass, "too many changes at once", "make them in smaller steps");
+    else if (sql.len == 0)
+        succeed(pass);
+    else if (pass->changes++ == MAX_CHANGES)
+        fail(pass, "the change had no effect", "look for another program that reverts it");
+    else
+        session_query(pass->session, &(struct session_query){
+                                         .sql = text_str(&sql),
+                                         .deadline = mono_add(loop_now(pass->spec.loop), CHANGE_MS),
+                                         .done = on_changed,
+                                         .arg = pass,
+                                     });
+}
+
+static void on_observed(void *arg, const struct session_answer *answer)
+{
+    struct pass *pass = arg;
+    auto_json json_t *state = NULL;
+    if (answer->code != ERR_OK) {
+        fail_with(pass, answer);
+        return;
+    }
+    const char *value = PQgetvalue(answer->result, 0, 0);
+    if (json_parse(value, strlen(value), "state", &state, NULL) == ERR_OK)
+        change(pass, state);
+    else
+        fail(pass, "the catalog has text that is not valid UTF-8", "correct it with SQL");
+}
+
+static void observe(struct pass *pass)
+{
+    auto_text struct text sql = text_new(SQL_MAX);
+    declared_sql_observe(current(pass), &sql);
+    session_query(pass->session, &(struct session_query){
+                                     .sql = text_str(&sql),
+                                     .shape = SESSION_ROW,
+                                     .columns = 1,
+                                     .deadline = mono_add(loop_now(pass->spec.loop), OBSERVE_MS),
+                                     .done = on_observed,
+                                     .arg = pass,
+                                 });
+}
+
+/* One connection at a time: an open one would keep its database from serving as a template. */
+static void use_database(struct pass *pass, const char *database)
+{
+    if (pass->session != NULL && text_equal(pass->database, database))
+        return;
+    const struct session_options options = { .host = pass->spec.host,
+                                             .port = pass->spec.port,
+                                             .config = pass->spec.config,
+                                             .database = database,
+                                             .application_name = "pgvigil_roles",
+                                             .settings = settings };
+    session_free(pass->session);
+    pass->session = session_new(pass->spec.loop, &options, NULL, NULL);
+    pass->database = database;
+}
+
+static void on_next(void *arg)
+{
+    struct pass *pass = arg;
+    if (pass->at == pass->spec.declared->n) {
+        pass->spec.done(pass->spec.arg, pass->failures, text_str(&pass->first));
+        return;
+    }
+    const struct task *task = current(pass);
+    bool needs_ledger = is_about_role(task) && task->kind != TASK_ROLE;
+    pass->changes = 0;
+    pass->present = false;
+    if (task->problem != NULL) {
+        fail(pass, task->problem, NULL);
+    } else if (pass->spec.bootstrap && task_flag(task, "after_bootstrap", false)) {
+        skip_dependents(pass);
+        advance(pass);
+    } else if (pass->skipped[pass->at] || (needs_ledger && pass->no_ledger)) {
+        advance(pass);
+    } else {
+        use_database(pass, task->kind == TASK_EXTENSION ? task->name : NULL);
+        observe(pass);
+    }
+}
+
+struct pass *pass_new(const struct pass_spec *spec)
+{
+    struct pass *pass = mem_struct(struct pass);
+    pass->spec = *spec;
+    pass->skipped = mem_array(spec->declared->n + 1, sizeof(bool));
+    pass->first = text_new(ALARM_TEXT_MAX - 128);
+    pass->next = loop_defer(spec->loop, on_next, pass);
+    source_trigger(pass->next);
+    return pass;
+}
+
+struct pass *pass_free(struct pass *pass)
+{
+    if (pass == NULL)
+        return NULL;
+    session_free(pass->session);
+    source_free(pass->next);
+    text_done(&pass->first);
+    free(pass->skipped);
+    free(pass);
+    return NULL;
+}

@@ -1,0 +1,26 @@
+#pragma once
+/* One pass over the tasks of a spec, on connections of its own. Each task's object is observed and changed
+ * until it is as declared, so a pass can be abandoned at any point and repeated on any primary. */
+#include "sidecar/postgres/declared/spec.h"
+#include "sidecar/postgres/probe/session.h"
+
+struct pass;
+
+/* `first` describes the first failures, with cause and remedy. May free the pass. */
+typedef void pass_done_fn(void *arg, size_t failures, const char *first);
+
+/* Everything is borrowed. */
+struct pass_spec {
+    struct loop *loop;
+    const char *host;
+    const int *port;
+    const struct config *const *config;
+    const struct declared_spec *declared;
+    bool bootstrap;
+    bool log_failures;
+    pass_done_fn *done; /* once, from the loop */
+    void *arg;
+};
+
+struct pass *pass_new(const struct pass_spec *spec);
+struct pass *pass_free(struct pass *pass);

@@ -1,0 +1,46 @@
+#pragma once
+/* The content of pgvigil.roles_file (docs/roles.md) as an ordered list of tasks. Each task succeeds or
+ * fails alone, and an invalid entry becomes a task that only carries its problem. No I/O. */
+#include "json/json.h"
+
+enum task_kind {
+    TASK_LEDGER, /* the tables that record which passwords and memberships pgvigil has set */
+    TASK_ROLE,
+    TASK_PASSWORD,
+    TASK_REVOKE, /* the memberships that were removed from a role's entry */
+    TASK_GRANT,
+    TASK_DATABASE,
+    TASK_EXTENSION,
+};
+
+enum { TASK_FINGERPRINT_SIZE = 65 };
+
+struct task {
+    enum task_kind kind;
+    const char *name;    /* of the role or database; borrowed from the tree, like the next two */
+    const char *item;    /* GRANT: the granted role. EXTENSION: its name. Otherwise NULL */
+    const json_t *entry; /* of the role, database or extension */
+    char *problem;       /* why it cannot run; NULL: it can */
+    char *password;      /* PASSWORD: set by declared_file_load, like the fingerprint */
+    char fingerprint[TASK_FINGERPRINT_SIZE];
+};
+
+struct declared_spec {
+    json_t *tree;
+    const char *revision; /* "": none */
+    size_t n;
+    struct task *tasks;
+};
+
+/* `reserved`: pgvigil's own roles, NULL-terminated. Errors: ERR_INVALID, for the file as a
+ * whole. */
+enum err_code declared_spec_new(json_t *tree, const char *const *reserved,
+                                struct declared_spec **ret_spec, struct err *err);
+struct declared_spec *declared_spec_free(struct declared_spec *spec);
+
+/* A key of the task's entry. The text is NULL if the key is absent. */
+const char *task_text(const struct task *task, const char *key);
+bool task_flag(const struct task *task, const char *key, bool fallback);
+bool task_has_password(const struct task *task);
+/* For messages: `role "a"`, `extension "b" in database "c"`. */
+void task_describe(const struct task *task, struct text *to);

@@ -1,0 +1,335 @@
+#include "sidecar/postgres/declared/sql.h"
+
+#include <stdarg.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "sidecar/postgres/passwords/role_password.h"
+#include "sidecar/postgres/probe/session.h"
+
+/* Appends `pattern`, in which each %I and %L stands for a string argument, quoted as an identifier or
+ * a literal. */
+static void add(struct text *sql, const char *pattern, ...)
+{
+    va_list args;
+    va_start(args, pattern);
+    const char *mark;
+    while ((mark = strchr(pattern, '%')) != NULL) {
+        const char *value = va_arg(args, const char *);
+        auto_free char *quoted =
+            mark[1] == 'I' ? session_quote_identifier(value) : session_quote_literal(value);
+        text_add_bytes(sql, pattern, (size_t)(mark - pattern));
+        text_add(sql, quoted);
+        pattern = mark + 2;
+    }
+    text_add(sql, pattern);
+    va_end(args);
+}
+
+static bool holds(const json_t *state, const char *key)
+{
+    return json_is_true(json_object_get(state, key));
+}
+
+static const char *state_text(const json_t *state, const char *key)
+{
+    return json_string_value(json_object_get(state, key));
+}
+
+/* ---- state ---- */
+
+static void observe_extension(const struct task *task, struct text *sql)
+{
+    const char *schema = task_text(task, "schema");
+    add(sql,
+        "SELECT e.oid IS NOT NULL AS present, e.extversion AS version,"
+        " (SELECT nspname FROM pg_namespace WHERE oid = e.extnamespace) AS schema, w.target,"
+        " EXISTS (SELECT FROM pg_namespace WHERE nspname = w.target) AS target_exists,"
+        " w.available FROM (SELECT count(*) > 0 AS available,"
+        " coalesce(nullif(%L, ''), max(schema::text), 'public') AS target"
+        " FROM pg_available_extension_versions WHERE name = %L) w"
+        " LEFT JOIN pg_extension e ON e.extname = %L",
+        schema != NULL ? schema : "", task->item, task->item);
+}
+
+/* Since PostgreSQL 16 each grantor has a row of its own, and every superuser grants as OID 10. */
+static void observe_grant(const struct task *task, struct text *sql)
+{
+    add(sql,
+        "SELECT v.options, (SELECT to_json(m) FROM pg_auth_members m"
+        " JOIN pg_roles r ON r.oid = m.member JOIN pg_roles g ON g.oid = m.roleid"
+        " WHERE r.rolname = %L AND g.rolname = %L AND (m.grantor = 10 OR NOT v.options)) AS membership,"
+        " EXISTS (SELECT FROM pgvigil.memberships WHERE member = %L AND role = %L) AS recorded"
+        " FROM (SELECT current_setting('server_version_num')::int >= 160000 AS options) v",
+        task->name, task->item, task->name, task->item);
+}
+
+void declared_sql_observe(const struct task *task, struct text *sql)
+{
+    text_add(sql, "SELECT coalesce((SELECT to_json(s) FROM (");
+    switch (task->kind) {
+    case TASK_LEDGER:
+        add(sql,
+            "SELECT true AS present, r.rolsuper AS trusted, (SELECT count(*) = 2 FROM pg_class"
+            " WHERE relnamespace = n.oid AND relname IN ('passwords', 'memberships')) AS complete"
+            " FROM pg_namespace n JOIN pg_roles r ON r.oid = n.nspowner"
+            " WHERE n.nspname = 'pgvigil'");
+        break;
+    case TASK_ROLE:
+        add(sql, "SELECT true AS present, * FROM pg_roles WHERE rolname = %L", task->name);
+        break;
+    case TASK_PASSWORD:
+        add(sql,
+            "SELECT true AS present, p.role IS NOT NULL AS recorded, p.fingerprint,"
+            " a.rolpassword, p.verifier = a.rolpassword AS intact FROM pg_authid a"
+            " LEFT JOIN pgvigil.passwords p ON p.role = a.rolname WHERE a.rolname = %L",
+            task->name);
+        break;
+    case TASK_REVOKE:
+        add(sql,
+            "SELECT json_agg(json_build_object('role', m.role, 'present', g.oid IS NOT NULL)) AS granted"
+            " FROM pgvigil.memberships m LEFT JOIN pg_roles g ON g.rolname = m.role"
+            " WHERE m.member = %L",
+            task->name);
+        break;
+    case TASK_GRANT:
+        observe_grant(task, sql);
+        break;
+    case TASK_DATABASE:
+        add(sql,
+            "SELECT true AS present, pg_get_userbyid(datdba) AS owner FROM pg_database"
+            " WHERE datname = %L",
+            task->name);
+        break;
+    case TASK_EXTENSION:
+        observe_extension(task, sql);
+        break;
+    }
+    text_add(sql, ") s), '{}')");
+}
+
+/* ---- roles ---- */
+
+/* The owner of the schema could attach triggers, which would run as superuser. */
+static enum err_code change_ledger(const json_t *state, struct text *sql, struct err *err)
+{
+    if (holds(state, "present") && !holds(state, "trusted"))
+        return err_set(err, ERR_INVALID,
+                       "its owner is not a superuser, so passwords and memberships are not "
+                       "applied; rename the schema");
+    if (!holds(state, "present"))
+        add(sql, "CREATE SCHEMA pgvigil; REVOKE ALL ON SCHEMA pgvigil FROM PUBLIC;"
+                 " COMMENT ON SCHEMA pgvigil IS 'Passwords and memberships that pgvigil has set';");
+    if (!holds(state, "complete"))
+        add(sql, "CREATE TABLE IF NOT EXISTS pgvigil.passwords"
+                 " (role name PRIMARY KEY, fingerprint text NOT NULL, verifier text);"
+                 " CREATE TABLE IF NOT EXISTS pgvigil.memberships"
+                 " (member name, role name, PRIMARY KEY (member, role));");
+    return ERR_OK;
+}
+
+static void change_role(const struct task *task, const struct task_facts *facts, struct text *sql)
+{
+    const struct {
+        const char *key, *column, *keyword;
+        bool fallback;
+    } attributes[] = {
+        { "login", "rolcanlogin", "LOGIN", task_has_password(task) },
+        { "superuser", "rolsuper", "SUPERUSER", false },
+        { "createdb", "rolcreatedb", "CREATEDB", false },
+        { "createrole", "rolcreaterole", "CREATEROLE", false },
+        { "replication", "rolreplication", "REPLICATION", false },
+        { "bypassrls", "rolbypassrls", "BYPASSRLS", false },
+        { "inherit", "rolinherit", "INHERIT", true },
+    };
+    bool present = holds(facts->state, "present");
+    bool keeps = task_flag(task, "keep_existing", false) && !facts->bootstrap;
+    if (task_flag(task, "password_only", false) && (present || keeps))
+        return;
+    auto_text struct text options = text_new(LIMIT_REASON);
+    for (size_t i = 0; i < sizeof(attributes) / sizeof(attributes[0]); i++) {
+        bool wanted = task_flag(task, attributes[i].key, attributes[i].fallback);
+        if (!present || wanted != holds(facts->state, attributes[i].column))
+            text_addf(&options, " %s%s", wanted ? "" : "NO", attributes[i].keyword);
+    }
+    const json_t *declared = json_object_get(task->entry, "connection_limit");
+    json_int_t limit = json_is_integer(declared) ? json_integer_value(declared) : -1;
+    if (!present || limit != json_integer_value(json_object_get(facts->state, "rolconnlimit")))
+        text_addf(&options, " CONNECTION LIMIT %d", (int)limit);
+    if (options.len == 0)
+        return;
+    add(sql, present ? "ALTER ROLE %I" : "CREATE ROLE %I", task->name);
+    text_add(sql, text_str(&options));
+}
+
+/* A password that the role already has is only recorded, since a new salt would invalidate the SCRAM keys
+ * that a pooler holds. The password and its record change in one transaction. */
+static enum err_code change_password(const struct task *task, const struct task_facts *facts,
+                                     struct text *sql, struct err *err)
+{
+    const json_t *state = facts->state;
+    /* A role that this file created has no password yet, whatever was recorded under its name. */
+    bool on_change =
+        text_equal(task_text(task, "password_policy"), "on-change") &&
+        (state_text(state, "rolpassword") != NULL || task_flag(task, "password_only", false));
+    bool same = text_equal(state_text(state, "fingerprint"), task->fingerprint);
+    if (!holds(state, "present") || (same && (on_change || holds(state, "intact"))))
+        return ERR_OK;
+    bool keeps = on_change && task_flag(task, "keep_existing", false) && !facts->bootstrap &&
+                 !holds(state, "recorded");
+    if (!keeps && password_matches(task->name, task->password, state_text(state, "rolpassword")) !=
+                      PASSWORD_SAME) {
+        if (facts->verifier == NULL)
+            return err_set(err, ERR_INVALID, "libpq could not compute the SCRAM verifier");
+        add(sql, "ALTER ROLE %I PASSWORD %L;", task->name, facts->verifier);
+    }
+    add(sql, "INSERT INTO pgvigil.passwords SELECT rolname, %L, ", task->fingerprint);
+    text_add(sql, keeps ? "NULL" : "rolpassword");
+    add(sql,
+        " FROM pg_authid WHERE rolname = %L ON CONFLICT (role)"
+        " DO UPDATE SET fingerprint = excluded.fingerprint, verifier = excluded.verifier",
+        task->name);
+    return ERR_OK;
+}
+
+static bool is_declared_member(const struct task *task, const char *group)
+{
+    size_t at;
+    const json_t *name;
+    json_array_foreach (json_object_get(task->entry, "in_roles"), at, name)
+        if (text_equal(json_string_value(name), group))
+            return true;
+    return false;
+}
+
+static void change_revoked(const struct task *task, const json_t *state, struct text *sql)
+{
+    size_t at;
+    const json_t *granted;
+    json_array_foreach (json_object_get(state, "granted"), at, granted) {
+        const char *group = state_text(granted, "role");
+        if (group == NULL || is_declared_member(task, group))
+            continue;
+        if (holds(granted, "present"))
+            add(sql, "REVOKE %I FROM %I; ", group, task->name);
+        add(sql, "DELETE FROM pgvigil.memberships WHERE member = %L AND role = %L;", task->name,
+            group);
+    }
+}
+
+/* Since PostgreSQL 16 the role's INHERIT attribute does not affect existing memberships. */
+static void change_grant(const struct task *task, const json_t *state, struct text *sql)
+{
+    const json_t *membership = json_object_get(state, "membership");
+    bool inherit = task_flag(task, "inherit", true);
+    if (!holds(state, "options")) {
+        if (!json_is_object(membership))
+            add(sql, "GRANT %I TO %I;", task->item, task->name);
+    } else if (!holds(membership, "set_option") || holds(membership, "inherit_option") != inherit) {
+        add(sql, "GRANT %I TO %I WITH SET TRUE, INHERIT ", task->item, task->name);
+        text_add(sql, inherit ? "TRUE;" : "FALSE;");
+    }
+    if (!holds(state, "recorded"))
+        add(sql, "INSERT INTO pgvigil.memberships VALUES (%L, %L);", task->name, task->item);
+}
+
+/* ---- databases ---- */
+
+static void add_locale(struct text *sql, const char *provider, const char *locale)
+{
+    if (text_equal(provider, "icu"))
+        add(sql, " LOCALE_PROVIDER icu ICU_LOCALE %L", locale);
+    else if (text_equal(provider, "builtin"))
+        add(sql, " LOCALE_PROVIDER builtin BUILTIN_LOCALE %L", locale);
+    else
+        add(sql, " LOCALE_PROVIDER libc LOCALE %L", locale);
+}
+
+static void change_database(const struct task *task, const json_t *state, struct text *sql)
+{
+    const char *owner = task_text(task, "owner"), *template = task_text(task, "template");
+    const char *encoding = task_text(task, "encoding"), *locale = task_text(task, "locale");
+    if (holds(state, "present")) {
+        if (owner != NULL && !text_equal(owner, state_text(state, "owner")))
+            add(sql, "ALTER DATABASE %I OWNER TO %I", task->name, owner);
+        return;
+    }
+    /* Only template0 can be copied with another encoding or locale. */
+    if (template == NULL && (encoding != NULL || locale != NULL))
+        template = "template0";
+    add(sql, "CREATE DATABASE %I", task->name);
+    if (owner != NULL)
+        add(sql, " OWNER %I", owner);
+    if (template != NULL)
+        add(sql, " TEMPLATE %I", template);
+    if (encoding != NULL)
+        add(sql, " ENCODING %L", encoding);
+    if (locale != NULL)
+        add_locale(sql, task_text(task, "locale_provider"), locale);
+}
+
+/* The schema is always named, because the default would be pg_catalog, the head of search_path. */
+static enum err_code change_extension(const struct task *task, const json_t *state,
+                                      struct text *sql, struct err *err)
+{
+    const char *version = task_text(task, "version"), *target = state_text(state, "target");
+    bool present = holds(state, "present");
+    if (target == NULL || (!present && !holds(state, "available")))
+        return err_set(err, ERR_INVALID,
+                       "PostgreSQL does not have its files; correct the name, or install them on "
+                       "every member (Helm: postgres.image)");
+    bool moves = present && task_text(task, "schema") != NULL &&
+                 !text_equal(target, state_text(state, "schema"));
+    if ((!present || moves) && !holds(state, "target_exists"))
+        add(sql, "CREATE SCHEMA %I; GRANT USAGE ON SCHEMA %I TO PUBLIC;", target, target);
+    if (!present) {
+        add(sql, "CREATE EXTENSION %I SCHEMA %I CASCADE", task->item, target);
+        if (version != NULL)
+            add(sql, " VERSION %L", version);
+        return ERR_OK;
+    }
+    if (version != NULL && !text_equal(version, state_text(state, "version")))
+        add(sql, "ALTER EXTENSION %I UPDATE TO %L;", task->item, version);
+    if (moves)
+        add(sql, "ALTER EXTENSION %I SET SCHEMA %I;", task->item, target);
+    return ERR_OK;
+}
+
+enum err_code declared_sql_change(const struct task *task, const struct task_facts *facts,
+                                  struct text *sql, struct err *err)
+{
+    switch (task->kind) {
+    case TASK_LEDGER:
+        return change_ledger(facts->state, sql, err);
+    case TASK_ROLE:
+        change_role(task, facts, sql);
+        break;
+    case TASK_PASSWORD:
+        return change_password(task, facts, sql, err);
+    case TASK_REVOKE:
+        change_revoked(task, facts->state, sql);
+        break;
+    case TASK_GRANT:
+        change_grant(task, facts->state, sql);
+        break;
+    case TASK_DATABASE:
+        change_database(task, facts->state, sql);
+        break;
+    case TASK_EXTENSION:
+        return change_extension(task, facts->state, sql, err);
+    }
+    return ERR_OK;
+}
+
+const char *declared_sql_remedy(const struct task *task, const char *sqlstate)
+{
+    if (text_equal(sqlstate, "55P03") || text_equal(sqlstate, "55006"))
+        return "end the sessions that use it";
+    if (text_starts_with(sqlstate, "28"))
+        return "let the superuser connect locally in pg_hba";
+    if (sqlstate[0] == '\0' || text_starts_with(sqlstate, "53") || text_starts_with(sqlstate, "57"))
+        return "see the server log";
+    bool undefined = text_equal(sqlstate, "42704") || text_equal(sqlstate, "3D000");
+    return undefined && task->kind != TASK_EXTENSION ? "declare it or correct the name"
+                                                     : "correct the entry";
+}
