@@ -122,11 +122,10 @@ static void control_not_asked(struct postgres *postgres)
     postgres_changed(postgres);
 }
 
-/* The guard tried to run the program, so the failure is not the guard's own. */
-static bool is_missing(const struct tool_result *result)
+/* The program failed or could not be executed; the guard itself is fine. */
+static bool is_programs_fault(const struct tool_result *result)
 {
-    return result->code != ERR_UNREACHABLE && result->code != ERR_REFUSED &&
-           result->code != ERR_TIMEOUT;
+    return result->code == ERR_OK || result->code == ERR_SYSTEM;
 }
 
 static void on_control(void *arg, const struct tool_result *result)
@@ -144,7 +143,7 @@ static void on_control(void *arg, const struct tool_result *result)
     look->tool = tool_call_free(look->tool);
     look->coming.control_known = code == ERR_OK;
     /* The programs may have been replaced since they were looked up. */
-    if (code != ERR_OK && !look->coming.looked_up && (ran || is_missing(result))) {
+    if (code != ERR_OK && !look->coming.looked_up && is_programs_fault(result)) {
         ask_programs(postgres);
         return;
     }
@@ -209,8 +208,10 @@ static void on_programs(void *arg, const struct tool_result *result)
     }
     if (result->code != ERR_UNREACHABLE)
         say_not_asked(postgres, result, err.text);
+    if (is_programs_fault(result))
+        postgres->binary_version = 0;
     /* The usual cause is a bin_dir that names the version of the previous image. */
-    if (is_missing(result) && look->coming.dir.major != 0)
+    if (is_programs_fault(result) && look->coming.dir.major != 0)
         alarm_raise(&postgres->alarms, ALARM_VERSION_MISMATCH,
                     "the data directory needs PostgreSQL %d, which cannot be run: %s. Restore the "
                     "image (helm rollback) or packages, or correct postgresql.bin_dir",
