@@ -39,6 +39,9 @@ RUN install -d -o postgres -g postgres -m 1777 /var/lib/postgresql/data
 ENV PGDATA=/var/lib/postgresql/data
 VOLUME /var/lib/postgresql/data"
 	fi
+	# The official build has this as its default socket directory.
+	recipe="$recipe
+ENV PGHOST=/var/run/postgresql"
 fi
 
 sum=$({
