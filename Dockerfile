@@ -6,6 +6,8 @@
 #   postgres    PostgreSQL 17, nothing of ours
 #   etcd        etcd and etcdctl, nothing of ours
 #   runtime     the shared libraries of our programs
+#   pgbackrest  Debian's pgBackRest as a directory that runs in any image
+#   tools       runtime and that directory
 #   node-base   one node of demo and tests without our programs: PostgreSQL (17; PG=15: Debian 12's) and etcd
 #   demo        gcc, Python and the Docker client: what `make demo` needs instead of dev
 #   build       compiles the tree
@@ -117,6 +119,18 @@ RUN apt-get update \
         libssl3t64 ca-certificates tzdata \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 
+# A stage of its own, because the package depends on Perl.
+FROM base AS pgbackrest
+RUN apt-get update \
+    && apt-get install -y -o Dpkg::Options::=--force-confold pgbackrest ca-certificates \
+    && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
+COPY deploy/pgbackrest /src/deploy/pgbackrest
+RUN /src/deploy/pgbackrest/bundle.sh /opt/pgbackrest
+
+FROM runtime AS tools
+COPY --from=pgbackrest /opt/pgbackrest /opt/pgbackrest
+ENV PATH=$PATH:/opt/pgbackrest/bin
+
 FROM runtime AS node-base
 ARG PG=17
 # Another one than Debian 13's is Debian 12's: its packages and the libraries of theirs that Debian 13 lacks.
@@ -157,9 +171,9 @@ FROM demo AS build
 COPY . /src
 RUN make -j"$(nproc)" all && make install DESTDIR=/install PREFIX=/usr/local
 
-FROM runtime AS sidecar
+FROM tools AS sidecar
 COPY --from=build /install/usr/local/bin/pgvigil-guard /install/usr/local/bin/pgvigil-sidecar \
-     /install/usr/local/bin/pgvigilctl /usr/local/bin/
+     /install/usr/local/bin/pgvigilctl /install/usr/local/bin/pgvigil-backup /usr/local/bin/
 USER postgres
 EXPOSE 8008
 ENTRYPOINT ["pgvigil-sidecar"]

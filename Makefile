@@ -145,6 +145,7 @@ SIDECAR_SRC    := $(call sources,sidecar)
 SIDECAR_LIB_SRC := $(filter-out sidecar/main.c,$(SIDECAR_SRC))
 CONTROLLER_SRC := $(call sources,controller)
 CONTROLLER_LIB_SRC := $(filter-out controller/main.c,$(CONTROLLER_SRC))
+BACKUP_SRC     := $(call sources,backup)
 CTL_SRC        := $(call sources,ctl)
 CTL_LIB_SRC    := $(filter-out ctl/main.c,$(CTL_SRC))
 FAKE_SRC       := $(call sources,tests/fake)
@@ -153,7 +154,7 @@ SUPPORT_SRC    := $(call sources,tests/unit/support)
 TEST_SRC       := $(filter %_test.c,$(call sources,tests/unit))
 FUZZ_SRC       := $(call sources,tests/fuzz)
 
-PROGRAM_SRC := $(LIB_SRC) $(GUARD_SRC) $(SIDECAR_SRC) $(CONTROLLER_SRC) $(CTL_SRC)
+PROGRAM_SRC := $(LIB_SRC) $(GUARD_SRC) $(SIDECAR_SRC) $(CONTROLLER_SRC) $(CTL_SRC) $(BACKUP_SRC)
 ALL_SRC     := $(PROGRAM_SRC) $(FAKE_SRC) $(SIM_SRC) $(SUPPORT_SRC) $(TEST_SRC) $(FUZZ_SRC)
 ALL_OBJ     := $(call objects,$(ALL_SRC))
 
@@ -163,6 +164,7 @@ LIBPGVIGIL := $(BUILD)/libpgvigil.a
 LIBSIDECAR := $(BUILD)/libsidecar.a
 LIBGUARD   := $(BUILD)/libguard.a
 LIBCONTROLLER := $(BUILD)/libcontroller.a
+LIBBACKUP  := $(BUILD)/libbackup.a
 LIBCTL     := $(BUILD)/libctl.a
 LIBFAKE    := $(BUILD)/libfake.a
 LIBSUPPORT := $(BUILD)/libsupport.a
@@ -171,6 +173,7 @@ LIBSUPPORT := $(BUILD)/libsupport.a
 PROGRAMS := $(if $(wildcard guard/main.c),$(BUILD)/pgvigil-guard) \
             $(if $(wildcard sidecar/main.c),$(BUILD)/pgvigil-sidecar) \
             $(if $(wildcard controller/main.c),$(BUILD)/pgvigil-controller) \
+            $(BUILD)/pgvigil-backup \
             $(if $(CTL_SRC),$(BUILD)/pgvigilctl)
 PROGRAMS := $(strip $(PROGRAMS))
 
@@ -236,6 +239,7 @@ $(LIBSIDECAR): $(call objects,$(SIDECAR_LIB_SRC))
 $(LIBGUARD): $(call objects,$(GUARD_LIB_SRC))
 $(LIBCONTROLLER): $(call objects,$(CONTROLLER_LIB_SRC))
 $(LIBCTL): $(call objects,$(CTL_LIB_SRC))
+$(LIBBACKUP): $(call objects,$(filter-out backup/main.c,$(BACKUP_SRC)))
 $(LIBFAKE): $(call objects,$(FAKE_SRC))
 $(LIBSUPPORT): $(call objects,$(SUPPORT_SRC))
 
@@ -251,13 +255,16 @@ $(BUILD)/pgvigil-sidecar: $(call objects,$(wildcard sidecar/main.c)) $(LIBSIDECA
 $(BUILD)/pgvigil-controller: $(call objects,$(wildcard controller/main.c)) $(LIBCONTROLLER) $(LIBPGVIGIL)
 	$(call LINK)
 
+$(BUILD)/pgvigil-backup: $(call objects,backup/main.c) $(LIBBACKUP) $(LIBPGVIGIL)
+	$(call LINK)
+
 $(BUILD)/pgvigilctl: $(call objects,$(CTL_SRC)) $(LIBPGVIGIL)
 	$(call LINK)
 
 $(BUILD)/pgvigil-sim: $(call objects,$(SIM_SRC)) $(LIBFAKE) $(LIBSIDECAR) $(LIBGUARD) $(LIBPGVIGIL)
 	$(call LINK)
 
-$(BUILD)/unit/%: $(BUILD)/obj/tests/unit/%.o $(LIBSUPPORT) $(LIBFAKE) $(LIBSIDECAR) $(LIBCONTROLLER) $(LIBCTL) $(LIBGUARD) $(LIBPGVIGIL)
+$(BUILD)/unit/%: $(BUILD)/obj/tests/unit/%.o $(LIBSUPPORT) $(LIBFAKE) $(LIBSIDECAR) $(LIBCONTROLLER) $(LIBCTL) $(LIBBACKUP) $(LIBGUARD) $(LIBPGVIGIL)
 	$(call LINK,$(CHECK_LIBS))
 
 # A harness stands in for parts of the libraries: it comes first.
@@ -304,7 +311,7 @@ endif
 
 # ---- install ----------------------------------------------------------------------
 
-UNITS := $(wildcard deploy/systemd/*.service)
+UNITS := $(wildcard deploy/systemd/*.service deploy/systemd/*.timer)
 
 install: $(PROGRAMS)
 	install -d $(DESTDIR)$(PREFIX)/bin $(DESTDIR)$(PREFIX)/lib/systemd/system
@@ -393,7 +400,7 @@ lint:
 	@tests/lint/run $(CHECKS)
 
 format:
-	clang-format -i $(shell find include lib guard sidecar controller ctl tests -name '*.[ch]' 2>/dev/null)
+	clang-format -i $(shell find include lib guard sidecar controller ctl backup tests -name '*.[ch]' 2>/dev/null)
 
 # Branches of the pure part that unit tests and simulation take.
 ifeq ($(COVERAGE),)
@@ -442,9 +449,9 @@ node-image: all
 # have no make. PostgreSQL is not ours: pgvigil/postgres stands in for the official image where no registry answers.
 CONTROLLER := $(filter %/pgvigil-controller,$(PROGRAMS))
 images: all
-	@scripts/setup/images.sh postgres etcd runtime
+	@scripts/setup/images.sh postgres etcd runtime pgbackrest tools
 	@docker tag pgvigil/etcd$(addprefix :,$(ETCD_TAG)) pgvigil/etcd:$(VERSION)
-	@scripts/setup/program_image.sh pgvigil/runtime pgvigil/sidecar:$(VERSION) \
+	@scripts/setup/program_image.sh pgvigil/tools pgvigil/sidecar:$(VERSION) \
 		'USER postgres\nEXPOSE 8008\nENTRYPOINT ["pgvigil-sidecar"]\nCMD ["/etc/pgvigil/pgvigil.yml"]' \
 		$(filter-out %/pgvigil-controller,$(PROGRAMS))
 	@$(if $(CONTROLLER),scripts/setup/program_image.sh pgvigil/runtime pgvigil/controller:$(VERSION) \

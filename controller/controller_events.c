@@ -29,7 +29,8 @@ static void reason_of(const char *kind, char *to, size_t size)
 
 static bool is_warning(const char *kind)
 {
-    static const char *const good[] = { "two-copies", "switchover", "promoted", "standby-back" };
+    static const char *const good[] = { "two-copies", "switchover", "promoted", "standby-back",
+                                        "backup-completed" };
     for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++)
         if (strcmp(good[i], kind) == 0)
             return false;

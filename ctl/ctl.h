@@ -36,7 +36,7 @@ struct ctl_args {
     enum ctl_format format;
     bool extended, timestamp, insecure, force, wait, any, pending, from_leader, help;
     const char *role, *leader, *candidate, *scheduled, *pg_version, *timeout;
-    const char *apply, *replace, *member;
+    const char *apply, *replace, *member, *type;
     struct ctl_pair set[LIMIT_ARGV];
     size_t n_set;
     bool quiet;
@@ -105,6 +105,9 @@ char *ctl_ask(const char *question, const char *fallback);
 /* ctl/schedule.c: a time without a zone is this machine's, as patronictl means it; "": now. REST says what is
  * wrong with one. The caller frees it. */
 char *ctl_schedule(const char *said);
+/* ctl/verb_backup.c: "2030-01-05 03:00:00+00", which a recovery target accepts. */
+enum { CTL_UTC_MAX = 32 };
+const char *ctl_utc(int64_t time_s, char buffer[CTL_UTC_MAX]);
 /* ctl/diff.c: a unified diff of two texts, line by line, with three lines around each change. */
 void ctl_diff(struct text *to, const char *before, const char *after);
 
@@ -130,6 +133,7 @@ void ctl_leader_last(json_t *members);
 typedef int ctl_verb_fn(struct ctl *ctl);
 ctl_verb_fn ctl_verb_list;
 ctl_verb_fn ctl_verb_doctor;
+ctl_verb_fn ctl_verb_backup;
 ctl_verb_fn ctl_verb_switchover;
 ctl_verb_fn ctl_verb_failover;
 ctl_verb_fn ctl_verb_restart;

@@ -32,6 +32,8 @@ static const struct {
       "Delete a standby's data and clone it again", true },
     { "flush", ctl_verb_flush, "[MEMBER…] [-r ROLE] restart|switchover",
       "Cancel a scheduled restart or switchover", true },
+    { "backup", ctl_verb_backup, "[--type full|diff|incr] [--timeout S] | list [-f FORMAT]",
+      "Take a backup and wait for it, or list the backups", true },
     { "pause", ctl_verb_pause, "[--wait]", "Disable automatic failover (maintenance mode)" },
     { "resume", ctl_verb_resume, "[--wait]", "Enable automatic failover again" },
     { "show-config", ctl_verb_show_config, "", "Show the dynamic configuration" },
@@ -69,6 +71,7 @@ enum long_option {
     OPT_SET,
     OPT_MEMBER,
     OPT_DEAD,
+    OPT_TYPE,
 };
 
 static const struct option long_options[] = {
@@ -102,6 +105,7 @@ static const struct option long_options[] = {
     { "replace", required_argument, NULL, OPT_REPLACE },
     { "member", required_argument, NULL, OPT_MEMBER },
     { "dead", required_argument, NULL, OPT_DEAD },
+    { "type", required_argument, NULL, OPT_TYPE },
     { NULL, 0, NULL, 0 },
 };
 
@@ -185,6 +189,7 @@ static bool take_plain(struct ctl_args *args, int option, const char *value)
         { OPT_APPLY, &args->apply, NULL },
         { OPT_REPLACE, &args->replace, NULL },
         { OPT_MEMBER, &args->member, NULL },
+        { OPT_TYPE, &args->type, NULL },
         { 'k', NULL, &args->insecure },
         { 'x', NULL, &args->extended },
         { 't', NULL, &args->timestamp },

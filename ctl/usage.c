@@ -20,6 +20,7 @@ static const struct {
     { "reload", " format extended role " },
     { "reinit", " format extended role from-leader wait " },
     { "flush", " role " },
+    { "backup", " type timeout format wait " },
     { "pause", " wait " },
     { "resume", " wait " },
     { "show-config", " format " },
@@ -52,7 +53,8 @@ const char *ctl_usage_error(const struct ctl_args *args)
         return "--wait cannot be combined with --scheduled";
     if (strcmp(args->verb, "rollout") == 0 && args->timeout != NULL && !is_seconds(args->timeout))
         return "--timeout: expected a number of seconds";
-    if (strcmp(args->verb, "doctor") == 0 && args->timeout != NULL &&
+    if ((strcmp(args->verb, "doctor") == 0 || strcmp(args->verb, "backup") == 0) &&
+        args->timeout != NULL &&
         (!is_seconds(args->timeout) || strtol(args->timeout, NULL, 10) == 0))
         return "--timeout: expected a positive number of seconds";
     return NULL;

@@ -208,7 +208,10 @@ static void build_postgres(struct sidecar *sidecar)
         .arg = sidecar,
     });
     sidecar->confirmed = confirmed_key_new();
-    sidecar->announcer = announcer_new(&sidecar->machine, sidecar->postgres, sidecar->publish);
+    sidecar->backups =
+        backups_new(sidecar->loop, sidecar->postgres, sidecar->publish, &sidecar->view);
+    sidecar->announcer =
+        announcer_new(&sidecar->machine, sidecar->postgres, sidecar->publish, sidecar->backups);
     sidecar->steps_store = steps_store_new(&(struct steps_store_spec){
         .loop = sidecar->loop,
         .etcd = sidecar->etcd,
@@ -340,6 +343,7 @@ struct sidecar *sidecar_free(struct sidecar *sidecar)
     view_ring_free(sidecar->views);
     decision_log_free(sidecar->decisions);
     announcer_free(sidecar->announcer);
+    backups_free(sidecar->backups);
     source_free(sidecar->pace);
     source_free(sidecar->urgent);
     etcd_member_free(sidecar->etcd_member);

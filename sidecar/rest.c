@@ -82,6 +82,7 @@ static void new_controls(struct sidecar *sidecar)
         .arg = sidecar,
     });
     control_local_install(sidecar->control_local, &sidecar->control);
+    backups_install(sidecar->backups, &sidecar->control);
     sidecar->control.ops[API_FAILSAFE] = (struct api_op){ answer_failsafe, sidecar };
     sidecar->control_accept = control_accept_new(&(struct control_accept_spec){
         .loop = sidecar->loop,
@@ -112,6 +113,7 @@ enum err_code sidecar_rest_new(struct sidecar *sidecar, struct err *err)
         .views = sidecar->views,
         .postgres = sidecar->postgres,
         .alarms = sidecar->announcer != NULL ? announcer_alarms(sidecar->announcer) : NULL,
+        .backups = sidecar->backups,
         .control_local = sidecar->control_local,
         .etcd_member = sidecar->etcd_member,
         .etcd_health = sidecar->etcd_health,

@@ -109,6 +109,7 @@ static void publish(struct sidecar *sidecar, const struct member *self)
     }
     archive_keys_exchange(postgres_archiver(sidecar->postgres), sidecar->cluster, view,
                           sidecar->publish);
+    backups_update(sidecar->backups);
     announcer_update(sidecar->announcer);
 }
 

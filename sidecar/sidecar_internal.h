@@ -70,6 +70,7 @@ struct sidecar {
     struct failsafe_round *failsafe;
     struct confirmed_key *confirmed;
     struct announcer *announcer;
+    struct backups *backups;
     struct control_local *control_local;
     struct control_accept *control_accept;
 };

@@ -166,6 +166,48 @@ storage:
   # Separate volume for pg_wal. Empty size: none.
   wal: {size: "", storageClass: ""}
 
+# WAL archiving and scheduled backups with pgBackRest; see docs/backup.md. Set s3, volume, or repo1-type in options.
+backup:
+  enabled: false
+  s3:
+    bucket: ""
+    region: us-east-1
+    # host[:port] of a server with TLS. Empty: Amazon S3 in that region.
+    endpoint: ""
+    # host or path. Empty: host for Amazon S3, path for other endpoints.
+    uriStyle: ""
+    # Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Empty: workload identity; see serviceAccount below.
+    secret: ""
+    # Secret with ca.crt, for an endpoint with a private CA.
+    caSecret: ""
+    verifyTLS: true
+  # Every data pod mounts this volume, so it must be ReadWriteMany (except with topology=laptop). Name a claim, or set
+  # a size to create <release>-backup, which `helm uninstall` keeps.
+  volume: {existingClaim: "", size: "", storageClass: ""}
+  # Directory in the bucket or volume. Empty: /pgvigil/<namespace>/<release>.
+  path: ""
+  # Secret with the key passphrase. Keep a copy elsewhere: the backups cannot be read without it.
+  encryption: {secret: ""}
+  # Cron syntax, in UTC. Empty: never. The first backup is taken at once.
+  schedule:
+    full: "0 2 * * 0"
+    differential: ""
+    incremental: "0 2 * * 1-6"
+  # Keep this many full backups or, if days is not 0, what recovery to any time in that many days needs.
+  retention: {full: 4, days: 0}
+  # Further pgBackRest options, such as {process-max: 4}.
+  options: {}
+  # Options whose value is in a Secret, such as {repo1-azure-key: {name: azure, key: key}}.
+  secretOptions: {}
+  # Options that name a file whose content is in a Secret, such as {repo1-gcs-key: {name: gcs, key: key.json}}.
+  secretFiles: {}
+  # The data pods' ServiceAccount: annotations for <release>-data, or the name of an existing one.
+  serviceAccount: {name: "", annotations: {}}
+  # The container that takes backups. If it exceeds a memory limit, the pod is not ready until it has restarted.
+  resources:
+    requests: {cpu: 10m, memory: 64Mi}
+  extraEnv: []
+
 tls:
   # off    No TLS.
   # make   The controller creates and renews the CA and the certificates.

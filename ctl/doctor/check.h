@@ -52,6 +52,7 @@ check_fn check_members, check_leader, check_pause, check_pending_restart; /* che
 check_fn check_quorum;                                                    /* check_quorum.c */
 check_fn check_sync_standby, check_lag;                                   /* check_replication.c */
 check_fn check_disk, check_archive, check_slots;                          /* check_storage.c */
+check_fn check_backup;                                                    /* check_backup.c */
 check_fn check_certificates;                                              /* check_certificates.c */
 check_fn check_other_alarms;                                              /* check_alarms.c */
 /* Adds the active alarms that belong to the check `id`. */

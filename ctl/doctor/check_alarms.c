@@ -27,6 +27,9 @@ static const struct known_alarm {
     { "archive-gap", "archive", LEVEL_CRITICAL,
       "Start the former primary, or take a new base backup" },
     { "archive-failing", "archive", LEVEL_WARNING, "Repair archive_command or its destination" },
+    { "backup-failing", "backup", LEVEL_WARNING,
+      "Correct the cause, then run \"pgvigilctl backup\"" },
+    { "backup-verify-failed", "backup", LEVEL_CRITICAL, "Take a full backup and verify it" },
 };
 
 static const struct known_alarm *find_alarm(const char *code)

@@ -76,6 +76,9 @@ void check_archive(struct check *check)
         if (details != NULL && !true_at(member, "witness"))
             pending += number_at(check_details(check, member), "archive_pending");
     text_addf(&check->summary, "no archiving alarm; files waiting: %" PRId64, pending);
+    if (number_at(details, "archive_lag_seconds") > 0)
+        text_addf(&check->summary, ", for up to %" PRId64 " s",
+                  number_at(details, "archive_lag_seconds"));
 }
 
 /* Returns the most WAL that one slot retains. */

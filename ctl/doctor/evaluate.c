@@ -14,6 +14,7 @@ static const struct {
     { "lag", check_lag },
     { "disk", check_disk },
     { "archive", check_archive },
+    { "backup", check_backup },
     { "slots", check_slots },
     { "certificates", check_certificates },
     { "pending-restart", check_pending_restart },

@@ -213,6 +213,60 @@ groups:
           summary: "WAL is missing from the archive on {{ $labels.name }} ({{ $labels.scope }})"
           description: "Point-in-time recovery cannot cross the gap. Take a new base backup."
           runbook_url: "docs/runbook.md#archive-gap"
+      - alert: PgvigilArchiveLag
+        expr: pgvigil_archive_lag_seconds > 900
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "WAL has waited for more than 15 minutes to be archived on {{ $labels.name }} ({{ $labels.scope }})"
+          description: "Recent commits cannot be restored from the archive."
+          runbook_url: "docs/runbook.md#pgvigilarchivelag"
+      - alert: PgvigilBackupFailing
+        expr: max by (scope) (pgvigil_alarm_active{code="backup-failing"}) == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Backups of cluster {{ $labels.scope }} are failing"
+          description: "pgvigilctl list shows the cause."
+          runbook_url: "docs/runbook.md#backup-failing"
+      - alert: PgvigilBackupOverdue
+        expr: max by (scope) (pgvigil_backup_overdue_seconds) > 6 * 3600
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A backup of cluster {{ $labels.scope }} has been due for more than 6 hours"
+          description: "Run pgvigilctl backup list."
+          runbook_url: "docs/runbook.md#pgvigilbackupoverdue"
+      - alert: PgvigilNoBackup
+        expr: max by (scope) (pgvigil_backup_recoverable_from_timestamp_seconds) == 0
+        for: 6h
+        labels:
+          severity: critical
+        annotations:
+          summary: "Cluster {{ $labels.scope }} has no backup from which it can be recovered"
+          description: "Run pgvigilctl backup."
+          runbook_url: "docs/runbook.md#pgvigilnobackup"
+      - alert: PgvigilBackupVerifyFailed
+        expr: max by (scope) (pgvigil_alarm_active{code="backup-verify-failed"}) == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The test restore of a backup of cluster {{ $labels.scope }} failed"
+          description: "Take a full backup and verify it."
+          runbook_url: "docs/runbook.md#backup-verify-failed"
+      - alert: PgvigilBackupVerifyStale
+        expr: time() - max by (scope) (pgvigil_backup_verify_timestamp_seconds) > 32 * 86400
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The backups of cluster {{ $labels.scope }} have not been verified for 32 days"
+          description: "Check the verification job."
+          runbook_url: "docs/runbook.md#pgvigilbackupverifystale"
       - alert: PgvigilDataSetAside
         expr: pgvigil_old_data_directories > 0
         for: 5m

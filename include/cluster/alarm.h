@@ -18,6 +18,8 @@
     X(DISK_LOW, "disk-low")                                                                        \
     X(SLOT_RETENTION, "slot-retention")                                                            \
     X(ARCHIVE_GAP, "archive-gap")                                                                  \
+    X(BACKUP_FAILING, "backup-failing")                                                            \
+    X(BACKUP_VERIFY_FAILED, "backup-verify-failed")                                                \
     X(ARCHIVE_FAILING, "archive-failing")                                                          \
     X(RECONCILE_FAILED, "reconcile-failed")
 

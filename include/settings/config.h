@@ -97,6 +97,15 @@ struct config_bootstrap {
     json_t *tree;            /* the whole section, or NULL: <method> sections are read from here */
 };
 
+struct config_backup {
+    bool enabled;
+    char *stanza;                            /* default: scope */
+    char *bin;                               /* default "pgbackrest" */
+    char *config_path;                       /* NULL: pgBackRest's default */
+    char *state_dir;                         /* default "<data_dir>.backup" */
+    char *full, *differential, *incremental; /* cron schedules; "": never */
+};
+
 struct config {
     char *name;       /* the member's name; checked: fits LIMIT_NAME, no '/', not "*" */
     char *scope;      /* the cluster's name */
@@ -110,6 +119,7 @@ struct config {
     struct config_managed_etcd managed;
     struct config_postgresql postgresql;
     struct config_bootstrap bootstrap;
+    struct config_backup backup;
     json_t *tags;          /* object, or NULL; cluster/tags_json.h reads it */
     char *postgres_socket; /* pgvigil.guard.postgres_socket; NULL: the sidecar starts a guard */
     char *etcd_socket;     /* pgvigil.guard.etcd_socket */
@@ -130,6 +140,8 @@ enum err_code config_load(const char *path, bool witness, bool unset, struct con
  * that, it needs a store and looks at `scope` (NULL: not said), `namespace`, `ctl` and what lies behind it
  * in `restapi`. */
 enum err_code config_load_ctl(const char *path, struct config **ret_config, struct err *err);
+/* For pgvigil-backup, which requires nothing but the section `backup`. */
+enum err_code config_load_backup(const char *path, struct config **ret_config, struct err *err);
 struct config *config_free(struct config *config);
 
 /* Is something else in `config` that is built into the sidecar's parts at their start: what lies under

@@ -35,6 +35,7 @@ struct parameter_node {
     bool primary;       /* else the floors apply */
     int server_version; /* 170004; parameters that it does not know are left out; 0: 17 */
     struct parameter_floors floors;
+    bool needs_archive; /* a standby that must fetch WAL from the backup repository */
 };
 
 /* Never fails: a value that makes no sense gives way to the default, with a line in `warnings` (may

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "config_complete.h"
 #include "config_read.h"
+#include "settings/backup.h"
 #include "json/json.h"
 
 static enum err_code read_tree(const char *path, bool unset, json_t **ret_tree, struct err *err)
@@ -81,11 +82,13 @@ enum err_code config_load(const char *path, bool witness, bool unset, struct con
     return ERR_OK;
 }
 
-enum err_code config_load_ctl(const char *path, struct config **ret_config, struct err *err)
+static enum err_code load_part(const char *path,
+                               enum err_code (*complete)(struct config *, struct err *),
+                               struct config **ret_config, struct err *err)
 {
     struct config *config = mem_struct(struct config);
     enum err_code code = read_config(config, path, path, false, err);
-    if (code == ERR_OK && config_complete_ctl(config, err) != ERR_OK)
+    if (code == ERR_OK && complete(config, err) != ERR_OK)
         code = err_wrap(err, "%s", path);
     if (code != ERR_OK) {
         config_free(config);
@@ -93,6 +96,16 @@ enum err_code config_load_ctl(const char *path, struct config **ret_config, stru
     }
     *ret_config = config;
     return ERR_OK;
+}
+
+enum err_code config_load_ctl(const char *path, struct config **ret_config, struct err *err)
+{
+    return load_part(path, config_complete_ctl, ret_config, err);
+}
+
+enum err_code config_load_backup(const char *path, struct config **ret_config, struct err *err)
+{
+    return load_part(path, config_complete_backup, ret_config, err);
 }
 
 static void free_members(struct config_managed_etcd *managed)

@@ -11,6 +11,7 @@
 #include "cluster/tags_json.h"
 #include "config_etcd.h"
 #include "config_methods.h"
+#include "settings/backup.h"
 #include "json/json.h"
 
 /* ---- names -------------------------------------------------------------------------- */
@@ -381,6 +382,8 @@ enum err_code config_complete(struct config *config, bool witness, struct text *
         code = config_complete_etcd(config, warnings, err);
     if (code == ERR_OK && !witness)
         code = complete_postgresql(config, err);
+    if (code == ERR_OK && !witness)
+        code = config_complete_backup(config, err);
     if (code == ERR_OK && witness && config->managed.name == NULL)
         code = err_set(err, ERR_INVALID,
                        "pgvigil.etcd: a witness runs an etcd member; add it to "

@@ -234,6 +234,23 @@ static const struct option rows[] = {
     IGNORED("postgresql.before_stop", "not implemented; the command is never run"),
     IGNORED("postgresql.bin_name", "provide the executables under their standard names in bin_dir"),
     IGNORED("postgresql.krbsrvname", "not implemented"),
+    FILE_ROW("backup.enabled", OPTION_BOOL, backup.enabled, .fallback = "false",
+             .help = "archive WAL with pgBackRest, and let pgvigil-backup take backups"),
+    FILE_ROW("backup.stanza", OPTION_TEXT, backup.stanza,
+             .help = "pgBackRest's name for this cluster; default: scope"),
+    FILE_ROW("backup.bin", OPTION_TEXT, backup.bin, .fallback = "pgbackrest",
+             .help = "name or path of the pgBackRest executable"),
+    FILE_ROW("backup.config_path", OPTION_TEXT, backup.config_path,
+             .help = "directory of pgbackrest.conf; default: pgBackRest's, /etc/pgbackrest"),
+    FILE_ROW("backup.state_dir", OPTION_TEXT, backup.state_dir,
+             .help = "directory that the sidecar and pgvigil-backup share; default: "
+                     "`<data_dir>.backup`"),
+    FILE_ROW("backup.schedule.full", OPTION_TEXT, backup.full, .fallback = "0 2 * * 0",
+             .help = "when to take full backups, in cron syntax and UTC; empty: never"),
+    FILE_ROW("backup.schedule.differential", OPTION_TEXT, backup.differential,
+             .help = "when to take differential backups"),
+    FILE_ROW("backup.schedule.incremental", OPTION_TEXT, backup.incremental,
+             .fallback = "0 2 * * 1-6", .help = "when to take incremental backups; empty: never"),
     FILE_ROW("tags", OPTION_TREE, tags, .shape = OPTION_OBJECT,
              .help =
                  "nofailover, failover_priority, nosync, sync_priority, clonefrom, "

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "known_parameter.h"
 #include "parameter_table.h"
+#include "settings/backup.h"
 #include "json/json.h"
 
 struct building {
@@ -265,6 +266,20 @@ static void put_defaults(struct building *building)
         put(building, "allow_alter_system", "off");
 }
 
+/* Defaults, so that an archive that the user has set up is never replaced silently. */
+static void put_backup(struct building *building, const struct config *config)
+{
+    if (!config->backup.enabled)
+        return;
+    auto_free char *archive = backup_archive_command(config);
+    auto_free char *restore = backup_restore_command(config, building->node->needs_archive);
+    put(building, "archive_mode", "on");
+    put(building, "archive_timeout", "60s");
+    if (find_folded(building->settings->parameters, "archive_library") == NULL)
+        put(building, "archive_command", archive);
+    put(building, "restore_command", restore);
+}
+
 static void put_fixed(struct building *building, const struct config *config)
 {
     char seconds[32], host[LIMIT_URL], number[16];
@@ -314,6 +329,7 @@ void parameters_build(const struct settings *settings, const struct config *conf
     size_t i = 0;
 
     put_defaults(&building);
+    put_backup(&building, config);
     put_users(&building, settings->parameters);
     put_recovery(&building, settings->recovery_conf);
     put_fixed(&building, config);

@@ -42,6 +42,7 @@ checksum() {
 	{
 		recipe
 		! has_etcd || cat "deploy/etcd/$etcd"/go.*
+		! recipe | grep -q ' AS pgbackrest$' || cat deploy/pgbackrest/bundle.sh deploy/pgbackrest/bin/*
 	} | sha256sum | cut -c1-16
 }
 

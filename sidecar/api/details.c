@@ -5,6 +5,7 @@
 #include "cluster/cluster_json.h"
 #include "cluster/rest.h"
 #include "cluster/roster_json.h"
+#include "sidecar/api/backup.h"
 #include "sidecar/api/routes.h"
 #include "json/json.h"
 
@@ -110,6 +111,10 @@ static void add_storage(json_t *details, const struct details_input *input)
     json_object_set_new(details, "old_data_directories", json_integer(usage->set_aside));
     json_object_set_new(details, "archive_pending",
                         json_integer((json_int_t)usage->archive_pending));
+    json_object_set_new(details, "archive_lag_seconds",
+                        json_integer((json_int_t)usage->archive_lag_s));
+    if (input->state->backup != NULL)
+        json_object_set_new(details, "backup", backup_summary(input->state));
 }
 
 /* What is known only after the cluster's keys have been read from etcd. */

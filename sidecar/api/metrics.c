@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "sidecar/api/backup.h"
 #include "sidecar/api/routes.h"
 
 struct metrics {
@@ -214,8 +215,19 @@ static void add_storage(struct metrics *to, const struct storage_usage *usage)
                  usage->slots[i].retained);
     gauge(to, "pgvigil_archive_pending_files", "WAL files that this member has yet to archive.",
           usage->archive_pending);
+    gauge(to, "pgvigil_archive_lag_seconds",
+          "For how long the oldest complete WAL file has waited to be archived.",
+          usage->archive_lag_s);
     gauge(to, "pgvigil_old_data_directories",
           "Data directories that an automatic reclone has moved aside.", usage->set_aside);
+}
+
+static void add_backups(struct metrics *to, const struct api_state *state)
+{
+    struct backup_gauge gauges[BACKUP_GAUGES_MAX];
+    size_t n = backup_gauges(state, gauges);
+    for (size_t i = 0; i < n; i++)
+        gauge(to, gauges[i].name, gauges[i].help, gauges[i].value);
 }
 
 static void add_ours(struct metrics *to, const struct api_state *state, struct mono now)
@@ -247,6 +259,7 @@ static void add_ours(struct metrics *to, const struct api_state *state, struct m
     add_alarms(to, &state->alarms);
     if (!state->witness)
         add_storage(to, &state->storage);
+    add_backups(to, state);
     number(to, "pgvigil_log_lines_dropped_total", "counter",
            "Log lines dropped because the log output was blocked.", state->log_lines_lost);
     add_rules(to, state);

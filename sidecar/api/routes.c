@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cluster/rest.h"
+#include "sidecar/api/backup.h"
 #include "sidecar/api/routes.h"
 #include "json/json.h"
 
@@ -66,6 +67,15 @@ static const struct {
     { METHOD(POST),
       REST_FAILSAFE,
       { .handler = api_post_failsafe, .unsafe = true, .body = BODY_REQUIRED } },
+    { METHOD(GET),
+      REST_BACKUP,
+      { .handler = api_get_backup, .unsafe = true, .open_to_peers = true } },
+    { METHOD(POST),
+      REST_BACKUP,
+      { .handler = api_post_backup,
+        .unsafe = true,
+        .open_to_peers = true,
+        .body = BODY_OPTIONAL } },
     { METHOD(POST),
       REST_PGVIGIL,
       { .handler = api_pgvigil_post,

@@ -6,6 +6,7 @@
  * Ownership: everything is borrowed from the sidecar and must stay valid until the sidecar sets the
  * next snapshot; strings may be NULL for "not known" unless said. Times that people see are
  * microseconds since 1970 UTC, 0 for "not known". */
+#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -91,6 +92,7 @@ struct api_state {
     struct api_store store;
     struct api_etcd etcd;
     struct storage_usage storage;
+    json_t *backup; /* the body of GET /pgvigil/backup; NULL: backups are not enabled */
 
     bool pending_restart;
     const char *pending_restart_reason; /* JSON {"guc": {"old_value": …, "new_value": …}} */

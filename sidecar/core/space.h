@@ -16,6 +16,7 @@ struct storage_usage {
     struct volume data, wal;
     unsigned set_aside;       /* old data directories */
     uint64_t archive_pending; /* files */
+    uint64_t archive_lag_s;   /* age of the oldest of them in pg_wal */
     size_t n_slots;
     struct slot_usage slots[LIMIT_SLOTS];
 };

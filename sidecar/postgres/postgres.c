@@ -473,4 +473,5 @@ void postgres_storage(const struct postgres *postgres, struct storage_usage *ret
 {
     *ret_usage = *retention_usage(postgres->retention);
     ret_usage->archive_pending = archiver_backlog(postgres->archiver);
+    ret_usage->archive_lag_s = archiver_lag_s(postgres->archiver);
 }

@@ -36,6 +36,22 @@ static void end_bypass(struct postgres *postgres, struct view *view, bool health
     conf_compare(postgres);
 }
 
+/* Recovery reads the backup repository only while the upstream lacks the WAL that comes next. */
+static void use_repository(struct postgres *postgres, struct view *view, bool healthy)
+{
+    struct restore_watch *watch = &postgres->restore;
+    bool wanted = (watch->from_repository || view->pg.wal_missing) && !healthy;
+    if (!postgres->parts.config->backup.enabled || wanted == watch->from_repository)
+        return;
+    watch->from_repository = wanted;
+    if (wanted) {
+        log_info("fetching the missing WAL from the backup repository");
+        view->pg.wal_missing = false;
+        upstream_forget(postgres);
+    }
+    conf_compare(postgres);
+}
+
 void restore_watch_update(struct postgres *postgres, struct view *view)
 {
     struct restore_watch *watch = &postgres->restore;
@@ -54,6 +70,7 @@ void restore_watch_update(struct postgres *postgres, struct view *view)
     watch->promoting = view->lease.owns_key;
     watch->needed &= !healthy;
     watch->ask_at = mono_min(watch->ask_at, mono_add(view->now, pace_ms));
+    use_repository(postgres, view, healthy);
     if (watch->bypassed)
         end_bypass(postgres, view, healthy);
     if (watch->needed && !watch->promoting)

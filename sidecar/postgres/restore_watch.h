@@ -17,6 +17,7 @@ struct restore_watch {
     bool bypassed;          /* restore_command is left out of the configuration */
     struct mono useless_at; /* when a bypass that has not helped ends */
     bool needed;            /* a bypass did not help: do not repeat it, except to promote */
+    bool from_repository;   /* recovery may read the backup repository; see settings/backup.h */
 };
 
 /* Once per cycle, after view->pg is filled. Sets view->pg.restore_stalled_ms. */

@@ -15,6 +15,7 @@ struct announcer {
     const struct machine *machine;
     struct postgres *postgres;
     struct publish *publish;
+    const struct backups *backups;
     struct mono refuses_since; /* this member must not lead though nobody else does; 0: no */
     bool primary_said, one_copy_said, refused_said; /* as the log has it */
     char former_leader[LIMIT_NAME]; /* the last other member seen to lead since we did; "": none */
@@ -24,12 +25,13 @@ struct announcer {
 };
 
 struct announcer *announcer_new(const struct machine *machine, struct postgres *postgres,
-                                struct publish *publish)
+                                struct publish *publish, const struct backups *backups)
 {
     struct announcer *announcer = mem_struct(struct announcer);
     announcer->machine = machine;
     announcer->postgres = postgres;
     announcer->publish = publish;
+    announcer->backups = backups;
     return announcer;
 }
 
@@ -149,6 +151,7 @@ static void collect_alarms(struct announcer *announcer)
     const char *trouble = postgres_facts(announcer->postgres)->trouble;
     announcer->alarms = *postgres_alarms(announcer->postgres);
     alarm_raise(&announcer->alarms, ALARM_OPERATION_FAILED, "%s", trouble);
+    backups_add_alarms(announcer->backups, &announcer->alarms);
     alarms_from_view(&announcer->alarms, announcer->machine->view, &announcer->machine->decision);
 }
 

@@ -3,14 +3,15 @@
  * promotions and alarms. */
 #include "cluster/alarm.h"
 #include "sidecar/act/publish.h"
+#include "sidecar/backup/backups.h"
 #include "sidecar/core/machine.h"
 #include "sidecar/postgres/postgres.h"
 
 struct announcer;
 
-/* All three are borrowed. */
+/* All are borrowed. */
 struct announcer *announcer_new(const struct machine *machine, struct postgres *postgres,
-                                struct publish *publish);
+                                struct publish *publish, const struct backups *backups);
 struct announcer *announcer_free(struct announcer *announcer);
 
 /* In every cycle, after the decision. */

@@ -181,6 +181,8 @@ static void fill_borrowed(struct snapshot *shot)
     struct api_state *state = &shot->state;
     if (state->view == NULL)
         return;
+    if (shot->spec.backups != NULL)
+        state->backup = backups_report(shot->spec.backups);
     fill_store(shot);
     state->log_lines_lost = log_dropped();
     if (shot->spec.control_local != NULL)

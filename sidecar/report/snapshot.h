@@ -3,6 +3,7 @@
 #include "sidecar/act/lease_keeper.h"
 #include "sidecar/api/control_local.h"
 #include "sidecar/api/state.h"
+#include "sidecar/backup/backups.h"
 #include "sidecar/core/machine.h"
 #include "sidecar/etcd_member/etcd_member.h"
 #include "sidecar/observe/cluster.h"
@@ -24,6 +25,7 @@ struct snapshot_spec {
     const struct view_ring *views;
     struct postgres *postgres;                 /* NULL on a witness, */
     const struct alarms *alarms;               /* like this */
+    const struct backups *backups;             /* this */
     const struct control_local *control_local; /* and this */
     struct etcd_member *etcd_member;           /* NULL: not managed here */
     const struct etcd_health *etcd_health;     /* NULL: not external */

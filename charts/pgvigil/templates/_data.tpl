@@ -35,6 +35,9 @@ postgresql:
 {{- with .Values.tags }}
 tags: {{ toYaml . | nindent 2 }}
 {{- end }}
+{{- if include "pgvigil.backup" . }}
+backup: {{ include "pgvigil.backupSection" . | nindent 2 }}
+{{- end }}
 pgvigil:
   guard:
     postgres_socket: /run/pgvigil/postgres.sock
@@ -60,6 +63,9 @@ metadata:
         "config" (include "pgvigil.dataOwn" .)) | nindent 4 }}
 spec:
   automountServiceAccountToken: false
+  {{- if include "pgvigil.usesPgbackrest" . }}
+  serviceAccountName: {{ include "pgvigil.dataAccount" . }}
+  {{- end }}
   enableServiceLinks: false
   terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
   securityContext: {{ include "pgvigil.podSecurity" . | nindent 4 }}
@@ -71,6 +77,9 @@ spec:
   {{- end }}
   initContainers:
     {{- include "pgvigil.init" . | nindent 4 }}
+    {{- if include "pgvigil.usesPgbackrest" . }}
+    {{- include "pgvigil.pgbackrestInit" . | nindent 4 }}
+    {{- end }}
     {{- /* Before the sidecars, so that they finish before anything uses the volumes. */}}
     {{- with .Values.extraInitContainers }}
     {{- include "pgvigil.containers" (dict "root" $ "containers" .) | nindent 4 }}
@@ -146,9 +155,18 @@ spec:
         {{- end }}
         {{- include "pgvigil.names" . | nindent 8 }}
         {{- include "pgvigil.tlsMount" . | nindent 8 }}
+        {{- if include "pgvigil.usesPgbackrest" . }}
+        {{- include "pgvigil.pgbackrestMount" . | nindent 8 }}
+        {{- end }}
+        {{- if include "pgvigil.backup" . }}
+        {{- include "pgvigil.repositoryMounts" (dict "root" . "repo" .Values.backup "name" "backup") | nindent 8 }}
+        {{- end }}
         {{- with .Values.postgres.extraVolumeMounts }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
+    {{- if include "pgvigil.backup" . }}
+    {{- include "pgvigil.backupContainer" . | nindent 4 }}
+    {{- end }}
     {{- with .Values.extraContainers }}
     {{- include "pgvigil.containers" (dict "root" $ "containers" .) | nindent 4 }}
     {{- end }}
@@ -174,6 +192,9 @@ spec:
       emptyDir: {sizeLimit: 16Mi}
     {{- end }}
     {{- include "pgvigil.tlsVolume" . | nindent 4 }}
+    {{- if include "pgvigil.backup" . }}
+    {{- include "pgvigil.repositoryVolumes" (dict "root" . "repo" .Values.backup "name" "backup") | nindent 4 }}
+    {{- end }}
     {{- with .Values.extraVolumes }}
     {{- toYaml . | nindent 4 }}
     {{- end }}

@@ -62,6 +62,7 @@ void postgres_parameters(const struct postgres *postgres, bool primary,
     struct text warnings = text_new(LIMIT_FILE);
     struct parameter_node node = {
         .primary = primary,
+        .needs_archive = postgres->restore.from_repository,
         .server_version = postgres_version(postgres),
     };
     if (postgres->look.found.control_known)

@@ -381,6 +381,12 @@ uint64_t archiver_backlog(const struct archiver *archiver)
            (archiver->leads ? ledger_count_pending(&archiver->ledger) : 0);
 }
 
+uint64_t archiver_lag_s(const struct archiver *archiver)
+{
+    int64_t age_s = archiver->scan.oldest_ready_age_s;
+    return archiver->scan.ready > 0 && age_s > 0 ? (uint64_t)age_s : 0;
+}
+
 bool archiver_needs(const struct archiver *archiver, lsn_t *ret_lsn)
 {
     const struct archive_ledger *ledger = &archiver->ledger;

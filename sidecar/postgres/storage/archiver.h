@@ -28,6 +28,7 @@ const struct archive_report *archiver_report(const struct archiver *archiver);
 
 /* Files that this member is responsible for and has not archived. */
 uint64_t archiver_backlog(const struct archiver *archiver);
+uint64_t archiver_lag_s(const struct archiver *archiver);
 /* The oldest WAL that this member may have to archive for another primary; LSN_NONE: none.
  * False while that is not known. */
 bool archiver_needs(const struct archiver *archiver, lsn_t *ret_lsn);

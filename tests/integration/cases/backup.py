@@ -1,4 +1,4 @@
-"""The recipe of docs/operations.md, "Backup", as it is written there."""
+"""The recipe of docs/archiving.md, "An example without pgBackRest", as it is written there."""
 import os
 import re
 
@@ -10,13 +10,13 @@ from lab.docker import run
 from . import case
 from .order import restart
 
-OPERATIONS = os.path.join(os.path.dirname(__file__), "..", "..", "..", "docs", "operations.md")
+PAGE = os.path.join(os.path.dirname(__file__), "..", "..", "..", "docs", "archiving.md")
 
 
 def recipe():
     """(settings, shell commands of the backup, shell commands of the restore)."""
-    with open(OPERATIONS) as f:
-        section = re.search(r"^## Backup$(.*?)^## ", f.read(), re.M | re.S).group(1)
+    with open(PAGE) as f:
+        section = re.search(r"^## An example without pgBackRest$(.*?)^## ", f.read(), re.M | re.S).group(1)
     settings, backup, restore = re.findall(r"^```(?:yaml|sh)\n(.*?)^```", section, re.M | re.S)
     return yaml.safe_load(settings), backup, restore
 

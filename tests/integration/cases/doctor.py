@@ -12,8 +12,8 @@ from .external import CERTS, put_files
 from .fixtures import Authority
 from .trust import rest_over_tls
 
-CHECKS = ["members", "quorum", "leader", "sync-standby", "lag", "disk", "archive", "slots", "certificates",
-          "pending-restart", "pause", "alarms"]
+CHECKS = ["members", "quorum", "leader", "sync-standby", "lag", "disk", "archive", "backup", "slots",
+          "certificates", "pending-restart", "pause", "alarms"]
 EXIT = {"ok": 0, "critical": 1, "warning": 3, "unknown": 4}
 SIDECAR = r"^\S*pgvigil-sidecar "
 
@@ -66,7 +66,8 @@ def degraded(context):
     by_etcd = ("-e", f"http://{witness.ip}:{witness.etcd_port}", "--scope", "demo")
     for node, options in ((primary, ()), (standby, ()), (witness, ()), (witness, by_rest), (witness, by_etcd)):
         report = wait_healthy(node, *options)
-        assert {name for name, status in report.checks.items() if status != "ok"} == {"archive", "certificates"}
+        assert {name for name, status in report.checks.items() if status != "ok"} == {
+            "archive", "backup", "certificates"}
     assert all(name in witness.ctl("doctor") for name in CHECKS)
     for options in ("--wait", "--timeout 0", "--timeout soon", "n1"):
         assert witness.exec("sh", "-c", f"pgvigilctl doctor {options} >/dev/null 2>&1; echo $?") == "2", options

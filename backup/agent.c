@@ -1,0 +1,239 @@
+#include "backup/agent.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/file.h>
+
+#include "backup/core/due.h"
+#include "base/clean.h"
+#include "base/log.h"
+#include "json/json.h"
+
+enum {
+    READ_PRIMARY_S = 60,
+    READ_STANDBY_S = 300, /* so that it can list the backups while there is no primary */
+    READ_RETRY_S = 10,
+};
+
+static bool is_primary(const struct agent *agent)
+{
+    return json_is_true(agent_value(agent->orders, "role.primary"));
+}
+
+static void set_number(json_t *object, const char *key, int64_t value)
+{
+    json_object_set_new(object, key, json_integer(value));
+}
+
+/* True also if the clock was set back. */
+static bool is_older(int64_t time_s, int64_t age_s)
+{
+    return llabs(agent_now_s() - time_s) >= age_s;
+}
+
+/* What was known in another role may be outdated. The catalog stays until it has been read again. */
+static void follow_role(struct agent *agent)
+{
+    static const char *const stale[] = { "read", "repository_error", "failure", "interrupted",
+                                         "next" };
+    json_t *role = agent_value(agent->orders, "role");
+    json_object_del(agent->status, "running");
+    if (json_equal(role, agent_value(agent->status, "role")))
+        return;
+    for (size_t i = 0; i < sizeof(stale) / sizeof(stale[0]); i++)
+        json_object_del(agent->status, stale[i]);
+    json_object_set(agent->status, "role", role);
+}
+
+static enum err_code refresh(struct agent *agent, struct err *err)
+{
+    enum err_code code = agent_read_repository(agent, err);
+    const char *before = agent_text(agent->status, "repository_error");
+    if (code == ERR_CANCELLED)
+        return code;
+    set_number(agent->status, "read", agent_now_s());
+    if (code != ERR_OK) {
+        err_wrap(err, "cannot use the backup repository");
+        text_make_printable(err->text);
+        if (is_primary(agent) && !text_equal_ignoring_numbers(before, err->text))
+            log_error("backup: %s", err->text);
+        json_object_set_new(agent->status, "repository_error", json_string(err->text));
+    } else if (before[0] != '\0') {
+        log_info("backup: the repository is usable");
+        json_object_del(agent->status, "repository_error");
+        json_object_del(agent_value(agent->status, "failure"), "attempts"); /* retry at once */
+    }
+    return code;
+}
+
+static bool refresh_is_due(const struct agent *agent)
+{
+    bool failing = agent_value(agent->status, "repository_error") != NULL;
+    int64_t period_s = failing ? READ_RETRY_S : READ_PRIMARY_S;
+    return is_older(agent_number(agent->status, "read"),
+                    is_primary(agent) ? period_s : READ_STANDBY_S);
+}
+
+/* An invalid schedule is reported and never fires; the others go on. */
+static void read_schedules(struct agent *agent, struct due_input *input)
+{
+    static const char *const keys[BACKUP_TYPES] = { "", "incremental", "differential", "full" };
+    const struct config_backup *config = &agent->config->backup;
+    const char *texts[BACKUP_TYPES] = { "", config->incremental, config->differential,
+                                        config->full };
+    json_object_del(agent->status, "schedule_error");
+    for (enum backup_type type = BACKUP_INCR; type < BACKUP_TYPES; type++)
+        if (!cron_parse(texts[type], &input->schedule[type]))
+            json_object_set_new(
+                agent->status, "schedule_error",
+                json_sprintf("backup.schedule.%s is not valid, so these backups are "
+                             "not taken; use cron syntax, such as \"0 2 * * *\"",
+                             keys[type]));
+}
+
+/* Also records it in the status. One that stays due keeps its time, from which it is overdue. */
+static struct due find_due(struct agent *agent)
+{
+    struct due_input input = {
+        .now_s = agent_now_s(),
+        .continuous = agent_value(agent->status, "catalog.recoverable_from") != NULL,
+        .interrupted = backup_type_parse(agent_text(agent->status, "interrupted")),
+    };
+    json_t *newest = agent_value(agent->status, "catalog.newest");
+    for (enum backup_type type = BACKUP_INCR; type < BACKUP_TYPES; type++)
+        input.started_s[type] = agent_number(agent_value(newest, backup_type_name(type)), "start");
+    read_schedules(agent, &input);
+    struct due due = due_next(&input);
+    int64_t before_s = agent_number(agent->status, "next.time");
+    if (due.at_s == input.now_s && before_s != 0 && before_s < due.at_s)
+        due.at_s = before_s;
+    if (due.type == BACKUP_NONE)
+        json_object_del(agent->status, "next");
+    else
+        json_object_set_new(agent->status, "next",
+                            json_pack("{s:s,s:I}", "type", backup_type_name(due.type), "time",
+                                      (json_int_t)due.at_s));
+    return due;
+}
+
+static enum err_code back_up(struct agent *agent, enum backup_type type, const char *reason,
+                             struct err *err)
+{
+    const char *name = backup_type_name(type);
+    log_info("backup: starting a backup of type %s because %s", name, reason);
+    json_object_set_new(
+        agent->status, "running",
+        json_pack("{s:s,s:I,s:i}", "type", name, "start", (json_int_t)agent_now_s(), "percent", 0));
+    enum err_code code = agent_take_backup(agent, name, err);
+    json_object_del(agent->status, "read");
+    if (code == ERR_OK) {
+        json_object_del(agent->status, "failure");
+        json_object_del(agent->status, "next");
+        json_object_set_new(agent->status, "interrupted", json_string("none"));
+        code = refresh(agent, err);
+    } else if (code == ERR_CANCELLED) {
+        log_warn("backup: interrupted; the primary will take it again");
+        json_object_del(agent->status, "interrupted");
+    } else {
+        err_wrap(err, "the %s backup failed", name);
+        text_make_printable(err->text);
+        log_error("backup: %s", err->text);
+        json_object_set_new(
+            agent->status, "failure",
+            json_pack("{s:I,s:I,s:s}", "time", (json_int_t)agent_now_s(), "attempts",
+                      (json_int_t)agent_number(agent->status, "failure.attempts") + 1, "message",
+                      err->text));
+    }
+    json_object_del(agent->status, "running");
+    return code;
+}
+
+/* The newest backup of at least this type that began at `since_s` or later; NULL: none. */
+static json_t *find_backup(const struct agent *agent, enum backup_type type, int64_t since_s)
+{
+    json_t *newest = agent_value(agent->status, "catalog.newest"), *found = NULL;
+    for (; type < BACKUP_TYPES; type++) {
+        json_t *entry = agent_value(newest, backup_type_name(type));
+        if (entry != NULL && agent_number(entry, "start") >= since_s) {
+            found = entry;
+            since_s = agent_number(entry, "start");
+        }
+    }
+    return found;
+}
+
+/* A request that is repeated after a failover may have been served by the retry of the interrupted backup. */
+static enum err_code serve_request(struct agent *agent, json_t *request, struct err *err)
+{
+    enum backup_type type = backup_type_parse(agent_text(request, "type"));
+    int64_t since_s = agent_number(request, "since");
+    enum err_code code = refresh(agent, err);
+    if (code == ERR_OK && find_backup(agent, type, since_s) == NULL) {
+        since_s = 0;
+        code = back_up(agent, type, "it was requested", err);
+    }
+    if (code == ERR_CANCELLED)
+        return code;
+    json_t *answer = json_pack("{s:s}", "id", agent_text(request, "id"));
+    if (code == ERR_OK)
+        json_object_set_new(answer, "label",
+                            json_string(agent_text(find_backup(agent, type, since_s), "label")));
+    else
+        json_object_set_new(answer, "error", json_string(err->text));
+    json_object_set_new(agent->status, "request", answer);
+    return code;
+}
+
+static bool may_start(const struct agent *agent, struct due due)
+{
+    int64_t attempts = agent_number(agent->status, "failure.attempts");
+    return due.at_s <= agent_now_s() && agent_value(agent->status, "repository_error") == NULL &&
+           (attempts == 0 ||
+            is_older(agent_number(agent->status, "failure.time"), due_retry_s(attempts)));
+}
+
+static enum err_code work(struct agent *agent, struct err *err)
+{
+    json_t *request = agent_value(agent->orders, "request");
+    if (is_primary(agent) && request != NULL &&
+        !json_equal(agent_value(request, "id"), agent_value(agent->status, "request.id")))
+        return serve_request(agent, request, err);
+    enum err_code code = refresh_is_due(agent) ? refresh(agent, err) : ERR_OK;
+    if (!is_primary(agent))
+        return ERR_OK;
+    if (code == ERR_CANCELLED)
+        return code;
+    struct due due = find_due(agent);
+    return may_start(agent, due) ? back_up(agent, due.type, due.reason, err) : code;
+}
+
+enum err_code agent_pass(struct agent *agent, struct err *err)
+{
+    json_decref(agent->orders);
+    agent->orders = agent_read(agent, BACKUP_ORDERS_FILE);
+    if (agent_value(agent->orders, "role") == NULL)
+        return err_set(err, ERR_NOT_FOUND,
+                       "waiting for the sidecar to write %s/" BACKUP_ORDERS_FILE,
+                       agent->config->backup.state_dir);
+    auto_close int lock = open(agent->config->backup.state_dir, O_RDONLY | O_CLOEXEC);
+    if (lock < 0 || flock(lock, LOCK_EX | LOCK_NB) != 0)
+        return err_set(err, ERR_NOT_FOUND, "waiting for another pgvigil-backup on this member");
+    json_t *on_disk = agent->write_failed ? NULL : agent_read(agent, BACKUP_STATUS_FILE);
+    if (on_disk != NULL || agent->status == NULL) {
+        json_decref(agent->status);
+        agent->status = on_disk != NULL ? on_disk : json_object();
+    }
+    follow_role(agent);
+    enum err_code code = work(agent, err);
+    if (is_primary(agent))
+        (void)find_due(agent);
+    agent_publish(agent);
+    return code == ERR_CANCELLED ? ERR_OK : code == ERR_OK ? code : ERR_REFUSED;
+}
+
+void agent_done(struct agent *agent)
+{
+    json_decref(agent->orders);
+    json_decref(agent->status);
+    json_decref(agent->written);
+}

@@ -1,0 +1,81 @@
+/* The files that pgvigil-backup exchanges with the sidecar. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+
+#include "backup/agent.h"
+#include "base/clean.h"
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "cluster/backup.h"
+#include "json/json.h"
+
+enum { ALIVE_S = 10 };
+
+int64_t agent_now_s(void)
+{
+    return clock_wall().ms / 1000;
+}
+
+json_t *agent_value(json_t *object, const char *path)
+{
+    return option_get(object, path);
+}
+
+int64_t agent_number(json_t *object, const char *path)
+{
+    return json_integer_value(agent_value(object, path));
+}
+
+const char *agent_text(json_t *object, const char *path)
+{
+    const char *text = json_string_value(agent_value(object, path));
+    return text != NULL ? text : "";
+}
+
+json_t *agent_read(const struct agent *agent, const char *name)
+{
+    char path[2 * LIMIT_PATH];
+    auto_text struct text text = text_new(BACKUP_STATUS_MAX);
+    auto_json json_t *json = NULL;
+    (void)snprintf(path, sizeof(path), "%s/%s", agent->config->backup.state_dir, name);
+    if (file_read(path, &text, NULL) != ERR_OK ||
+        json_parse(text_str(&text), text.len, name, &json, NULL) != ERR_OK || !json_is_object(json))
+        return NULL;
+    return take(json);
+}
+
+/* No fsync: everything in the status can be read from the repository again. */
+static enum err_code write_status(const struct agent *agent, struct err *err)
+{
+    char path[2 * LIMIT_PATH], temporary[3 * LIMIT_PATH];
+    auto_text struct text text = text_new(BACKUP_STATUS_MAX);
+    (void)snprintf(path, sizeof(path), "%s/" BACKUP_STATUS_FILE, agent->config->backup.state_dir);
+    (void)snprintf(temporary, sizeof(temporary), "%s.new", path);
+    json_write(&text, agent->status);
+    if (text.overflow)
+        return err_set(err, ERR_LIMIT, "the status is too large for %s", path);
+    auto_close int fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    errno = ENOSPC; /* a short write sets none */
+    if (fd < 0 || write(fd, text.data, text.len) != (ssize_t)text.len ||
+        rename(temporary, path) != 0)
+        return err_errno(err, errno, "could not write %s", path);
+    return ERR_OK;
+}
+
+void agent_publish(struct agent *agent)
+{
+    struct err err;
+    int64_t now_s = agent_now_s();
+    if (json_equal(agent->status, agent->written) &&
+        llabs(now_s - agent_number(agent->status, "updated")) < ALIVE_S)
+        return;
+    json_object_set_new(agent->status, "updated", json_integer(now_s));
+    bool failed = write_status(agent, &err) != ERR_OK;
+    if (failed && !agent->write_failed)
+        log_error("backup: %s; backups continue, but the sidecar cannot report them", err.text);
+    agent->write_failed = failed;
+    json_decref(agent->written);
+    agent->written = json_deep_copy(agent->status);
+}

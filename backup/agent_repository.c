@@ -1,0 +1,164 @@
+/* The pgBackRest commands that pgvigil-backup runs. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "backup/agent.h"
+#include "backup/core/due.h"
+#include "backup/output.h"
+#include "backup/pgbackrest.h"
+#include "base/clean.h"
+#include "base/log.h"
+#include "json/json.h"
+
+enum { READ_MS = 120000, INFO_MAX = 1 << 26 };
+/* pgBackRest retries an unreachable server for this long. */
+#define IO_TIMEOUT "--io-timeout=10"
+
+/* The repository has no lock, so a former primary must stop before its successor begins. */
+static bool proceed(void *arg)
+{
+    struct agent *agent = arg;
+    auto_json json_t *orders = agent_read(agent, BACKUP_ORDERS_FILE);
+    agent_publish(agent);
+    return !agent->stopping && (orders == NULL || json_equal(agent_value(orders, "role"),
+                                                             agent_value(agent->orders, "role")));
+}
+
+static enum err_code ask(struct agent *agent, const char *const *args, json_t **ret_json,
+                         struct err *err)
+{
+    auto_text struct text result = text_new(INFO_MAX);
+    enum err_code code = pgbackrest_run(&(struct pgbackrest_call){ .loop = agent->loop,
+                                                                   .config = &agent->config->backup,
+                                                                   .args = args,
+                                                                   .timeout_ms = READ_MS,
+                                                                   .result = &result,
+                                                                   .proceed = proceed,
+                                                                   .arg = agent },
+                                        err);
+    return code == ERR_OK ? json_parse(text_str(&result), result.len, args[0], ret_json, err)
+                          : code;
+}
+
+static void on_line(void *arg, const char *line)
+{
+    struct agent *agent = arg;
+    int percent = output_percent(line);
+    const char *warning = strstr(line, "WARN: "), *info = strstr(line, "INFO: ");
+    if (percent >= 0)
+        json_object_set_new(agent_value(agent->status, "running"), "percent",
+                            json_integer(percent));
+    else if (warning != NULL)
+        log_warn("pgbackrest: %s", warning + strlen("WARN: "));
+    else if (info != NULL && strstr(info, " command begin ") == NULL)
+        log_info("pgbackrest: %s", info + strlen("INFO: "));
+}
+
+static void set_variable(const char *name, const char *value)
+{
+    if (value != NULL)
+        (void)setenv(name, value, 1);
+}
+
+/* PGHOST, because pg1-socket-path cannot be a TCP address. */
+static enum err_code run_on_server(struct agent *agent, const char *command, const char *option,
+                                   int64_t timeout_ms, struct err *err)
+{
+    const struct config_login *login = &agent->config->postgresql.superuser;
+    char path[2 * LIMIT_PATH], port[LIMIT_NAME], user[2 * LIMIT_NAME];
+    (void)snprintf(path, sizeof(path), "--pg1-path=%s", agent_text(agent->orders, "data_dir"));
+    (void)snprintf(port, sizeof(port), "--pg1-port=%d", (int)agent_number(agent->orders, "port"));
+    (void)snprintf(user, sizeof(user), "--pg1-user=%s", agent_text(agent->orders, "user"));
+    set_variable("PGHOST", agent_text(agent->orders, "host"));
+    set_variable("PGPASSWORD", login->password);
+    set_variable("PGSSLCERT", login->sslcert);
+    set_variable("PGSSLKEY", login->sslkey);
+    const char *const args[] = { command, option, path, port, user, NULL };
+    return pgbackrest_run(&(struct pgbackrest_call){ .loop = agent->loop,
+                                                     .config = &agent->config->backup,
+                                                     .args = args,
+                                                     .timeout_ms = timeout_ms,
+                                                     .line = on_line,
+                                                     .proceed = proceed,
+                                                     .arg = agent },
+                          err);
+}
+
+enum err_code agent_take_backup(struct agent *agent, const char *type, struct err *err)
+{
+    char option[LIMIT_NAME];
+    (void)snprintf(option, sizeof(option), "--type=%s", type);
+    return run_on_server(agent, "backup", option, 0, err);
+}
+
+static enum err_code read_catalog(struct agent *agent, json_t **ret_catalog, struct err *err)
+{
+    static const char *const args[] = { "info", "--output=json", IO_TIMEOUT, NULL };
+    auto_json json_t *info = NULL;
+    enum err_code code = ask(agent, args, &info, err);
+    if (code != ERR_OK)
+        return code;
+    return output_catalog(info, strtoull(agent_text(agent->orders, "role.system_id"), NULL, 10),
+                          (lsn_t)agent_number(agent->orders, "archived_since"), ret_catalog, err);
+}
+
+/* A backup that a former primary did not finish has a directory, but is not in the catalog. */
+static enum err_code find_interrupted(struct agent *agent, json_t *catalog, struct err *err)
+{
+    char path[2 * LIMIT_NAME];
+    (void)snprintf(path, sizeof(path), "backup/%s", agent->config->backup.stanza);
+    const char *const args[] = { "repo-ls", "--output=json", IO_TIMEOUT, path, NULL };
+    const json_t *backups = agent_value(catalog, "backups");
+    const char *newest = agent_text(json_array_get(backups, json_array_size(backups) - 1), "label");
+    enum backup_type found = BACKUP_NONE;
+    auto_json json_t *listing = NULL;
+    enum err_code code = ask(agent, args, &listing, err);
+    if (code != ERR_OK)
+        return code;
+    const char *name;
+    json_t *entry;
+    json_object_foreach (listing, name, entry) {
+        enum backup_type type = due_unfinished(name, newest);
+        found = type > found ? type : found;
+    }
+    json_object_set_new(agent->status, "interrupted", json_string(backup_type_name(found)));
+    return ERR_OK;
+}
+
+/* A result that cannot be read leaves the last one in place. */
+static void read_verification(struct agent *agent)
+{
+    char name[2 * LIMIT_NAME];
+    struct err err;
+    (void)snprintf(name, sizeof(name), "%s.verify.json", agent->config->backup.stanza);
+    const char *const args[] = { "repo-get", "--raw", "--ignore-missing", IO_TIMEOUT, name, NULL };
+    auto_json json_t *result = NULL;
+    enum err_code code = ask(agent, args, &result, &err);
+    json_t *verification = output_verification(result);
+    if (verification != NULL)
+        json_object_set_new(agent->status, "verification", verification);
+    else if (code == ERR_NOT_FOUND)
+        json_object_del(agent->status, "verification");
+}
+
+enum err_code agent_read_repository(struct agent *agent, struct err *err)
+{
+    bool primary = json_is_true(agent_value(agent->orders, "role.primary"));
+    auto_json json_t *catalog = NULL;
+    enum err_code code = read_catalog(agent, &catalog, err);
+    if (code == ERR_NOT_FOUND || code == ERR_CONFLICT)
+        json_object_del(agent->status, "catalog");
+    if (code == ERR_NOT_FOUND && primary) {
+        code = run_on_server(agent, "stanza-create", IO_TIMEOUT, READ_MS, err);
+        if (code == ERR_OK)
+            code = read_catalog(agent, &catalog, err);
+    }
+    if (code == ERR_OK && primary && agent_value(agent->status, "interrupted") == NULL)
+        code = find_interrupted(agent, catalog, err);
+    if (code != ERR_OK)
+        return code;
+    json_object_set_new(catalog, "time", json_integer(agent_now_s()));
+    json_object_set(agent->status, "catalog", catalog);
+    read_verification(agent);
+    return ERR_OK;
+}

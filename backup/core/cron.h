@@ -1,0 +1,17 @@
+#pragma once
+/* Schedules in the five-field syntax of crontab(5), in UTC. Times are seconds since 1970. */
+#include <stdbool.h>
+#include <stdint.h>
+
+#define CRON_NEVER INT64_MAX
+
+/* One bit for each value. A zeroed one never fires. */
+struct cron {
+    uint64_t minutes, hours, days, months, weekdays;
+    bool either_day; /* both day fields are restricted, so one match is enough */
+};
+
+/* NULL and "" give a schedule that never fires. False for bad syntax and for a date that does not exist. */
+bool cron_parse(const char *text, struct cron *ret_cron);
+/* The first time later than `after_s`, or CRON_NEVER. */
+int64_t cron_next(const struct cron *cron, int64_t after_s);

@@ -1,0 +1,100 @@
+/* pgvigil-backup: the command line, and the loop of the service. */
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/agent.h"
+#include "base/log.h"
+#include "json/json.h"
+
+enum { EXIT_USAGE = 2, PAUSE_MS = 500 };
+
+static const char usage[] =
+    "Usage: pgvigil-backup SUBCOMMAND CONFIG\n\n"
+    "Takes the scheduled and requested backups with pgBackRest while this member is the primary.\n"
+    "CONFIG is the member's configuration file or directory.\n\n"
+    "Subcommands:\n"
+    "  run     keep running, as in a container\n"
+    "  once    do what is due and exit, as from a systemd timer\n\n"
+    "To take or list backups, use \"pgvigilctl backup\".\n";
+
+static void on_signal(void *arg, int signum)
+{
+    struct agent *agent = arg;
+    (void)signum;
+    agent->stopping = true;
+    loop_stop(agent->loop);
+}
+
+static void on_timer(void *arg)
+{
+    loop_stop(arg);
+}
+
+/* The file is read for each pass, so a change needs no signal. */
+static enum err_code pass(struct agent *agent, const char *path, struct err *err)
+{
+    static char name[LIMIT_NAME];
+    struct config *config;
+    enum log_level level = LOG_LEVEL_INFO;
+    if (config_load_backup(path, &config, err) != ERR_OK)
+        return ERR_INVALID;
+    if (name[0] == '\0') {
+        (void)text_copy(name, sizeof(name), config->name != NULL ? config->name : "backup");
+        (void)log_level_from_name(config->log_level, &level);
+        log_open(name, level, config->log_type == CONFIG_LOG_JSON);
+    }
+    agent->config = config;
+    enum err_code code = config->backup.enabled
+                             ? agent_pass(agent, err)
+                             : err_set(err, ERR_INVALID, "%s: backup.enabled is not set", path);
+    agent->config = config_free(config);
+    return code;
+}
+
+/* The agent logs its own failures, which it returns as ERR_REFUSED. */
+static int serve(const char *path, bool once)
+{
+    struct agent agent = { .loop = loop_new() };
+    struct source *term = loop_signal(agent.loop, SIGTERM, on_signal, &agent);
+    struct source *interrupt = loop_signal(agent.loop, SIGINT, on_signal, &agent);
+    struct source *timer = loop_timer(agent.loop, on_timer, agent.loop);
+    struct err err, logged = { .code = ERR_OK };
+    enum err_code code;
+    do {
+        code = pass(&agent, path, &err);
+        if ((code == ERR_INVALID || code == ERR_NOT_FOUND) && strcmp(err.text, logged.text) != 0) {
+            log_with(code == ERR_INVALID ? LOG_LEVEL_ERROR : LOG_LEVEL_INFO,
+                     (struct log_fields){ .rule = NULL }, "backup: %s", err.text);
+            logged = err;
+        }
+        source_arm_in(timer, PAUSE_MS);
+        if (!once && !agent.stopping)
+            loop_run(agent.loop);
+        source_disarm(timer);
+    } while (!once && !agent.stopping);
+    source_free(term);
+    source_free(interrupt);
+    source_free(timer);
+    agent_done(&agent);
+    loop_free(agent.loop);
+    return once && code != ERR_OK && code != ERR_NOT_FOUND ? EXIT_FAILURE : EXIT_SUCCESS;
+}
+
+int main(int argc, char **argv)
+{
+    const char *verb = argc > 1 ? argv[1] : "";
+    json_setup();
+    log_open("backup", LOG_LEVEL_INFO, false);
+    (void)signal(SIGPIPE, SIG_IGN);
+    if (argc == 3 && (strcmp(verb, "run") == 0 || strcmp(verb, "once") == 0))
+        return serve(argv[2], strcmp(verb, "once") == 0);
+    if (strcmp(verb, "--version") == 0) {
+        puts("pgvigil-backup " PGVIGIL_VERSION);
+        return EXIT_SUCCESS;
+    }
+    bool help = strcmp(verb, "--help") == 0;
+    fputs(usage, help ? stdout : stderr);
+    return help ? EXIT_SUCCESS : EXIT_USAGE;
+}

@@ -1,0 +1,160 @@
+#include "backup/output.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/limits.h"
+#include "cluster/backup.h"
+#include "json/json.h"
+
+enum { CAUSE_MAX = 300 };
+/* status.code of `pgbackrest info` */
+enum { INFO_OK, INFO_NO_STANZA, INFO_NO_BACKUP, INFO_NO_STANZA_DATA };
+
+int output_percent(const char *line)
+{
+    const char *end = strstr(line, "%)");
+    if (end == NULL || strstr(line, "DETAIL: ") == NULL)
+        return -1;
+    const char *begin = end;
+    while (begin > line && strchr("0123456789.", begin[-1]) != NULL)
+        begin--;
+    long percent = strtol(begin, NULL, 10);
+    return begin < end && percent <= 100 ? (int)percent : -1;
+}
+
+static bool ends_cause(const char *line)
+{
+    return line[0] == '\0' || text_starts_with(line, "***") || text_starts_with(line, "HINT:") ||
+           text_starts_with(line, "P0") || text_starts_with(line, "[RETRY") ||
+           text_starts_with(line, "---");
+}
+
+enum err_code output_error(const char *output, struct err *err)
+{
+    auto_text struct text cause = text_new(LIMIT_PROCESS_OUTPUT);
+    const char *line = strstr(output, "ERROR: ");
+    line = line != NULL ? line + strlen("ERROR: ") : output;
+    const char *code = strstr(line, "<Code>");
+    do {
+        size_t len = strcspn(line, "\n");
+        text_addf(&cause, "%s%.*s", cause.len > 0 ? " " : "", (int)len, line);
+        line += len + strspn(line + len, "\n ");
+    } while (!ends_cause(line) && cause.len < CAUSE_MAX);
+    while (cause.len > 0 && strchr(":. ", cause.data[cause.len - 1]) != NULL)
+        cause.data[--cause.len] = '\0';
+    code = code != NULL ? code + strlen("<Code>") : "";
+    int len = (int)strcspn(code, "<\n");
+    err_set(err, ERR_REFUSED, "%.*s%s%.*s", CAUSE_MAX, text_str(&cause), len > 0 ? ": " : "",
+            len < LIMIT_NAME ? len : LIMIT_NAME, code);
+    text_make_printable(err->text);
+    return ERR_REFUSED;
+}
+
+static const json_t *at(const json_t *object, const char *outer, const char *inner)
+{
+    return json_object_get(json_object_get(object, outer), inner);
+}
+
+static const char *text_of(const json_t *value)
+{
+    return json_is_string(value) ? json_string_value(value) : "";
+}
+
+static json_t *bounded(const json_t *value, size_t max)
+{
+    char text[ERR_TEXT_MAX];
+    (void)text_copy(text, max, text_of(value));
+    text_make_printable(text);
+    return json_string(text);
+}
+
+static json_t *entry_of(const json_t *backup)
+{
+    const json_t *info = json_object_get(backup, "info");
+    return json_pack("{s:o,s:s,s:I,s:I,s:I,s:I,s:o}", "label",
+                     bounded(json_object_get(backup, "label"), LIMIT_NAME), "type",
+                     backup_type_name(backup_type_parse(text_of(json_object_get(backup, "type")))),
+                     "start", json_integer_value(at(backup, "timestamp", "start")), "stop",
+                     json_integer_value(at(backup, "timestamp", "stop")), "size",
+                     json_integer_value(json_object_get(info, "size")), "repository_size",
+                     json_integer_value(at(info, "repository", "delta")), "lsn",
+                     bounded(at(backup, "lsn", "stop"), LSN_TEXT_MAX));
+}
+
+/* Retention may have removed the WAL that follows an old backup, and archiving may have been off. */
+static bool starts_window(const json_t *backup, const json_t *archive, lsn_t archived_since)
+{
+    lsn_t stop;
+    const char *oldest = text_of(json_object_get(archive, "min"));
+    return lsn_parse(text_of(at(backup, "lsn", "stop")), &stop) && stop >= archived_since &&
+           oldest[0] != '\0' && strcmp(oldest, text_of(at(backup, "archive", "start"))) <= 0;
+}
+
+static json_t *summarize(const json_t *stanza, const json_t *database, lsn_t archived_since)
+{
+    const json_t *id = json_object_get(database, "id"), *archive = NULL;
+    json_t *list = json_array(), *newest = json_object(), *item;
+    json_t *catalog = json_pack("{s:o,s:o}", "backups", list, "newest", newest);
+    json_int_t count = 0;
+    size_t i;
+    json_array_foreach (json_object_get(stanza, "archive"), i, item)
+        if (archive == NULL && json_equal(at(item, "database", "id"), id))
+            archive = item;
+    json_array_foreach (json_object_get(stanza, "backup"), i, item) {
+        if (!json_equal(at(item, "database", "id"), id))
+            continue; /* from before a major upgrade */
+        json_t *entry = entry_of(item);
+        json_object_set(newest, text_of(json_object_get(entry, "type")), entry);
+        if (json_object_get(catalog, "recoverable_from") == NULL &&
+            starts_window(item, archive, archived_since))
+            json_object_set(catalog, "recoverable_from", json_object_get(entry, "stop"));
+        json_array_append_new(list, entry);
+        if (++count > BACKUP_LISTED_MAX)
+            json_array_remove(list, 0);
+    }
+    json_object_set_new(catalog, "count", json_integer(count));
+    return catalog;
+}
+
+enum err_code output_catalog(const json_t *info, uint64_t system_id, lsn_t archived_since,
+                             json_t **ret_catalog, struct err *err)
+{
+    const json_t *stanza = json_array_get(info, 0), *repo;
+    size_t i;
+    if (stanza == NULL)
+        return err_set(err, ERR_NOT_FOUND, "the stanza does not exist");
+    json_array_foreach (json_object_get(stanza, "repo"), i, repo) {
+        json_int_t code = json_integer_value(at(repo, "status", "code"));
+        if (code == INFO_NO_STANZA || code == INFO_NO_STANZA_DATA)
+            return err_set(err, ERR_NOT_FOUND, "the stanza does not exist");
+        if (code != INFO_OK && code != INFO_NO_BACKUP &&
+            json_array_size(json_object_get(stanza, "db")) == 0)
+            return output_error(text_of(at(repo, "status", "message")), err);
+    }
+    const json_t *databases = json_object_get(stanza, "db");
+    const json_t *database = json_array_get(databases, json_array_size(databases) - 1);
+    uint64_t theirs = (uint64_t)json_integer_value(json_object_get(database, "system-id"));
+    if (theirs != system_id)
+        return err_set(err, ERR_CONFLICT,
+                       "it belongs to another cluster (system identifier %" PRIu64 ", not %" PRIu64
+                       ") and is left unchanged. Choose another path (the chart's backup.path, or "
+                       "repo1-path), or restore from it",
+                       theirs, system_id);
+    *ret_catalog = summarize(stanza, database, archived_since);
+    return ERR_OK;
+}
+
+json_t *output_verification(const json_t *result)
+{
+    const json_t *ok = json_object_get(result, "ok");
+    if (!json_is_boolean(ok))
+        return NULL;
+    return json_pack("{s:b,s:I,s:I,s:o,s:o}", "ok", json_is_true(ok), "time",
+                     json_integer_value(json_object_get(result, "time")), "duration_seconds",
+                     (json_int_t)json_number_value(json_object_get(result, "duration_seconds")),
+                     "backup", bounded(json_object_get(result, "backup"), LIMIT_NAME), "message",
+                     bounded(json_object_get(result, "message"), ERR_TEXT_MAX));
+}

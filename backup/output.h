@@ -1,0 +1,21 @@
+#pragma once
+/* Reading what pgBackRest prints. */
+#include <jansson.h>
+#include <stdint.h>
+
+#include "base/err.h"
+#include "cluster/lsn.h"
+
+/* The percentage in a line of a backup's log, or -1. */
+int output_percent(const char *line);
+/* Sets `err` to the cause in a log or an error message. HTTP headers and bodies are left out, because they
+ * can name the credentials and the text appears in anonymous replies. */
+enum err_code output_error(const char *output, struct err *err);
+
+/* Summarizes the JSON of `pgbackrest info` as the key "catalog" of the status. `archived_since` is where
+ * uninterrupted archiving began. Errors: ERR_NOT_FOUND (no stanza), ERR_CONFLICT (the repository is
+ * another cluster's), ERR_REFUSED. */
+enum err_code output_catalog(const json_t *info, uint64_t system_id, lsn_t archived_since,
+                             json_t **ret_catalog, struct err *err);
+/* The known keys of a verification's result, with bounded texts. New reference; NULL if it is not one. */
+json_t *output_verification(const json_t *result);

@@ -1,0 +1,111 @@
+#include "backup/pgbackrest.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "backup/output.h"
+#include "base/clean.h"
+#include "base/clock.h"
+#include "base/file.h"
+
+enum { TICK_MS = 500 };
+
+struct running {
+    const struct pgbackrest_call *call;
+    struct source *tick;
+    bool ended;
+    struct err err;
+};
+
+static void on_line(void *arg, const char *line)
+{
+    const struct running *running = arg;
+    if (running->call->line != NULL)
+        running->call->line(running->call->arg, line);
+}
+
+static void on_done(void *arg, const struct process_result *result)
+{
+    struct running *running = arg;
+    const char *command = running->call->args[0];
+    if (result->timed_out)
+        err_set(&running->err, ERR_TIMEOUT, "pgbackrest %s did not finish in time", command);
+    else if (result->term_signal != 0)
+        err_set(&running->err, ERR_SYSTEM, "pgbackrest %s was killed by signal %d", command,
+                result->term_signal);
+    else if (result->exit_code == 1 && result->output[0] == '\0')
+        err_set(&running->err, ERR_NOT_FOUND, "pgbackrest %s found nothing", command);
+    else if (result->exit_code != 0)
+        output_error(result->output, &running->err);
+    running->ended = true;
+    loop_stop(running->call->loop);
+}
+
+static void on_tick(void *arg)
+{
+    struct running *running = arg;
+    source_arm_in(running->tick, TICK_MS);
+    loop_stop(running->call->loop);
+}
+
+static enum err_code run(const struct pgbackrest_call *call, const char *const *argv,
+                         struct err *err)
+{
+    struct running running = { .call = call };
+    struct process *process;
+    const struct process_spec spec = {
+        .argv = argv,
+        .cwd = "/",
+        .deadline = call->timeout_ms > 0 ? mono_add(clock_mono(), call->timeout_ms) : MONO_NEVER,
+        .line = on_line,
+        .done = on_done,
+        .arg = &running,
+    };
+    enum err_code code = process_start(call->loop, &spec, &process, err);
+    if (code != ERR_OK)
+        return code;
+    running.tick = loop_timer(call->loop, on_tick, &running);
+    source_arm_in(running.tick, TICK_MS);
+    while (!running.ended && call->proceed(call->arg))
+        loop_run(call->loop);
+    source_free(running.tick);
+    process_free(process);
+    if (!running.ended)
+        return err_set(err, ERR_CANCELLED, "pgbackrest %s was stopped", call->args[0]);
+    if (running.err.code != ERR_OK)
+        *err = running.err;
+    return running.err.code;
+}
+
+enum err_code pgbackrest_run(const struct pgbackrest_call *call, struct err *err)
+{
+    char stanza[2 * LIMIT_NAME], config_path[2 * LIMIT_PATH], file[] = "/tmp/pgvigil-backup-XXXXXX";
+    /* A child's output is cut to its end, so a result goes through a file. */
+    const char *argv[LIMIT_ARGV] = { "/bin/sh", "-c", "exec \"$@\" >\"$0\"", file };
+    size_t n = call->result != NULL ? 4 : 0;
+    (void)snprintf(stanza, sizeof(stanza), "--stanza=%s", call->config->stanza);
+    argv[n++] = call->config->bin;
+    argv[n++] = stanza;
+    argv[n++] = "--no-log-timestamp";
+    argv[n++] = call->result != NULL ? "--log-level-console=off" : "--log-level-console=detail";
+    argv[n++] = call->result != NULL ? "--log-level-stderr=error" : "--log-level-stderr=off";
+    if (call->config->config_path != NULL) {
+        (void)snprintf(config_path, sizeof(config_path), "--config-path=%s",
+                       call->config->config_path);
+        argv[n++] = config_path;
+    }
+    for (size_t i = 0; call->args[i] != NULL && n < LIMIT_ARGV - 1; i++)
+        argv[n++] = call->args[i];
+    argv[n] = NULL;
+    if (call->result == NULL)
+        return run(call, argv, err);
+
+    auto_close int fd = mkstemp(file);
+    if (fd < 0)
+        return err_errno(err, errno, "could not create a file in /tmp");
+    enum err_code code = run(call, argv, err);
+    if (code == ERR_OK)
+        code = file_read(file, call->result, err);
+    (void)unlink(file);
+    return code;
+}

@@ -1,0 +1,44 @@
+{{- if and (include "pgvigil.enabled" .) (include "pgvigil.usesPgbackrest" .) (not ((.Values.backup).serviceAccount).name) }}
+---
+# The identity with which the data pods reach the repository. It has no rights in the Kubernetes API.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ include "pgvigil.dataAccount" . }}
+  labels: {{ include "pgvigil.labels" . | nindent 4 }}
+  {{- with ((.Values.backup).serviceAccount).annotations }}
+  annotations: {{ toYaml . | nindent 4 }}
+  {{- end }}
+automountServiceAccountToken: false
+{{- end }}
+{{- if and (include "pgvigil.enabled" .) (include "pgvigil.backup" .) }}
+{{- include "pgvigil.refuseBackup" . }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "pgvigil.fullname" . }}-backup
+  labels: {{ include "pgvigil.labels" . | nindent 4 }}
+data:
+  pgbackrest.conf: | {{- include "pgvigil.repositoryConf" (dict "root" . "repo" .Values.backup "name" "backup") | nindent 4 }}
+  pgvigil-backup.yml: | {{- include "pgvigil.backupConfig" . | nindent 4 }}
+{{- if and (.Values.backup.volume).size (not .Values.backup.volume.existingClaim) }}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: {{ include "pgvigil.fullname" . }}-backup
+  labels: {{ include "pgvigil.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+spec:
+  accessModes: [{{ if include "pgvigil.laptop" . }}ReadWriteOnce{{ else }}ReadWriteMany{{ end }}]
+  {{- with .Values.backup.volume.storageClass }}
+  storageClassName: {{ quote . }}
+  {{- end }}
+  resources:
+    requests:
+      storage: {{ .Values.backup.volume.size }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,281 @@
+/* backup: asks the primary for a backup and follows it, also across a failover. backup list. */
+#include <stdio.h>
+#include <time.h>
+
+#include "base/clean.h"
+#include "base/clock.h"
+#include "cluster/backup.h"
+#include "cluster/rest.h"
+#include "ctl/table.h"
+#include "settings/option.h"
+
+enum { CALL_MS = 5000, POLL_MS = 300, NO_PRIMARY_MS = 120000, ONGOING = -1, PERCENT_STEP = 5 };
+
+const char *ctl_utc(int64_t time_s, char buffer[CTL_UTC_MAX])
+{
+    time_t time = (time_t)time_s;
+    struct tm parts;
+    if (gmtime_r(&time, &parts) == NULL ||
+        strftime(buffer, CTL_UTC_MAX, "%Y-%m-%d %H:%M:%S+00", &parts) == 0)
+        buffer[0] = '\0';
+    return buffer;
+}
+
+static int64_t number_at(json_t *object, const char *path)
+{
+    return json_integer_value(option_get(object, path));
+}
+
+/* The HTTP status, or 0. `why` gets the reason unless it is a success. */
+static int call(struct ctl *ctl, const char *api_url, const char *body, json_t **ret_reply,
+                struct err *why)
+{
+    auto_free char *url = ctl_url(api_url, REST_BACKUP);
+    struct ctl_answer answer = ctl_rest(ctl, body != NULL ? "POST" : "GET", url, body, CALL_MS);
+    int status = answer.code == ERR_OK ? answer.status : 0;
+    if (status == 0)
+        err_set(why, answer.code, "%s: %s", url, answer.error);
+    else if (status == 401 || status == 403)
+        err_set(why, ERR_REFUSED, "%s (status %d); use a configuration with restapi.authentication",
+                answer.body, status);
+    else if (status >= 300)
+        err_set(why, ERR_REFUSED, "%s", status == 501 ? "this member has no backups" : answer.body);
+    else if (json_parse(answer.body, strlen(answer.body), url, ret_reply, why) != ERR_OK)
+        status = 0;
+    ctl_answer_done(&answer);
+    return status;
+}
+
+/* ---- list ---- */
+
+static json_t *size_cell(int64_t bytes, enum ctl_format format)
+{
+    static const char *const units[] = { "B", "KiB", "MiB", "GiB", "TiB" };
+    double value = (double)bytes;
+    size_t unit = 0;
+    for (; value >= 1024 && unit < 4; unit++)
+        value /= 1024;
+    return format == CTL_PRETTY ? json_sprintf("%.1f %s", value, units[unit]) : json_integer(bytes);
+}
+
+static void print_summary(json_t *report)
+{
+    char from[CTL_UTC_MAX], until[CTL_UTC_MAX];
+    json_t *verification = json_object_get(report, "verification");
+    if (number_at(report, "count") > BACKUP_LISTED_MAX)
+        printf("The newest %d of %lld backups are listed.\n", BACKUP_LISTED_MAX,
+               (long long)number_at(report, "count"));
+    if (json_object_get(report, "recoverable_from") != NULL)
+        printf("Recoverable: %s to %s\n", ctl_utc(number_at(report, "recoverable_from"), from),
+               ctl_utc(number_at(report, "recoverable_until"), until));
+    if (json_object_get(report, "running") != NULL)
+        printf("Running: %s, %d%%\n", ctl_text(json_object_get(report, "running"), "type"),
+               (int)number_at(report, "running.percent"));
+    else if (json_object_get(report, "next") != NULL)
+        printf("Next: %s at %s\n", ctl_text(json_object_get(report, "next"), "type"),
+               ctl_utc(number_at(report, "next.time"), from));
+    if (verification != NULL)
+        printf("Verification: %s %s at %s, in %lld s\n", ctl_text(verification, "backup"),
+               json_is_true(json_object_get(verification, "ok")) ? "passed" : "FAILED",
+               ctl_utc(number_at(verification, "time"), from),
+               (long long)number_at(verification, "duration_seconds"));
+}
+
+static void print_list(json_t *report, enum ctl_format format)
+{
+    struct ctl_table table = { .n_columns = 7,
+                               .columns = { "Backup", "Type", "Finished", "Seconds", "LSN",
+                                            "Database", "Stored" },
+                               .right = { false, false, false, true, true, true, true },
+                               .rows = json_array() };
+    char stop[CTL_UTC_MAX];
+    size_t i;
+    json_t *backup;
+    json_array_foreach (json_object_get(report, "backups"), i, backup)
+        json_array_append_new(
+            table.rows,
+            json_pack("[s,s,s,I,s,o,o]", ctl_text(backup, "label"), ctl_text(backup, "type"),
+                      ctl_utc(number_at(backup, "stop"), stop),
+                      (json_int_t)(number_at(backup, "stop") - number_at(backup, "start")),
+                      ctl_text(backup, "lsn"), size_cell(number_at(backup, "size"), format),
+                      size_cell(number_at(backup, "repository_size"), format)));
+    ctl_table_print(&table, format, false);
+    json_decref(table.rows);
+    if (format == CTL_PRETTY)
+        print_summary(report);
+}
+
+/* The leader's list is the newest. A standby's is better than none. */
+static json_t *fetch_list(struct ctl *ctl, const struct ctl_cluster *cluster, struct err *why)
+{
+    json_t *report = NULL, *member;
+    size_t i;
+    err_set(why, ERR_NOT_FOUND, "no member is running");
+    if (cluster->leader != NULL &&
+        call(ctl, ctl_text(ctl_cluster_member(cluster, cluster->leader), "api_url"), NULL, &report,
+             why) != 0)
+        return report;
+    json_array_foreach (json_object_get(cluster->cluster, "members"), i, member)
+        if (!text_equal(ctl_text(member, "name"), cluster->leader) &&
+            call(ctl, ctl_text(member, "api_url"), NULL, &report, why) == 200)
+            break;
+    return report;
+}
+
+static int list(struct ctl *ctl)
+{
+    struct err err;
+    struct ctl_cluster cluster;
+    char read[CTL_UTC_MAX];
+    if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
+        return ctl_fail("%s", err.text);
+    auto_json json_t *report = fetch_list(ctl, &cluster, &err);
+    ctl_cluster_done(&cluster);
+    if (report == NULL)
+        return ctl_fail("%s", err.text);
+    const char *failure = ctl_text(json_object_get(report, "failure"), "message");
+    if (json_object_get(report, "repository_read") == NULL)
+        return ctl_fail("%s",
+                        failure[0] != '\0' ? failure : "the repository has not been read yet");
+    print_list(report, ctl->args.format);
+    (void)fflush(stdout);
+    if (failure[0] != '\0' || !json_is_true(json_object_get(report, "primary")))
+        fprintf(stderr, "Warning: %s. The list is as of %s.\n",
+                failure[0] != '\0' ? failure : "no primary that takes backups answered",
+                ctl_utc(number_at(report, "repository_read"), read));
+    return CTL_OK;
+}
+
+/* ---- taking one ---- */
+
+struct taking {
+    struct ctl *ctl;
+    json_t *body;
+    char id[LIMIT_NAME]; /* of the request; "": the primary does not have it */
+    char member[LIMIT_NAME], api_url[LIMIT_URL];
+    char shown[LIMIT_REASON];
+    struct mono heard_at;
+    struct err why;
+};
+
+static void show(struct taking *taking, const char *line)
+{
+    if (strcmp(line, taking->shown) == 0)
+        return;
+    (void)text_copy(taking->shown, sizeof(taking->shown), line);
+    puts(line);
+    (void)fflush(stdout);
+}
+
+static bool find_leader(struct taking *taking)
+{
+    struct ctl_cluster cluster;
+    if (ctl_cluster_load(taking->ctl, &cluster, &taking->why) != ERR_OK)
+        return false;
+    bool found = cluster.leader != NULL;
+    if (found) {
+        (void)text_copy(taking->member, sizeof(taking->member), cluster.leader);
+        (void)text_copy(taking->api_url, sizeof(taking->api_url),
+                        ctl_text(ctl_cluster_member(&cluster, cluster.leader), "api_url"));
+    } else {
+        err_set(&taking->why, ERR_NOT_FOUND, "the cluster has no leader");
+    }
+    ctl_cluster_done(&cluster);
+    return found;
+}
+
+/* A repeated request keeps the first one's time, so that it does not lead to a second backup. */
+static int submit(struct taking *taking)
+{
+    auto_text struct text body = text_new(LIMIT_LOG_LINE);
+    auto_json json_t *reply = NULL;
+    bool first = json_object_get(taking->body, "since") == NULL;
+    json_write(&body, taking->body);
+    if (!find_leader(taking))
+        return first ? ctl_fail("%s", taking->why.text) : ONGOING;
+    int status = call(taking->ctl, taking->api_url, text_str(&body), &reply, &taking->why);
+    if (status == 409) {
+        taking->heard_at = clock_mono();
+        show(taking, "Waiting for another requested backup");
+    }
+    if (status == 0 || status == 409 || status == 503)
+        return ONGOING;
+    if (status != 202)
+        return ctl_fail("%s: %s", taking->member, taking->why.text);
+    (void)text_copy(taking->id, sizeof(taking->id), ctl_text(reply, "id"));
+    json_object_set(taking->body, "since", json_object_get(reply, "since"));
+    printf("Requested a backup of type %s from %s\n", ctl_text(reply, "type"), taking->member);
+    (void)fflush(stdout);
+    return ONGOING;
+}
+
+static int follow(struct taking *taking)
+{
+    auto_json json_t *report = NULL;
+    auto_text struct text line = text_new(LIMIT_REASON);
+    int status = call(taking->ctl, taking->api_url, NULL, &report, &taking->why);
+    json_t *request = json_object_get(report, "request");
+    json_t *running = json_object_get(report, "running");
+    if (strcmp(ctl_text(request, "id"), taking->id) == 0) {
+        if (json_object_get(request, "label") == NULL)
+            return ctl_fail("%s", ctl_text(request, "error"));
+        printf("Success: backup %s\n", ctl_text(request, "label"));
+        return CTL_OK;
+    }
+    if (status != 200 || strcmp(ctl_text(report, "queued"), taking->id) != 0) {
+        show(taking, "The request was interrupted; repeating it on the primary");
+        taking->id[0] = '\0';
+        return ONGOING;
+    }
+    taking->heard_at = clock_mono();
+    text_addf(&line, "Running: %s, %d%%", ctl_text(running, "type"),
+              (int)number_at(running, "percent") / PERCENT_STEP * PERCENT_STEP);
+    if (running != NULL)
+        show(taking, text_str(&line));
+    return ONGOING;
+}
+
+static int take_backup(struct ctl *ctl)
+{
+    const char *timeout = ctl->args.timeout;
+    auto_json json_t *body =
+        json_pack("{s:s}", "type", ctl->args.type != NULL ? ctl->args.type : "incr");
+    struct taking taking = { .ctl = ctl, .body = body, .heard_at = clock_mono() };
+    struct mono deadline =
+        timeout != NULL ? mono_add(clock_mono(), strtol(timeout, NULL, 10) * 1000) : MONO_NEVER;
+    for (;;) {
+        int status = taking.id[0] == '\0' ? submit(&taking) : follow(&taking);
+        if (status != ONGOING)
+            return status;
+        if (mono_diff(clock_mono(), taking.heard_at) > NO_PRIMARY_MS)
+            return ctl_fail("no primary has accepted the request: %s", taking.why.text);
+        if (!mono_before(clock_mono(), deadline))
+            return ctl_fail("the backup did not finish within --timeout; a running one "
+                            "continues, see \"pgvigilctl backup list\"");
+        ctl_pause(ctl, POLL_MS);
+    }
+}
+
+int ctl_verb_backup(struct ctl *ctl)
+{
+    struct ctl_args *args = &ctl->args;
+    bool lists = args->n_names > 0 && (strcmp(args->names[0], "list") == 0 ||
+                                       strcmp(args->names[args->n_names - 1], "list") == 0);
+    const char *other = args->n_names > (size_t)lists
+                            ? args->names[lists && strcmp(args->names[0], "list") == 0]
+                            : NULL;
+    if (args->n_names > (size_t)lists + 1 || (other != NULL && !text_equal(other, ctl->scope))) {
+        ctl_fail("unknown argument; use \"backup [--type full|diff|incr]\" or \"backup list\"");
+        return CTL_USAGE;
+    }
+    if (args->type != NULL && (lists || backup_type_parse(args->type) == BACKUP_NONE)) {
+        ctl_fail(lists ? "backup list does not support --type"
+                       : "--type: expected full, diff or incr");
+        return CTL_USAGE;
+    }
+    if (!lists && args->format != CTL_PRETTY) {
+        ctl_fail("only backup list supports --format");
+        return CTL_USAGE;
+    }
+    return lists ? list(ctl) : take_backup(ctl);
+}

@@ -1,0 +1,34 @@
+#pragma once
+/* What the sidecar and pgvigil-backup share. They exchange two JSON files in backup.state_dir, so that
+ * neither ever waits for the other. docs/design.md, part 12, lists their keys. */
+#include <string.h>
+
+#define BACKUP_ORDERS_FILE "orders.json" /* written by the sidecar */
+#define BACKUP_STATUS_FILE "status.json" /* written by pgvigil-backup */
+#define BACKUP_DISABLED "backups are not enabled; set backup.enabled (see docs/backup.md)"
+
+enum {
+    BACKUP_LISTED_MAX = 500,     /* the status lists the newest backups only */
+    BACKUP_STATUS_MAX = 1 << 18, /* bytes */
+    BACKUP_SILENT_S = 60,        /* an older status means that pgvigil-backup is not running */
+};
+
+/* A backup of a later type also serves where an earlier one is asked for. */
+enum backup_type { BACKUP_NONE, BACKUP_INCR, BACKUP_DIFF, BACKUP_FULL, BACKUP_TYPES };
+
+/* pgBackRest's names. */
+static inline const char *backup_type_name(enum backup_type type)
+{
+    static const char *const names[BACKUP_TYPES] = { "none", "incr", "diff", "full" };
+    return names[type];
+}
+
+/* Also accepts the names of the schedules. BACKUP_NONE for anything else, including NULL. */
+static inline enum backup_type backup_type_parse(const char *name)
+{
+    static const char *const words[BACKUP_TYPES] = { "", "incremental", "differential", "full" };
+    for (enum backup_type type = BACKUP_INCR; name != NULL && type < BACKUP_TYPES; type++)
+        if (strcmp(name, backup_type_name(type)) == 0 || strcmp(name, words[type]) == 0)
+            return type;
+    return BACKUP_NONE;
+}

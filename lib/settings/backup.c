@@ -1,0 +1,90 @@
+#include "settings/backup.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+
+static bool is_stanza(const char *name)
+{
+    static const char allowed[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.";
+    return name != NULL && name[0] != '\0' && name[0] != '.' && strlen(name) < LIMIT_NAME &&
+           name[strspn(name, allowed)] == '\0';
+}
+
+/* The paths of PostgreSQL's data directory are compared without a trailing slash. */
+static size_t path_length(const char *path)
+{
+    size_t len = strlen(path);
+    while (len > 1 && path[len - 1] == '/')
+        len--;
+    return len;
+}
+
+enum err_code config_complete_backup(struct config *config, struct err *err)
+{
+    struct config_backup *backup = &config->backup;
+    const char *data_dir = config->postgresql.data_dir;
+    if (!backup->enabled)
+        return ERR_OK;
+    if (backup->stanza == NULL)
+        backup->stanza = mem_strdup(config->scope);
+    if (!is_stanza(backup->stanza))
+        return err_set(err, ERR_INVALID,
+                       "backup.stanza: set it to a name of letters, digits, '_', '-' and '.'");
+    if (backup->state_dir == NULL && data_dir != NULL) {
+        struct text path = text_new(2 * LIMIT_PATH);
+        text_addf(&path, "%.*s.backup", (int)path_length(data_dir), data_dir);
+        backup->state_dir = text_take(&path);
+    }
+    if (backup->state_dir == NULL || backup->state_dir[0] != '/' ||
+        strlen(backup->state_dir) > LIMIT_PATH - LIMIT_NAME)
+        return err_set(err, ERR_INVALID, "backup.state_dir: set it to an absolute path");
+    if (backup->config_path != NULL && backup->config_path[0] != '/')
+        return err_set(err, ERR_INVALID, "backup.config_path: must be an absolute path");
+    return ERR_OK;
+}
+
+/* One shell word, in a command where PostgreSQL replaces percent signs. */
+static void add_word(struct text *to, const char *prefix, const char *word, size_t len)
+{
+    text_addf(to, "%s'", prefix);
+    for (size_t i = 0; i < len; i++)
+        if (word[i] == '\'')
+            text_add(to, "'\\''");
+        else if (word[i] == '%')
+            text_add(to, "%%");
+        else
+            text_add_bytes(to, word + i, 1);
+    text_add(to, "'");
+}
+
+static void add_pgbackrest(struct text *to, const struct config *config)
+{
+    const struct config_backup *backup = &config->backup;
+    const char *data_dir = config->postgresql.data_dir;
+    add_word(to, "", backup->bin, strlen(backup->bin));
+    if (backup->config_path != NULL)
+        add_word(to, " --config-path=", backup->config_path, path_length(backup->config_path));
+    text_addf(to, " --stanza=%s", backup->stanza);
+    add_word(to, " --pg1-path=", data_dir, path_length(data_dir));
+}
+
+/* Both commands exit with 1, because PostgreSQL treats a status above 125 as a crash. */
+char *backup_archive_command(const struct config *config)
+{
+    struct text command = text_new(LIMIT_FILE);
+    add_pgbackrest(&command, config);
+    text_add(&command, " archive-push \"%p\" || exit 1");
+    return text_take(&command);
+}
+
+char *backup_restore_command(const struct config *config, bool for_recovery)
+{
+    struct text command = text_new(LIMIT_FILE);
+    if (!for_recovery)
+        text_add(&command, "case \"%p\" in pg_wal/RECOVERY*) exit 1;; esac; ");
+    add_pgbackrest(&command, config);
+    text_add(&command, " --no-archive-async archive-get %f \"%p\" || exit 1");
+    return text_take(&command);
+}

@@ -1,0 +1,319 @@
+#include "sidecar/backup/backups.h"
+
+#include <inttypes.h>
+#include <strings.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "cluster/backup.h"
+#include "sidecar/backup/mailbox.h"
+#include "sidecar/core/archive_clock.h"
+#include "sidecar/postgres/context.h"
+#include "json/json.h"
+
+struct backups {
+    struct loop *loop;
+    struct postgres *pg;
+    struct publish *publish;
+    const struct view *view;
+    struct mailbox *mailbox; /* NULL: not enabled */
+
+    json_t *role; /* as in the orders; NULL: not known yet */
+    int64_t role_since_s;
+    lsn_t archived_since;
+    json_t *request;           /* NULL: none is waiting */
+    const char *misconfigured; /* why the primary does not archive with pgBackRest; static */
+    struct archive_clock clock;
+
+    json_t *report;
+    char announced[LIMIT_NAME]; /* label of the last backup that had its event */
+};
+
+static int64_t now_s(void)
+{
+    return clock_wall().ms / 1000;
+}
+
+static int64_t number_at(json_t *object, const char *path)
+{
+    return json_integer_value(option_get(object, path));
+}
+
+static const char *text_at(json_t *object, const char *path)
+{
+    return json_string_value(option_get(object, path));
+}
+
+static bool is_primary(const struct backups *backups)
+{
+    return json_is_true(json_object_get(backups->role, "primary"));
+}
+
+/* ---- the report ---- */
+
+/* Why no backup can be taken on this primary; NULL: one can. */
+static const char *obstacle(const struct backups *backups)
+{
+    int64_t heard_s = number_at(mailbox_status(backups->mailbox), "updated");
+    if (backups->misconfigured != NULL || !is_primary(backups))
+        return backups->misconfigured;
+    if (mailbox_error(backups->mailbox) != NULL)
+        return mailbox_error(backups->mailbox);
+    if (now_s() - (heard_s > backups->role_since_s ? heard_s : backups->role_since_s) >
+        BACKUP_SILENT_S)
+        return "pgvigil-backup is not running on this member; check the container \"backup\", or "
+               "run \"systemctl enable --now pgvigil-backup.timer\"";
+    return NULL;
+}
+
+static const char *problem(const struct backups *backups, json_t *current)
+{
+    static const char *const paths[] = { "repository_error", "failure.message", "schedule_error" };
+    const char *message = obstacle(backups);
+    for (size_t i = 0; message == NULL && is_primary(backups) && i < 3; i++)
+        message = text_at(current, paths[i]);
+    return message;
+}
+
+static void copy(json_t *to, const char *key, json_t *from, const char *path)
+{
+    json_t *value = option_get(from, path);
+    if (value != NULL)
+        json_object_set(to, key, value);
+}
+
+static void add_window(const struct backups *backups, json_t *report)
+{
+    json_t *list = json_object_get(report, "backups");
+    json_t *last = json_array_get(list, json_array_size(list) - 1);
+    int64_t until_s = number_at(last, "stop");
+    if (last != NULL)
+        json_object_set(report, "last", last);
+    if (is_primary(backups) && backups->clock.archived_until_s > until_s)
+        until_s = backups->clock.archived_until_s;
+    if (json_object_get(report, "recoverable_from") != NULL)
+        json_object_set_new(report, "recoverable_until", json_integer(until_s));
+}
+
+static void make_report(struct backups *backups)
+{
+    json_t *status = mailbox_status(backups->mailbox);
+    /* What the program found in another role says nothing about now. */
+    json_t *current = json_equal(json_object_get(status, "role"), backups->role) ? status : NULL;
+    json_t *report = json_pack("{s:b,s:I,s:[]}", "primary", is_primary(backups), "time",
+                               (json_int_t)now_s(), "backups");
+    const char *message = problem(backups, current);
+    copy(report, "repository_read", status, "catalog.time");
+    copy(report, "backups", status, "catalog.backups");
+    copy(report, "count", status, "catalog.count");
+    copy(report, "last_full", status, "catalog.newest.full");
+    copy(report, "recoverable_from", status, "catalog.recoverable_from");
+    copy(report, "verification", status, "verification");
+    copy(report, "request", status, "request");
+    copy(report, "next", current, "next");
+    copy(report, "running", obstacle(backups) == NULL ? current : NULL, "running");
+    copy(report, "queued", backups->request, "id");
+    if (message != NULL)
+        json_object_set_new(report, "failure", json_pack("{s:s}", "message", message));
+    add_window(backups, report);
+    json_decref(backups->report);
+    backups->report = report;
+}
+
+json_t *backups_report(const struct backups *backups)
+{
+    return backups->report;
+}
+
+void backups_add_alarms(const struct backups *backups, struct alarms *alarms)
+{
+    json_t *verification = json_object_get(backups->report, "verification");
+    const char *failure = text_at(backups->report, "failure.message");
+    const char *label = text_at(verification, "backup"), *why = text_at(verification, "message");
+    if (failure != NULL)
+        alarm_raise(alarms, ALARM_BACKUP_FAILING, "%s", failure);
+    if (is_primary(backups) && json_is_false(json_object_get(verification, "ok")))
+        alarm_raise(alarms, ALARM_BACKUP_VERIFY_FAILED,
+                    "the test restore of backup %s failed: %s. Run \"pgvigilctl backup --type "
+                    "full\", then verify again",
+                    label != NULL ? label : "", why != NULL ? why : "");
+}
+
+static void announce(struct backups *backups)
+{
+    json_t *last = json_object_get(backups->report, "last");
+    const char *label = text_at(last, "label");
+    if (label == NULL || !is_primary(backups) || number_at(last, "stop") < backups->role_since_s ||
+        strcmp(label, backups->announced) == 0)
+        return;
+    auto_text struct text text = text_new(LIMIT_LOG_LINE);
+    (void)text_copy(backups->announced, sizeof(backups->announced), label);
+    text_addf(&text, "backup %s completed in %" PRId64 " s", backups->announced,
+              number_at(last, "stop") - number_at(last, "start"));
+    log_with(LOG_LEVEL_INFO, (struct log_fields){ .event = "backup-completed" }, "%s",
+             text_str(&text));
+    publish_event(backups->publish, "backup-completed", text_str(&text));
+}
+
+/* ---- the orders ---- */
+
+static void send_orders(struct backups *backups)
+{
+    const struct place *place = &backups->pg->place;
+    if (backups->role == NULL)
+        return;
+    mailbox_set_orders(backups->mailbox,
+                       json_pack("{s:O,s:I,s:s,s:s,s:i,s:s,s:O*}", "role", backups->role,
+                                 "archived_since", (json_int_t)backups->archived_since, "data_dir",
+                                 place->data, "host", place->local_host, "port", place->port,
+                                 "user", backups->pg->parts.config->postgresql.superuser.username,
+                                 "request", backups->request));
+}
+
+static void on_polled(void *arg)
+{
+    struct backups *backups = arg;
+    json_t *answered = option_get(mailbox_status(backups->mailbox), "request.id");
+    if (json_equal(answered, json_object_get(backups->request, "id")) || !is_primary(backups) ||
+        obstacle(backups) != NULL)
+        json_decref(take(backups->request));
+    send_orders(backups);
+    make_report(backups);
+    announce(backups);
+}
+
+static const char *find_misconfiguration(const struct backups *backups)
+{
+    const char *name;
+    json_t *value;
+    json_object_foreach (backups->pg->parts.settings->parameters, name, value)
+        if (!json_is_null(value) &&
+            (strcasecmp(name, "archive_command") == 0 || strcasecmp(name, "archive_library") == 0))
+            return "no backups are taken because postgresql.parameters sets archive_command or "
+                   "archive_library; remove it, or disable backup.enabled";
+    if (postgres_facts(backups->pg)->archive_mode == ARCHIVE_OFF)
+        return "no backups are taken because archive_mode is off; remove it from "
+               "postgresql.parameters if it is set there, and run \"pgvigilctl restart --pending\"";
+    return NULL;
+}
+
+static void set_role(struct backups *backups, bool primary)
+{
+    const struct view *view = backups->view;
+    auto_json json_t *role =
+        json_pack("{s:b,s:I,s:o}", "primary", primary, "timeline",
+                  (json_int_t)(primary ? view->pg.timeline.tli : 0), "system_id",
+                  json_sprintf("%" PRIu64, view->store.initialize));
+    if (json_equal(role, backups->role))
+        return;
+    json_decref(backups->role);
+    backups->role = take(role);
+    backups->role_since_s = now_s();
+    backups->clock = (struct archive_clock){ .archived_until_s = 0 };
+    send_orders(backups);
+    make_report(backups);
+}
+
+static void follow_archive(struct backups *backups, const struct archive_ledger *ledger)
+{
+    const struct view *view = backups->view;
+    uint64_t size = backups->pg->look.found.control.segment_size;
+    int64_t age_ms = mono_diff(view->now, postgres_facts(backups->pg)->answered_at);
+    if (size == 0)
+        return;
+    const struct wal_moment now = { view->pg.position / size, (clock_wall().ms - age_ms) / 1000 };
+    backups->archived_since = ledger->since <= now.segment ? ledger->since * size : LSN_NONE;
+    archive_clock_update(&backups->clock, now, ledger_oldest_needed(ledger));
+}
+
+/* The role stays as it is while it is not certain, as after a restart of the sidecar or while etcd is
+ * unreachable, so that a backup that can succeed is not stopped. A stanza is created only once the
+ * bootstrap is final: a second initdb would find the repository taken. */
+void backups_update(struct backups *backups)
+{
+    const struct view *view = backups->view;
+    const struct config_backup *config = &backups->pg->parts.config->backup;
+    if (!config->enabled) {
+        backups->mailbox = mailbox_free(backups->mailbox);
+        json_decref(take(backups->report));
+        json_decref(take(backups->role));
+        return;
+    }
+    if (backups->mailbox == NULL) {
+        backups->mailbox = mailbox_new(backups->loop, config->state_dir, on_polled, backups);
+        make_report(backups);
+    }
+    if (!view->store.loaded || view->store.initialize == 0)
+        return;
+    const struct archive_ledger *ledger = archiver_ledger(backups->pg->archiver);
+    bool leads = view->pg.state == PG_UP && view_is_primary(view) && view_self_leads(view) &&
+                 view->pg.system_id == view->store.initialize;
+    bool follows = view_other_leads(view) || view->pg.state == PG_STOPPING ||
+                   (view->pg.state == PG_UP && view->pg.in_recovery);
+    if (leads || follows)
+        backups->misconfigured = leads ? find_misconfiguration(backups) : NULL;
+    if (leads && backups->misconfigured == NULL && ledger != NULL && ledger->tli != 0) {
+        follow_archive(backups, ledger);
+        set_role(backups, true);
+    } else if (follows || backups->misconfigured != NULL) {
+        set_role(backups, false);
+    }
+}
+
+/* ---- POST /pgvigil/backup ---- */
+
+static void accept_request(struct backups *backups, json_t *body, struct api_pending *pending)
+{
+    enum backup_type type = backup_type_parse(text_at(body, "type"));
+    int64_t since_s = number_at(body, "since");
+    backups->request = json_pack("{s:o,s:s,s:I}", "id", json_sprintf("%" PRId64, clock_wall().ms),
+                                 "type", backup_type_name(type != BACKUP_NONE ? type : BACKUP_INCR),
+                                 "since", (json_int_t)(since_s > 0 ? since_s : now_s() + 1));
+    send_orders(backups);
+    make_report(backups);
+    auto_text struct text reply = text_new(LIMIT_LOG_LINE);
+    json_write_python(&reply, backups->request);
+    api_pending_reply(pending, 202, text_str(&reply));
+}
+
+static void on_request(void *arg, const struct api_order *order, struct api_pending *pending)
+{
+    struct backups *backups = arg;
+    auto_json json_t *body = json_deep_copy(order->body);
+    if (backups->mailbox == NULL)
+        api_pending_reply(pending, 404, BACKUP_DISABLED);
+    else if (obstacle(backups) != NULL)
+        api_pending_reply(pending, 412, obstacle(backups));
+    else if (!is_primary(backups))
+        api_pending_reply(pending, 503, "this member is not the primary; ask the leader");
+    else if (backups->request != NULL)
+        api_pending_reply(pending, 409, "another requested backup has not finished");
+    else
+        accept_request(backups, body, pending);
+}
+
+void backups_install(struct backups *backups, struct api_control *control)
+{
+    control->ops[API_BACKUP] = (struct api_op){ on_request, backups };
+}
+
+struct backups *backups_new(struct loop *loop, struct postgres *postgres, struct publish *publish,
+                            const struct view *view)
+{
+    struct backups *backups = mem_struct(struct backups);
+    *backups = (struct backups){ .loop = loop, .pg = postgres, .publish = publish, .view = view };
+    return backups;
+}
+
+struct backups *backups_free(struct backups *backups)
+{
+    if (backups == NULL)
+        return NULL;
+    mailbox_free(backups->mailbox);
+    json_decref(backups->role);
+    json_decref(backups->request);
+    json_decref(backups->report);
+    free(backups);
+    return NULL;
+}

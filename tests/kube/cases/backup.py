@@ -1,0 +1,70 @@
+"""Backups of a Helm release."""
+import json
+
+from kubelab import s3 as s3_server
+from kubelab.cluster import wait_for
+from kubelab.release import container_status, is_ready
+
+from . import case
+from .mistakes import wait_rolled_out
+from .plugin import output, plugin
+
+
+def secret(release, name, **data):
+    release.apply({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": data})
+
+
+def listed(release):
+    done = plugin(release, "backup", "list", "-f", "json")
+    return [backup["Type"] for backup in json.loads(done.stdout)] if done.returncode == 0 else None
+
+
+def roll(context, **values):
+    """An upgrade that replaces the data pods with one switchover, under load. The new primary."""
+    release = context.release
+    context.begin_watch()
+    began = context.load().now()
+    release.upgrade(**values)
+    wait_rolled_out(release)
+    context.settle(began, timeout=240)
+    return release.primary()
+
+
+@case("backup-s3", own=True)
+def backup_s3(context):
+    """An upgrade enables encrypted backups with a wrong Secret, which is then corrected; another disables them."""
+    release, _ = context.up()
+    s3 = s3_server.start(release)
+    try:
+        secret(release, "s3", AWS_ACCESS_KEY_ID=s3.key, AWS_SECRET_ACCESS_KEY="not-the-secret")
+        secret(release, "s3-ca", **{"ca.crt": s3.certificate})
+        secret(release, "key", passphrase="demo passphrase with $ and '\n")
+        primary = roll(context, backup={
+            "enabled": True, "encryption": {"secret": "key"},
+            "s3": {"bucket": s3.bucket, "endpoint": f"https://{s3.endpoint}", "secret": "s3", "caSecret": "s3-ca"}})
+        assert "403" in wait_for("the Event", lambda: release.event("BackupFailing"), 60, 1)
+        assert plugin(release, "backup").returncode == 1
+
+        pods = release.uids()
+        secret(release, "s3", AWS_ACCESS_KEY_ID=s3.key, AWS_SECRET_ACCESS_KEY=s3.secret)
+        release.kubectl("annotate", "pods", "--all", "refresh=1")  # spares the kubelet's minute
+        wait_for("the first backup", lambda: listed(release) == ["full"], 180, 2)
+        label = output(release, "backup").split()[-1]
+        assert listed(release) == ["full", "incr"]
+        wait_for("the Event", lambda: label in (release.event("BackupCompleted") or ""), 30, 1)
+        folder = f"pgvigil/{release.namespace}/{release.name}"
+        assert s3.get(f"{folder}/backup/db/{label}/backup.manifest").startswith(b"Salted__")
+        assert s3.secret not in release.kubectl("get", "configmaps,pods,events", "-o", "yaml") + output(release, "logs")
+
+        release.in_container(primary, "backup", "sh", "-c",
+                             "kill -9 $(grep -lx pgvigil-backup /proc/*/comm | cut -d/ -f3)")
+        output(release, "backup")
+        pod = release.pod(primary)
+        assert is_ready(pod) and container_status(pod, "backup")["restartCount"] == 0 and release.uids() == pods
+
+        before = set(s3.objects(folder))
+        primary = roll(context, backup={"enabled": False})
+        assert release.sql("show archive_mode", primary) == ["off"] and before <= set(s3.objects(folder))
+    finally:
+        s3.remove()
+        context.installed = None

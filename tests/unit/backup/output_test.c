@@ -1,0 +1,80 @@
+#include "backup/output.h"
+
+#include "cluster/backup.h"
+#include "tests/unit/support/suite.h"
+#include "json/json.h"
+
+START_TEST(reads_progress)
+{
+    ck_assert_int_eq(output_percent("P01 DETAIL: backup file /a (bundle 1/0, 8KB, 12.34%) sum"),
+                     12);
+    ck_assert_int_eq(output_percent("P00   INFO: backup start archive = 0001"), -1);
+}
+END_TEST
+
+START_TEST(errors_omit_headers_and_bodies)
+{
+    struct err err;
+    output_error("P00   INFO: begin\nP00  ERROR: [039]: HTTP request failed with 403 (Forbidden):\n"
+                 "    *** Path/Query ***:\n    GET /?sig=hidden\n    *** Response Content ***:\n"
+                 "    <Error><Code>InvalidAccessKeyId</Code><AWSAccessKeyId>hidden<\n",
+                 &err);
+    ck_assert_ptr_nonnull(strstr(err.text, "403"));
+    ck_assert_ptr_nonnull(strstr(err.text, "InvalidAccessKeyId"));
+    ck_assert_ptr_null(strstr(err.text, "hidden"));
+}
+END_TEST
+
+/* Backup i stops at the time 100 + i and the LSN i, and starts in the WAL file i. */
+static json_t *info_of(int backups, const char *oldest_wal)
+{
+    json_t *list = json_array();
+    for (int i = 1; i <= backups; i++)
+        json_array_append_new(list, json_pack("{s:s,s:{s:i},s:{s:i},s:{s:o},s:{s:o}}", "type",
+                                              i == 1 ? "full" : "incr", "database", "id", 1,
+                                              "timestamp", "stop", 100 + i, "lsn", "stop",
+                                              json_sprintf("0/%X", (unsigned)i), "archive", "start",
+                                              json_sprintf("%04d", i)));
+    return json_pack("[{s:[{s:i,s:i}],s:[{s:{s:i},s:s}],s:o}]", "db", "id", 1, "system-id", 42,
+                     "archive", "database", "id", 1, "min", oldest_wal, "backup", list);
+}
+
+static json_int_t window_start(const char *oldest_wal, lsn_t archived_since)
+{
+    auto_json json_t *info = info_of(5, oldest_wal);
+    auto_json json_t *catalog = NULL;
+    ck_assert_int_eq(output_catalog(info, 42, archived_since, &catalog, NULL), ERR_OK);
+    return json_integer_value(json_object_get(catalog, "recoverable_from"));
+}
+
+START_TEST(the_window_needs_continuous_wal)
+{
+    ck_assert_int_eq(window_start("0001", 0), 101);
+    ck_assert_int_eq(window_start("0003", 0), 103);
+    ck_assert_int_eq(window_start("0001", 4), 104);
+    ck_assert_int_eq(window_start("0001", 6), 0);
+}
+END_TEST
+
+START_TEST(a_long_list_is_cut_but_keeps_the_full_backup)
+{
+    auto_json json_t *info = info_of(BACKUP_LISTED_MAX + 10, "0001");
+    auto_json json_t *catalog = NULL;
+    ck_assert_int_eq(output_catalog(info, 43, 0, &catalog, NULL), ERR_CONFLICT);
+    ck_assert_int_eq(output_catalog(info, 42, 0, &catalog, NULL), ERR_OK);
+    ck_assert_uint_eq(json_array_size(json_object_get(catalog, "backups")), BACKUP_LISTED_MAX);
+    ck_assert_ptr_nonnull(json_object_get(json_object_get(catalog, "newest"), "full"));
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("backup/output");
+    TCase *tests = tcase_create("output");
+    tcase_add_test(tests, reads_progress);
+    tcase_add_test(tests, errors_omit_headers_and_bodies);
+    tcase_add_test(tests, the_window_needs_continuous_wal);
+    tcase_add_test(tests, a_long_list_is_cut_but_keeps_the_full_backup);
+    suite_add_tcase(suite, tests);
+    return suite_run(suite);
+}
