@@ -32,6 +32,7 @@ struct roles {
     struct kube_refresh *refresh;
     struct source *timer;
     json_t *declared; /* of the ConfigMap; NULL: there is none */
+    json_t *owner; /* the ConfigMap, so that a later installation does not find this one's file */
     bool told, listed;
     json_t *member; /* keeps the text of roles_obstacle */
     char complaint[ERR_TEXT_MAX];
@@ -60,13 +61,14 @@ static json_t *parse(const char *text)
     return json;
 }
 
-static void open_secret(struct roles *roles, const char *name, kube_secret_fn *fn,
+static void open_secret(struct roles *roles, const char *name, json_t *owner, kube_secret_fn *fn,
                         kube_secret_done_fn *done)
 {
     const struct kube_secret_spec spec = { .kube = roles->spec.kube,
                                            .ns = roles->spec.ns,
                                            .name = name,
                                            .type = "Opaque",
+                                           .owner = owner,
                                            .fn = fn,
                                            .done = done,
                                            .arg = roles };
@@ -155,7 +157,7 @@ static void next(struct roles *roles)
 {
     const json_t *reference = json_array_get(roles->references, roles->at);
     if (reference != NULL) {
-        open_secret(roles, text_at(reference, "name"), reference_news, on_reference);
+        open_secret(roles, text_at(reference, "name"), NULL, reference_news, on_reference);
         return;
     }
     if (!roles->incomplete) {
@@ -167,7 +169,7 @@ static void next(struct roles *roles)
     }
     auto_text struct text name = text_new(LIMIT_KUBE_NAME);
     text_addf(&name, "%s-roles", roles->spec.options->release);
-    open_secret(roles, text_str(&name), file_news, on_file);
+    open_secret(roles, text_str(&name), roles->owner, file_news, on_file);
 }
 
 static void on_timer(void *arg)
@@ -195,14 +197,21 @@ static void restart(struct roles *roles)
 
 /* ---- the ConfigMap ---- */
 
-/* Takes the reference. */
-static void set_declared(struct roles *roles, json_t *declared)
+/* NULL: there is none. */
+static void take_map(struct roles *roles, const json_t *object)
 {
-    bool same = json_equal(declared, roles->declared);
+    const json_t *metadata = json_object_get(object, "metadata");
+    auto_json json_t *declared = parse(text_at(json_object_get(object, "data"), FILE_KEY));
+    auto_json json_t *owner =
+        json_pack("{s:s,s:s,s:s,s:s}", "apiVersion", "v1", "kind", "ConfigMap", "name",
+                  text_at(metadata, "name"), "uid", text_at(metadata, "uid"));
+    if (json_equal(declared, roles->declared) && json_equal(owner, roles->owner))
+        return;
     json_decref(roles->declared);
-    roles->declared = declared;
-    if (!same)
-        restart(roles);
+    json_decref(roles->owner);
+    roles->declared = take(declared);
+    roles->owner = take(owner);
+    restart(roles);
 }
 
 static void on_map(void *arg, enum kube_news news, const json_t *object)
@@ -214,18 +223,18 @@ static void on_map(void *arg, enum kube_news news, const json_t *object)
         break;
     case KUBE_NEWS_PUT:
         roles->told = true;
-        set_declared(roles, parse(text_at(json_object_get(object, "data"), FILE_KEY)));
+        take_map(roles, object);
         if (roles->declared == NULL)
             log_warn("roles: the ConfigMap %s-roles has no valid " FILE_KEY "; run helm upgrade",
                      roles->spec.options->release);
         break;
     case KUBE_NEWS_GONE:
-        set_declared(roles, NULL);
+        take_map(roles, NULL);
         break;
     case KUBE_NEWS_LISTED:
         roles->listed = true;
         if (!roles->told)
-            set_declared(roles, NULL);
+            take_map(roles, NULL);
         break;
     }
 }
@@ -282,6 +291,7 @@ struct roles *roles_free(struct roles *roles)
     kube_refresh_free(roles->refresh);
     source_free(roles->timer);
     json_decref(roles->declared);
+    json_decref(roles->owner);
     json_decref(roles->member);
     json_decref(roles->references);
     json_decref(roles->secrets);

@@ -73,6 +73,9 @@ static void write_secret(struct kube_secret *secret, json_t *texts)
                   "name", secret->name, "resourceVersion", secret->version, "stringData", texts);
     if (secret->version == NULL)
         json_object_set_new(body, "type", json_string(secret->type));
+    if (secret->version == NULL && secret->spec.owner != NULL)
+        json_object_set_new(json_object_get(body, "metadata"), "ownerReferences",
+                            json_pack("[O]", secret->spec.owner));
     const struct kube_request request = { .method = secret->version != NULL ? "PATCH" : "POST",
                                           .path = text_str(&path),
                                           .body = body,

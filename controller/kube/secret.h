@@ -1,6 +1,6 @@
 #pragma once
-/* One Secret: read, and written where something is missing. It never gets an ownerReference, so that
- * it outlives an uninstall; what is there is never changed but by the rule of its owner. */
+/* One Secret: read, and written where something is missing. Without an `owner` it
+ * outlives an uninstall; what is there is never changed but by the rule of its owner. */
 #include "controller/kube/kube.h"
 
 struct kube_secret;
@@ -16,6 +16,8 @@ struct kube_secret_spec {
     const char *ns; /* copied, like all texts */
     const char *name;
     const char *type; /* "Opaque", "kubernetes.io/tls" */
+    json_t
+        *owner; /* an ownerReference, set when it is created; borrowed until the end; may be NULL */
     kube_secret_fn *fn;
     kube_secret_done_fn *done; /* exactly once, from the loop */
     void *arg;

@@ -103,4 +103,10 @@ def declared_roles(context):
     assert processes(release) == before
     logs = "".join(release.kubectl("logs", pod["metadata"]["name"], "--all-containers") for pod in release.pods())
     assert "s3cret" not in logs + json.dumps(release.get("events"))
-    return context.settle(began, moves=0)
+    words = context.settle(began, moves=0)
+
+    # A later installation must not find these entries.
+    release.uninstall()
+    wait_for("the Secret to go", lambda: "secret/db-roles" not in release.kubectl("get", "secrets", "-oname"), 60, 1)
+    assert release.secret("db-role-shop", "password") == "shop/s3cret"
+    return words

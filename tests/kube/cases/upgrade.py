@@ -17,6 +17,7 @@ def state(release):
     pods = [pod["metadata"]["name"] for pod in release.pods("data")]
     checksum = "select count(*), md5(string_agg(value::text, '' order by id)), current_setting('work_mem') from seed"
     return {"rows": [release.sql(checksum, pod, "app") for pod in pods],
+            "app password": release.sql("select rolpassword from pg_authid where rolname = 'app'"),
             "config": release.rest(pods[0], "/config"),
             "claims": [claim["metadata"]["uid"] for claim in release.get("pvc")["items"]],
             "secrets": [release.get("secret", f"{release.name}-{name}")["data"] for name in ("credentials", "app")]}
@@ -36,6 +37,7 @@ def upgrade_from_release(context):
                     **{f"{part}.image": image for part, image in old.items()})
     primary = release.wait_healthy(180)
     assert released.ETCD_VERSION in release.in_container(primary, "etcd", "etcd", "--version")
+    release.sql("alter role app password 'set by hand'")
     before, pods = state(release), release.uids()
 
     context.begin_watch()
