@@ -1,15 +1,20 @@
 """Backups with pgBackRest, on S3 and on a shared volume."""
 import json
+import pathlib
+import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 from lab import backup
 from lab.cluster import DATA, wait_for
+from lab.docker import docker, run
 from lab.s3 import S3
 
 from . import case, now, unharmed
 from .archive import quick_switchover, roles, small_wal, wait_quiet, write_segments
+from .browser import Browser, build_image
 from .order import restart
+from .status_page import shot, wait_page
 
 VOLUME = {"repo1-path": "/shared/repository"}
 # pgBackRest starts its workers by name, after it has created the backup's directory.
@@ -251,4 +256,55 @@ def standby_catches_up(context):
     cluster.wait_sync(90, standby=standby)
     assert cluster.key(f"pgvigil/data/{standby}") == data_id, f"{standby} was cloned"
     wait_for("the usual restore_command", lambda: standby.sql("show restore_command") == usual, 20, 0.3)
+    context.settle()
+
+
+@case("backup-relocatable")
+def relocatable(context):
+    """The bundled pgBackRest restores from S3, by host name and with workers, in an image without a C library."""
+    cluster = context.make(ttl=10)
+    s3, options = on_s3(cluster)
+    primary, _ = begin(context, options)
+    backup.wait_backups(primary, ["full"])
+    context.settle()
+    secrets = {option: options.pop(option) for option in ("repo1-s3-key", "repo1-s3-key-secret")}
+    options.update({"repo1-s3-endpoint": s3.container, "repo1-storage-verify-tls": "n", "log-level-file": "off"})
+    del options["repo1-storage-ca-file"]
+    image = f"pgvigil/relocated:{cluster.name}"
+    with tempfile.TemporaryDirectory() as folder:
+        root = pathlib.Path(folder)
+        run("deploy/pgbackrest/bundle.sh", f"{root}/any where", timeout=180)
+        run("sh", "-ec", 'cd "$0"; chmod 755 .; mkdir -p bin conf/secrets; mkdir -m 1777 tmp; cp /bin/busybox bin; '
+            "ln -s busybox bin/sh; ln -s busybox bin/cat", folder)
+        (root / "conf/pgbackrest.conf").write_text("[global]\n" + "".join(f"{k}={v}\n" for k, v in options.items()))
+        for option, value in secrets.items():
+            (root / f"conf/secrets/PGBACKREST_{option.upper().replace('-', '_')}").write_text(value + "\n")
+        run("sh", "-ec", 'tar -C "$0" -c . | docker import - "$1"', folder, image, timeout=120)
+    context.more.append(lambda: docker("rmi", "-f", image, check=False))
+    script = ("'/any where/bin/pgbackrest' --config-path=/conf --stanza=demo --pg1-path=/tmp/data --process-max=2 "
+              "restore && cat /tmp/data/PG_VERSION")
+    restored = docker("run", "--rm", "--network", cluster.network, "--user", "12345", image, "/bin/sh", "-c", script,
+                      timeout=120)
+    assert restored.split()[-1] == primary.exec("cat", f"{DATA}/pg/data/PG_VERSION")
+
+
+@case("backup-status-page")
+def status_page(context):
+    """The status page shows the last backup and the verification, and a failed one as critical."""
+    build_image()
+    cluster = context.make(ttl=10, shared=True)
+    browser = Browser(cluster)
+    primary, _ = begin(context, VOLUME, {"incremental": "0 2 * * *"})
+    label = backup.wait_backups(primary, ["full"])["last"]["label"]
+    browser.emulate(1100, 920, "light")
+    browser.open(f"http://{cluster.witness.ip}:{cluster.witness.rest_port}/ui")
+    for ok, level, word in ((False, "critical", "Failed"), (True, "ok", "Passed")):
+        result = {"time": int(time.time()), "ok": ok, "backup": label, "duration_seconds": 7, "message": "<b>"}
+        backup.pgbackrest(primary, "repo-put", "--raw", "demo.verify.json", stdin=json.dumps(result))
+        backup.take(cluster)
+        wait_page(browser, f"the level {level}", lambda page, wanted=level: page["level"] == wanted)
+        tiles = browser.evaluate("[...document.querySelectorAll('#backup dd')].map(tile => tile.innerText)")
+        assert "(incr)" in tiles[0] and tiles[3].startswith(word), tiles
+        shot(context, browser, level)
+    assert not browser.errors()
     context.settle()
