@@ -10,7 +10,7 @@
 #include "base/log.h"
 #include "json/json.h"
 
-enum { READ_MS = 120000, INFO_MAX = 1 << 26 };
+enum { READ_MS = 120000, VERDICT_MS = 2000, INFO_MAX = 1 << 26 };
 /* pgBackRest retries an unreachable server for this long. */
 #define IO_TIMEOUT "--io-timeout=10"
 
@@ -70,7 +70,7 @@ static enum err_code run_on_server(struct agent *agent, const char *command, con
     (void)snprintf(port, sizeof(port), "--pg1-port=%d", (int)agent_number(agent->orders, "port"));
     (void)snprintf(user, sizeof(user), "--pg1-user=%s", agent_text(agent->orders, "user"));
     set_variable("PGHOST", agent_text(agent->orders, "host"));
-    set_variable("PGPASSWORD", login->password);
+    set_variable("PGPASSFILE", agent_text(agent->orders, "pgpass"));
     set_variable("PGSSLCERT", login->sslcert);
     set_variable("PGSSLKEY", login->sslkey);
     const char *const args[] = { command, option, path, port, user, NULL };
@@ -84,11 +84,24 @@ static enum err_code run_on_server(struct agent *agent, const char *command, con
                           err);
 }
 
+static void on_waited(void *arg)
+{
+    loop_stop(arg);
+}
+
+/* pgBackRest can notice a lost server before the sidecar has reported it. That is no failure of the backup. */
 enum err_code agent_take_backup(struct agent *agent, const char *type, struct err *err)
 {
     char option[LIMIT_NAME];
     (void)snprintf(option, sizeof(option), "--type=%s", type);
-    return run_on_server(agent, "backup", option, 0, err);
+    enum err_code code = run_on_server(agent, "backup", option, 0, err);
+    if (code == ERR_OK || code == ERR_CANCELLED)
+        return code;
+    auto_source struct source *timer = loop_timer(agent->loop, on_waited, agent->loop);
+    source_arm_in(timer, VERDICT_MS);
+    if (proceed(agent))
+        loop_run(agent->loop);
+    return proceed(agent) ? code : ERR_CANCELLED;
 }
 
 static enum err_code read_catalog(struct agent *agent, json_t **ret_catalog, struct err *err)

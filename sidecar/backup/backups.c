@@ -164,10 +164,9 @@ static void send_orders(struct backups *backups)
     if (backups->role == NULL)
         return;
     mailbox_set_orders(backups->mailbox,
-                       json_pack("{s:O,s:I,s:s,s:s,s:i,s:s,s:O*}", "role", backups->role,
+                       json_pack("{s:O,s:I,s:s,s:s,s:i,s:s,s:s,s:O*}", "role", backups->role,
                                  "archived_since", (json_int_t)backups->archived_since, "data_dir",
-                                 place->data, "host", place->local_host, "port", place->port,
-                                 "user", backups->pg->parts.config->postgresql.superuser.username,
+                                 place->data, "host", place->local_host, "port", place->port, "pgpass", place->pgpass, "user", backups->pg->parts.config->postgresql.superuser.username,
                                  "request", backups->request));
 }
 
@@ -250,6 +249,7 @@ void backups_update(struct backups *backups)
     bool leads = view->pg.state == PG_UP && view_is_primary(view) && view_self_leads(view) &&
                  view->pg.system_id == view->store.initialize;
     bool follows = view_other_leads(view) || view->pg.state == PG_STOPPING ||
+                   (view->pg.state == PG_DOWN && is_primary(backups)) ||
                    (view->pg.state == PG_UP && view->pg.in_recovery);
     if (leads || follows)
         backups->misconfigured = leads ? find_misconfiguration(backups) : NULL;
