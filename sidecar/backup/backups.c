@@ -166,7 +166,9 @@ static void send_orders(struct backups *backups)
     mailbox_set_orders(backups->mailbox,
                        json_pack("{s:O,s:I,s:s,s:s,s:i,s:s,s:s,s:O*}", "role", backups->role,
                                  "archived_since", (json_int_t)backups->archived_since, "data_dir",
-                                 place->data, "host", place->local_host, "port", place->port, "pgpass", place->pgpass, "user", backups->pg->parts.config->postgresql.superuser.username,
+                                 place->data, "host", place->local_host, "port", place->port,
+                                 "pgpass", place->pgpass, "user",
+                                 backups->pg->parts.config->postgresql.superuser.username,
                                  "request", backups->request));
 }
 
