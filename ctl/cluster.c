@@ -142,7 +142,9 @@ static enum err_code get_json(struct ctl *ctl, const char *path, json_t **ret_js
     if (code != ERR_OK)
         err_set(err, code, "%s: %s", url, answer.error);
     else if (answer.status != 200)
-        code = err_set(err, ERR_NOT_FOUND, "%s: status %d", url, answer.status);
+        code =
+            err_set(err, answer.status == 401 || answer.status == 403 ? ERR_REFUSED : ERR_NOT_FOUND,
+                    "%s: status %d", url, answer.status);
     else
         code = json_parse(answer.body, strlen(answer.body), url, ret_json, err);
     ctl_answer_done(&answer);
@@ -155,7 +157,7 @@ static enum err_code load_rest(struct ctl *ctl, struct ctl_cluster *cluster, str
     enum err_code code = get_json(ctl, REST_CLUSTER, &cluster->cluster, err);
     if (code != ERR_OK)
         return code;
-    (void)get_json(ctl, REST_CONFIG, &cluster->config, NULL);
+    cluster->config_denied = get_json(ctl, REST_CONFIG, &cluster->config, NULL) == ERR_REFUSED;
     (void)get_json(ctl, REST_HISTORY, &cluster->history, NULL);
     if (get_json(ctl, REST_PATRONI, &status, NULL) == ERR_OK) {
         const char *id = ctl_text(status, "database_system_identifier");

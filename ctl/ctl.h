@@ -78,6 +78,7 @@ char *ctl_url(const char *api_url, const char *path);
 struct ctl_cluster {
     json_t *cluster;             /* the form of GET /cluster */
     json_t *config;              /* NULL: none */
+    bool config_denied;          /* GET /config needs credentials that we do not have */
     json_t *history;             /* NULL: none */
     int64_t config_revision;     /* 0 without etcd */
     char initialize[LIMIT_NAME]; /* system id; "" with `initialized`: under way */

@@ -17,6 +17,12 @@
 
 enum { WRITE_TIMEOUT_MS = 10000 };
 
+static int fail_denied(void)
+{
+    return ctl_fail(
+        "GET /config was refused; use -c FILE with the credentials in ctl.authentication");
+}
+
 int ctl_verb_show_config(struct ctl *ctl)
 {
     struct err err;
@@ -24,7 +30,9 @@ int ctl_verb_show_config(struct ctl *ctl)
     if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
         return ctl_fail("%s", err.text);
     int status = CTL_OK;
-    if (cluster.config == NULL) {
+    if (cluster.config_denied) {
+        status = fail_denied();
+    } else if (cluster.config == NULL) {
         status = ctl_fail("the cluster has no dynamic configuration yet");
     } else {
         auto_text struct text text = text_new(LIMIT_HTTP_BODY);
@@ -314,8 +322,10 @@ int ctl_verb_edit_config(struct ctl *ctl)
     if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
         return ctl_fail("%s", err.text);
     if (cluster.config == NULL) {
+        bool denied = cluster.config_denied;
         ctl_cluster_done(&cluster);
-        return ctl_fail("The config key does not exist in the cluster %s", ctl->scope);
+        return denied ? fail_denied()
+                      : ctl_fail("The config key does not exist in the cluster %s", ctl->scope);
     }
     auto_json json_t *after = NULL;
     int status;

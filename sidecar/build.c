@@ -328,6 +328,7 @@ enum err_code sidecar_new(struct loop *loop, const struct sidecar_options *optio
         return code;
     }
     sidecar_watch_certificates(sidecar);
+    sidecar_take_passwords(sidecar, config);
     sidecar_urgent(sidecar);
     *ret_sidecar = sidecar;
     return ERR_OK;
@@ -338,6 +339,7 @@ struct sidecar *sidecar_free(struct sidecar *sidecar)
     if (sidecar == NULL)
         return NULL;
     file_watch_free(sidecar->certificates);
+    password_watch_free(sidecar->password_files);
     sidecar_rest_free(sidecar); /* runs the loop, which may ask for a cycle */
     etcd_health_free(sidecar->etcd_health);
     view_ring_free(sidecar->views);

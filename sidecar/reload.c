@@ -20,6 +20,7 @@ static void use_config(struct sidecar *sidecar, struct config *config)
         sidecar->tags = tags;
     else
         log_error("reload: %s; keeping the previous tags", err.text);
+    sidecar_take_passwords(sidecar, config);
     sidecar->config = config;
     if (sidecar->postgres != NULL)
         postgres_config_changed(sidecar->postgres, config);

@@ -12,6 +12,7 @@
 #include "sidecar/api/server.h"
 #include "sidecar/config/file_watch.h"
 #include "sidecar/config/live_settings.h"
+#include "sidecar/config/password_watch.h"
 #include "sidecar/core/machine.h"
 #include "sidecar/etcd_member/etcd_member.h"
 #include "sidecar/guard_client/supervisor.h"
@@ -33,6 +34,7 @@ struct sidecar {
     struct tags tags;
     struct live_settings *settings;
     struct file_watch *certificates;
+    struct password_watch *password_files;
 
     struct machine machine;
     struct view view;
@@ -77,6 +79,9 @@ struct sidecar {
 
 /* reload.c */
 void sidecar_watch_certificates(struct sidecar *sidecar);
+
+/* passwords.c: before `config` comes into use, and once for the first one. */
+void sidecar_take_passwords(struct sidecar *sidecar, struct config *config);
 
 /* rest.c */
 enum err_code sidecar_rest_new(struct sidecar *sidecar, struct err *err);

@@ -89,8 +89,9 @@ struct http_request {
     const struct http_tls *tls; /* for https; NULL: the system's certificates */
     const char *user;           /* basic authentication; NULL: none */
     const char *password;
-    http_line_fn *line; /* NULL: the body is gathered, up to LIMIT_HTTP_BODY */
-    bool fresh;         /* a new connection, closed afterwards */
+    const char *previous_password; /* the request is sent again with it after a 401; NULL: none */
+    http_line_fn *line;            /* NULL: the body is gathered, up to LIMIT_HTTP_BODY */
+    bool fresh;                    /* a new connection, closed afterwards */
 };
 
 /* Everything is copied. A request is sent at most once: curl's own repetition on a connection that

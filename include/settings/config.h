@@ -8,13 +8,16 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "base/instant.h"
 #include "base/limits.h"
 #include "base/text.h"
 #include "settings/option.h"
 
 struct config_login {
     char *username;
-    char *password;
+    char *password; /* the content of password_file, if that is set */
+    char *password_file;
+    char *previous_password; /* during a rotation; the sidecar sets it after loading */
     char *sslmode, *sslkey, *sslcert, *sslpassword, *sslrootcert, *sslcrl, *sslcrldir;
     char *gssencmode, *channel_binding, *sslnegotiation;
 };
@@ -35,13 +38,17 @@ struct config_restapi {
     struct text_list headers;  /* "Name: value" of both, the latter only with TLS; they win */
     char *server_tokens;       /* "original" (default), "minimal", "productonly" */
     char *username, *password; /* restapi.authentication */
+    char *password_file, *previous_password; /* as in config_login */
+    struct mono previous_until;              /* previous_password is accepted until then */
+    bool authenticate_config;
 };
 
 /* How we (and pgvigilctl) call other members' REST API. */
 struct config_ctl {
     char *cacert, *certfile, *keyfile, *keyfile_password;
     bool insecure;
-    char *username, *password; /* ctl.authentication; default: restapi's */
+    char *username, *password;               /* ctl.authentication; default: restapi's */
+    char *password_file, *previous_password; /* as in config_login */
 };
 
 /* How to reach etcd, whoever runs it: for managed etcd, endpoints and TLS files are the members'. */

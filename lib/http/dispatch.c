@@ -28,6 +28,18 @@ static void transfer(struct http_call *call)
         http_call_reject(call, ERR_INVALID, "could not set up the request");
 }
 
+void http_dispatch_previous_password(struct http_call *call)
+{
+    auto_free char *password = take(call->previous_password);
+    curl_multi_remove_handle(call->http->multi, call->easy);
+    curl_easy_setopt(call->easy, CURLOPT_PASSWORD, password);
+    /* The server may close the connection after a refusal, and curl cannot send a body twice. */
+    curl_easy_setopt(call->easy, CURLOPT_FRESH_CONNECT, 1L);
+    text_clear(&call->response);
+    call->body_sent = 0;
+    transfer(call);
+}
+
 /* The URL keeps its host name, so the certificate is verified against the name. */
 static void end_wait(void *arg)
 {

@@ -198,6 +198,10 @@ static void note_finished(struct http_call *call, CURLcode code)
 {
     long status = 0;
     curl_easy_getinfo(call->easy, CURLINFO_RESPONSE_CODE, &status);
+    if (code == CURLE_OK && status == 401 && call->previous_password != NULL && !call->released) {
+        http_dispatch_previous_password(call);
+        return;
+    }
     call->status = (int)status;
     call->finished = true;
     if (code == CURLE_OK)
@@ -457,6 +461,7 @@ static void set_connection(CURL *easy, struct http_call *call, const struct http
         curl_easy_setopt(easy, CURLOPT_USERNAME, request->user);
         curl_easy_setopt(easy, CURLOPT_PASSWORD,
                          request->password == NULL ? "" : request->password);
+        call->previous_password = mem_strdup(request->previous_password);
     }
 }
 
@@ -507,6 +512,7 @@ struct http_call *http_call_free(struct http_call *call)
     curl_slist_free_all(call->addresses);
     source_free(call->dns_wait);
     free(call->body);
+    free(call->previous_password);
     text_done(&call->response);
     free(call);
     return NULL;

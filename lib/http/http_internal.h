@@ -37,6 +37,7 @@ struct http_call {
     int64_t connect_timeout_ms;
     const char *tls_remedy;
     char detail[CURL_ERROR_SIZE];
+    char *previous_password; /* NULL: none, or already tried */
     char *body;
     size_t body_len;
     size_t body_sent;
@@ -60,6 +61,8 @@ void http_call_reject(struct http_call *call, enum err_code code, const char *te
 
 /* Starts the transfer, after a look-up if one is needed. */
 void http_dispatch(struct http_call *call, const struct http_request *request);
+/* Sends a finished call again with its previous password, within the same timeout. */
+void http_dispatch_previous_password(struct http_call *call);
 /* The resolver's callback; `arg` is the struct http. */
 void http_dispatch_resolved(void *arg);
 

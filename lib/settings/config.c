@@ -10,6 +10,7 @@
 #include "config_complete.h"
 #include "config_read.h"
 #include "settings/backup.h"
+#include "settings/password.h"
 #include "json/json.h"
 
 static enum err_code read_tree(const char *path, bool unset, json_t **ret_tree, struct err *err)
@@ -130,6 +131,11 @@ struct config *config_free(struct config *config)
     free_members(&config->managed);
     text_list_done(&config->etcd.endpoints);
     text_list_done(&config->restapi.headers);
+    password_free(config->restapi.previous_password);
+    password_free(config->ctl.previous_password);
+    password_free(config->postgresql.superuser.previous_password);
+    password_free(config->postgresql.replication.previous_password);
+    password_free(config->postgresql.rewind.previous_password);
     free(config->prefix);
     free(config->managed.mark_dir);
     free(config);

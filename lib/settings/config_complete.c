@@ -12,6 +12,7 @@
 #include "config_etcd.h"
 #include "config_methods.h"
 #include "settings/backup.h"
+#include "config_passwords.h"
 #include "json/json.h"
 
 /* ---- names -------------------------------------------------------------------------- */
@@ -214,6 +215,11 @@ static enum err_code complete_api(struct config *config, struct err *err)
     if (api->verify_client != CONFIG_VERIFY_NONE && (api->certfile == NULL || api->cafile == NULL))
         return err_set(err, ERR_INVALID,
                        "restapi.verify_client: needs restapi.certfile and restapi.cafile");
+    if (api->authenticate_config && api->username == NULL &&
+        api->verify_client == CONFIG_VERIFY_NONE)
+        return err_set(
+            err, ERR_INVALID,
+            "restapi.authenticate_config: needs restapi.authentication or restapi.verify_client");
     if (api->certfile == NULL && api->keyfile != NULL)
         return err_set(err, ERR_INVALID, "restapi.keyfile: needs restapi.certfile");
     return complete_headers(api, err);
@@ -377,6 +383,8 @@ enum err_code config_complete(struct config *config, bool witness, struct text *
     if (code == ERR_OK)
         code = complete_log(config, err);
     if (code == ERR_OK)
+        code = config_read_passwords(config, !witness, err);
+    if (code == ERR_OK)
         code = complete_api(config, err);
     if (code == ERR_OK)
         code = config_complete_etcd(config, warnings, err);
@@ -410,6 +418,8 @@ enum err_code config_complete_ctl(struct config *config, struct err *err)
 {
     auto_text struct text unsaid = text_new(LIMIT_FILE); /* the member itself says it */
     enum err_code code = config->scope != NULL ? check_name("scope", config->scope, err) : ERR_OK;
+    if (code == ERR_OK)
+        code = config_read_passwords(config, false, err);
     if (code == ERR_OK)
         code = complete_calls(config, err);
     if (code == ERR_OK)

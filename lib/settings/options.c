@@ -35,6 +35,8 @@
             postgresql.role_.username, ROLE_ "_USERNAME", .fallback = (fallback_),                 \
             .help = "role name"),                                                                  \
         LOGIN_ROW(role_, ROLE_, password, "PASSWORD", OPTION_SECRET, "password for this user"),    \
+        LOGIN_ROW(role_, ROLE_, password_file, "PASSWORD_FILE", OPTION_TEXT,                       \
+                  "file with the password; overrides password and is kept in force"),              \
         LOGIN_ROW(role_, ROLE_, sslmode, "SSLMODE", OPTION_TEXT, "libpq's sslmode"),               \
         LOGIN_ROW(role_, ROLE_, sslkey, "SSLKEY", OPTION_TEXT, "libpq's sslkey"),                  \
         LOGIN_ROW(role_, ROLE_, sslcert, "SSLCERT", OPTION_TEXT, "libpq's sslcert"),               \
@@ -98,6 +100,13 @@ static const struct option rows[] = {
             .help = "user name for basic authentication of requests that change state"),
     ENV_ROW("restapi.authentication.password", OPTION_SECRET, restapi.password, "RESTAPI_PASSWORD",
             .help = "password for this user"),
+    ENV_ROW("restapi.authentication.password_file", OPTION_TEXT, restapi.password_file,
+            "RESTAPI_PASSWORD_FILE",
+            .help = "file with the password; overrides password and is watched for changes"),
+    ENV_ROW("restapi.authenticate_config", OPTION_BOOL, restapi.authenticate_config,
+            "RESTAPI_AUTHENTICATE_CONFIG", .fallback = "false",
+            .help = "protect `GET /config` like requests that change state, and hide the values "
+                    "in pending_restart_reason"),
     IGNORED("restapi.request_queue_size", "the kernel's limit is used"),
     IGNORED("restapi.thread_pool_size", "the REST API has no thread pool"),
 
@@ -117,6 +126,8 @@ static const struct option rows[] = {
                     "restapi.authentication.username"),
     ENV_ROW("ctl.authentication.password", OPTION_SECRET, ctl.password, "CTL_PASSWORD",
             .help = "password for this user"),
+    ENV_ROW("ctl.authentication.password_file", OPTION_TEXT, ctl.password_file, "CTL_PASSWORD_FILE",
+            .help = "file with the password; overrides password and is watched for changes"),
 
     ENV_ROW("etcd3.host", OPTION_TEXT, etcd.host, "ETCD3_HOST",
             .help = "external etcd: one endpoint, host:port"),

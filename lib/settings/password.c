@@ -1,5 +1,6 @@
 #include "settings/password.h"
 
+#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -19,6 +20,10 @@ enum err_code password_clean(const char *text, char **ret_password, struct err *
         return err_set(err, ERR_INVALID, "the password has more than one line");
     if (len > PASSWORD_MAX)
         return err_set(err, ERR_INVALID, "the password is longer than %d bytes", PASSWORD_MAX);
+    json_t *utf8 = json_stringn(text, len);
+    if (utf8 == NULL)
+        return err_set(err, ERR_INVALID, "the password is not UTF-8 text");
+    json_decref(utf8);
     *ret_password = mem_strndup(text, len);
     return ERR_OK;
 }

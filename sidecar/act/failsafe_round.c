@@ -25,6 +25,7 @@ struct failsafe_round {
     struct failsafe_round_spec spec;
     char *username;
     char *password;
+    char *previous_password;
     struct source *timer;
     struct failsafe_list list;
 
@@ -48,6 +49,17 @@ struct failsafe_round *failsafe_round_new(const struct failsafe_round_spec *spec
     return round;
 }
 
+void failsafe_round_set_login(struct failsafe_round *round, const char *username,
+                              const char *password, const char *previous)
+{
+    free(round->username);
+    free(round->password);
+    free(round->previous_password);
+    round->username = mem_strdup(username);
+    round->password = mem_strdup(password);
+    round->previous_password = mem_strdup(previous);
+}
+
 /* What is under way is forgotten: an answer that comes later counts for nobody here. */
 static void end_round(struct failsafe_round *round)
 {
@@ -64,6 +76,7 @@ struct failsafe_round *failsafe_round_free(struct failsafe_round *round)
     source_free(round->timer);
     free(round->username);
     free(round->password);
+    free(round->previous_password);
     free(round);
     return NULL;
 }
@@ -184,6 +197,7 @@ static void ask(struct failsafe_round *round, size_t at)
         .tls = round->spec.tls,
         .user = round->username,
         .password = round->password,
+        .previous_password = round->previous_password,
     };
     struct question *question = &round->questions[at];
     question->call = http_start(round->spec.http, &request, on_answer, question);

@@ -37,5 +37,8 @@ struct failsafe_list {
 
 struct failsafe_round *failsafe_round_new(const struct failsafe_round_spec *spec);
 struct failsafe_round *failsafe_round_free(struct failsafe_round *round);
+/* For the requests from now on; copied. `previous` is tried if a member refuses `password`. */
+void failsafe_round_set_login(struct failsafe_round *round, const char *username,
+                              const char *password, const char *previous);
 /* In every cycle. A change drops the round that is under way. */
 void failsafe_round_set(struct failsafe_round *round, const struct failsafe_list *list);

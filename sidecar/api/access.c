@@ -115,7 +115,7 @@ static bool same_secret(const char *a, size_t a_len, const char *b)
     return a_len == b_len && CRYPTO_memcmp(a, b, a_len) == 0;
 }
 
-static bool authenticated(const struct api_settings *settings, const char *header)
+static bool authenticated(const struct api_settings *settings, const char *header, struct mono now)
 {
     static const char scheme[] = "Basic ";
     unsigned char decoded[768];
@@ -137,7 +137,11 @@ static bool authenticated(const struct api_settings *settings, const char *heade
     size_t user_len = (size_t)(colon - user);
     bool user_ok = same_secret(user, user_len, settings->username);
     const char *password = settings->password != NULL ? settings->password : "";
-    return same_secret(colon + 1, (size_t)n - user_len - 1, password) && user_ok;
+    size_t password_len = (size_t)n - user_len - 1;
+    bool previous = settings->previous_password != NULL &&
+                    mono_before(now, settings->previous_until) &&
+                    same_secret(colon + 1, password_len, settings->previous_password);
+    return (same_secret(colon + 1, password_len, password) || previous) && user_ok;
 }
 
 static struct reply refuse_login(const char *text)
@@ -165,7 +169,7 @@ bool access_granted(const struct api_settings *settings, const struct api_state 
         *ret_reply = refuse_login("no auth header received");
         return false;
     }
-    if (!authenticated(settings, origin->authorization)) {
+    if (!authenticated(settings, origin->authorization, origin->now)) {
         *ret_reply = refuse_login("not authenticated");
         return false;
     }

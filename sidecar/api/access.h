@@ -12,6 +12,7 @@ struct origin {
     bool client_certificate;   /* one was shown and verified */
     const char *authorization; /* the header; NULL: none */
     const json_t *hosts;       /* host name → array of its addresses; NULL: no name is known */
+    struct mono now;
 };
 
 /* In this order: allow-list, client certificate, basic authentication. True: granted; else

@@ -26,6 +26,9 @@ struct api_settings {
     enum api_verify verify_client;
     const char *username; /* NULL: no basic authentication */
     const char *password;
+    const char *previous_password; /* also accepted, until previous_until; NULL: none */
+    struct mono previous_until;
+    bool authenticate_config; /* GET /config is checked like a request that changes state */
     size_t n_allowlist;
     const char *const *allowlist; /* addresses, networks a.b.c.d/n, host names */
     bool allowlist_include_members;

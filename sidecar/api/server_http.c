@@ -282,6 +282,7 @@ static void check_access(struct exchange *exchange, const struct api_state *stat
         .client_certificate = certificate != NULL && SSL_get_verify_result(ssl) == X509_V_OK,
         .authorization = n > 0 ? authorization : NULL,
         .hosts = exchange->server->hosts,
+        .now = clock_mono(),
     };
     X509_free(certificate);
     if (!access_granted(&exchange->server->spec.settings, state, &origin,
@@ -351,6 +352,9 @@ static int on_request(struct lws *wsi)
     connection->exchange = exchange;
     read_args(exchange);
     exchange->route = route_find(&exchange->request);
+    if (exchange->route.handler == api_config &&
+        exchange->server->spec.settings.authenticate_config)
+        exchange->route.unsafe = exchange->route.open_to_peers = true;
     if (exchange->route.unsafe)
         check_access(exchange, state_for(exchange->server, &exchange->route));
     if (!expects_body(exchange))

@@ -5,14 +5,16 @@
 #include "server_internal.h"
 
 /* Every text of the section, so that copying and freeing cannot forget one. */
-enum { SETTINGS_TEXTS = 9 };
+enum { SETTINGS_TEXTS = 10 };
 
 static void texts_of(struct api_settings *settings, const char **ret_texts[SETTINGS_TEXTS])
 {
     const char **const texts[SETTINGS_TEXTS] = {
-        &settings->host,     &settings->certfile, &settings->keyfile,
-        &settings->cafile,   &settings->ciphers,  &settings->keyfile_password,
-        &settings->username, &settings->password, &settings->server_tokens,
+        &settings->host,          &settings->certfile,
+        &settings->keyfile,       &settings->cafile,
+        &settings->ciphers,       &settings->keyfile_password,
+        &settings->username,      &settings->password,
+        &settings->server_tokens, &settings->previous_password,
     };
     for (size_t i = 0; i < SETTINGS_TEXTS; i++)
         ret_texts[i] = texts[i];

@@ -76,7 +76,8 @@ static void looked(void *arg)
     watch->work = source_free(watch->work);
     source_arm_in(watch->timer, watch->spec.pace_ms);
     bool settled = watch->known && same(&look->print, &watch->seen);
-    bool news = settled && !same(&look->print, &watch->used);
+    bool news = settled && (watch->spec.tell_first || !same(&look->print, &watch->used));
+    watch->spec.tell_first &= !news;
     watch->seen = look->print;
     if (!watch->known || news)
         watch->used = look->print;

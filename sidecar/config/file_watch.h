@@ -12,6 +12,7 @@ struct file_watch_spec {
     struct loop *loop;
     const char *const *paths; /* NULL-terminated; copied; one too many is not watched */
     int64_t pace_ms;
+    bool tell_first;  /* the first settled state is told too: the owner read the files earlier */
     loop_fn *changed; /* from the loop */
     void *arg;
 };

@@ -7,6 +7,7 @@
 #include "sidecar/postgres/datadir/look.h"
 #include "sidecar/postgres/datadir/place.h"
 #include "sidecar/postgres/declared/declared.h"
+#include "sidecar/postgres/passwords/passwords.h"
 #include "sidecar/postgres/postgres.h"
 #include "sidecar/postgres/probe/follower.h"
 #include "sidecar/postgres/probe/probe.h"
@@ -70,6 +71,7 @@ struct postgres {
     struct refused refused; /* parameters that the server does not take */
     struct fallback fallback;
     struct hba_check hba;
+    struct passwords *passwords;
     struct conf_role role;
     bool role_known;          /* read from the disk, or written by us */
     struct conf_files wanted; /* as the files should be now */

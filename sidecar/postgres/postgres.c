@@ -45,6 +45,7 @@ struct postgres *postgres_new(const struct postgres_parts *parts)
         probe_new(parts->loop, &postgres->parts.config, &postgres->place, on_probed, postgres);
     fallback_begin(postgres);
     hba_begin(postgres);
+    postgres->passwords = passwords_new(postgres);
     postgres->slots = slots_new(parts->loop, postgres->place.slots);
     sweep_begin(postgres);
     postgres->archiver = archiver_new(postgres);
@@ -65,6 +66,7 @@ struct postgres *postgres_free(struct postgres *postgres)
     source_free(postgres->compare);
     fallback_end(postgres);
     hba_end(postgres);
+    passwords_free(postgres->passwords);
     probe_free(postgres->probe);
     slots_free(postgres->slots);
     session_free(postgres->sweeper);
@@ -450,6 +452,7 @@ void postgres_fill(struct postgres *postgres, struct view *view)
     slots_adopt(postgres->slots, &probe_state(postgres->probe)->facts);
     view->pg.slots_differ = slots_differ(postgres, view);
     fill_followers(postgres, view);
+    passwords_observe(postgres->passwords, view);
 }
 
 const struct pg_facts *postgres_facts(const struct postgres *postgres)

@@ -53,9 +53,10 @@ json_t *member_key_pending_restart(const struct pg_facts *facts)
     for (size_t i = 0; i < facts->n_pending; i++) {
         const struct pg_pending *pending = &facts->pending[i];
         auto_free char *wanted = parameters_shown(pending->name, pending->new_value);
-        json_object_set_new(
-            reason, pending->name,
-            json_pack("{s:s,s:s}", "old_value", pending->old_value, "new_value", wanted));
+        json_object_set_new(reason, pending->name,
+                            json_pack("{s:s,s:s}", "old_value",
+                                      facts->hide_pending ? "(hidden)" : pending->old_value,
+                                      "new_value", facts->hide_pending ? "(hidden)" : wanted));
     }
     return reason;
 }

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "base/url.h"
 #include "cluster/member.h"
+#include "settings/password.h"
 #include "sidecar/postgres/probe/session_settings.h"
 #include "json/json.h"
 
@@ -307,6 +308,12 @@ static char *render_pgpass(const struct config_postgresql *pg)
     add_login(&text, &pg->rewind);
     add_login(&text, &pg->superuser);
     return text_take(&text);
+}
+
+void conf_render_pgpass(const struct config_postgresql *pg, struct conf_files *files)
+{
+    password_free(files->pgpass);
+    files->pgpass = render_pgpass(pg);
 }
 
 static char *render_dynamic(const struct settings *settings)

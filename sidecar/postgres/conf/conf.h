@@ -48,6 +48,8 @@ struct conf_input {
     int server_version;  /* 170004; 0: 17 */
 };
 void conf_render(const struct conf_input *input, struct conf_files *ret_files);
+/* Replaces the password file in `files` with one for these logins. */
+void conf_render_pgpass(const struct config_postgresql *pg, struct conf_files *files);
 
 /* S2: a standby runs with an empty SSN, but for the name that nobody has: one that is about to be promoted in
  * strict mode acknowledges nothing alone. */

@@ -141,6 +141,7 @@ void postgres_render(const struct postgres *postgres, struct conf_files *ret_fil
     };
     conf_render(&input, ret_files);
     hba_apply(postgres, ret_files);
+    passwords_apply(postgres->passwords, ret_files);
     parameters_done(&parameters);
 }
 

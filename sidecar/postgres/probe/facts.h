@@ -68,6 +68,7 @@ struct pg_facts {
     struct pg_slot_fact slots[PG_SLOTS_MAX];
     size_t n_pending; /* > 0: pending_restart */
     struct pg_pending pending[PG_PENDING_MAX];
+    bool hide_pending;             /* their values must not be published */
     char ssn[LIMIT_SSN];           /* synchronous_standby_names as the session shows it */
     char collations[LIMIT_REASON]; /* databases whose collations have another version here; "" */
     bool data_checksums;

@@ -133,6 +133,7 @@ static void fill_pending(struct postgres *postgres, const struct probe_state *pr
         return;
     find_pending(postgres, probe);
     facts->n_pending = postgres->n_pending;
+    facts->hide_pending = postgres->parts.config->restapi.authenticate_config;
     memcpy(facts->pending, postgres->pending, sizeof(facts->pending));
 }
 

@@ -35,8 +35,9 @@ struct session {
     char *application_name, *settings;
     const struct config *const *config;
     bool replication;
-    bool crowded; /* clients have every connection: by one of the walsenders' */
-    int version;  /* of the server, from the last connection; 0: not known */
+    bool crowded;  /* clients have every connection: by one of the walsenders' */
+    bool previous; /* this attempt logs in with the previous password */
+    int version;   /* of the server, from the last connection; 0: not known */
     session_lost_fn *lost;
     void *lost_arg;
 
@@ -202,7 +203,10 @@ static enum want connect_start(struct session *session)
     put(&keywords, "options", text_str(&options));
     put(&keywords, "replication", session->replication || session->crowded ? "database" : NULL);
     put(&keywords, "client_encoding", "UTF8");
-    put_login(&keywords, &pg->superuser, local);
+    struct config_login login = pg->superuser;
+    if (session->previous && login.previous_password != NULL)
+        login.password = login.previous_password;
+    put_login(&keywords, &login, local);
     session->conn = PQconnectStartParams(keywords.name, keywords.value, 0);
     if (session->conn == NULL)
         abort(); /* out of memory, as mem_new */
@@ -382,6 +386,21 @@ static bool try_as_walsender(struct session *session)
     return session->crowded;
 }
 
+/* During a rotation the server may not have the configured password yet. */
+static bool try_previous_password(struct session *session)
+{
+    char sqlstate[6] = "";
+    if (session->state != SESSION_CONNECTING)
+        return false;
+    find_sqlstate(PQerrorMessage(session->conn), sqlstate);
+    if (session->previous || strcmp(sqlstate, "28P01") != 0 ||
+        (*session->config)->postgresql.superuser.previous_password == NULL)
+        return false;
+    session->previous = true;
+    disconnect(session);
+    return true;
+}
+
 static void answer_failed_connection(struct session *session)
 {
     struct session_answer answer = { .code = ERR_UNREACHABLE };
@@ -481,7 +500,7 @@ static void advance(void *arg)
             wait_for(session, LOOP_READ | LOOP_WRITE);
             return;
         case FAILED:
-            if (try_as_walsender(session))
+            if (try_previous_password(session) || try_as_walsender(session))
                 continue;
             answer_failed_connection(session);
             return;
@@ -526,6 +545,7 @@ void session_query(struct session *session, const struct session_query *query)
     session->busy = true;
     session->sent = false;
     session->timed_out = false;
+    session->previous = false;
     session->sql = mem_strdup(query->sql);
     session->again = query->again;
     session->shape = query->shape;

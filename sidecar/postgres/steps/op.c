@@ -125,6 +125,7 @@ static void on_tool_done(void *arg, const struct tool_result *result)
     struct pg_op *op = arg;
     struct tool_call *ended = op->tool;
     op->tool = NULL; /* `after` may run another one */
+    passwords_tool_ended(op->pg->passwords, result->output);
     op->tool_done(op, result);
     tool_call_free(ended);
 }

@@ -5,56 +5,22 @@
 #include "base/clean.h"
 #include "base/text.h"
 #include "sidecar/postgres/datadir/files.h"
+#include "sidecar/postgres/passwords/own_roles.h"
+#include "sidecar/postgres/passwords/role_password.h"
 #include "sidecar/postgres/probe/session_settings.h"
 #include "sidecar/postgres/steps/op.h"
 #include "sidecar/postgres/steps/options.h"
 #include "sidecar/postgres/steps/script_error.h"
 
 /* The password leaves us only as its SCRAM verifier: it is in no statement and in no log. */
-static char *verifier(const struct pg_op *op, const struct config_login *login)
+static void add_role(const struct pg_op *op, struct text *sql, const struct config_login *login)
 {
-    if (login->password == NULL)
-        return NULL;
-    auto_free char *text = session_verifier(op->steps->admin, login->username, login->password);
-    return text == NULL ? NULL : session_quote_literal(text);
-}
-
-static void add_role(const struct pg_op *op, struct text *sql, const struct config_login *login,
-                     const char *attributes)
-{
-    if (login->username == NULL)
+    const struct config_postgresql *pg = &op->pg->parts.config->postgresql;
+    if (login->username == NULL || text_equal(login->username, pg->superuser.username))
         return;
-    auto_free char *name = session_quote_identifier(login->username);
-    auto_free char *literal = session_quote_literal(login->username);
-    auto_free char *create = session_quote_literal(name);
-    auto_free char *password = verifier(op, login);
-    text_addf(sql,
-              "DO $pgvigil$ BEGIN IF NOT EXISTS (SELECT FROM pg_roles WHERE rolname = %s) THEN"
-              " EXECUTE 'CREATE ROLE ' || %s; END IF; END $pgvigil$;",
-              literal, create);
-    text_addf(sql, "ALTER ROLE %s WITH LOGIN%s", name, attributes);
-    if (password != NULL)
-        text_addf(sql, " PASSWORD %s", password);
-    text_add(sql, ";");
-}
-
-/* What pg_rewind needs of its source without being superuser. */
-static void add_rewind_grants(struct text *sql, const struct config_login *login)
-{
-    static const char *const functions[] = {
-        "pg_ls_dir(text, boolean, boolean)",
-        "pg_stat_file(text, boolean)",
-        "pg_read_binary_file(text)",
-        "pg_read_binary_file(text, bigint, bigint, boolean)",
-    };
-    auto_free char *name = session_quote_identifier(login->username);
-    for (size_t i = 0; i < sizeof(functions) / sizeof(functions[0]); i++)
-        text_addf(sql, "GRANT EXECUTE ON FUNCTION pg_catalog.%s TO %s;", functions[i], name);
-}
-
-static bool same_user(const struct config_login *a, const struct config_login *b)
-{
-    return a->username == NULL || b->username == NULL || strcmp(a->username, b->username) == 0;
+    own_role_add_sql(sql, pg, login->username);
+    if (login->password != NULL)
+        (void)role_password_add_sql(sql, op->steps->admin, login->username, login->password, NULL);
 }
 
 static void when_made(struct pg_op *op, const struct session_answer *answer)
@@ -74,13 +40,10 @@ static void make_roles(struct pg_op *op, const struct session_answer *answer)
     }
     const struct config_postgresql *pg = &op->pg->parts.config->postgresql;
     auto_text struct text sql = text_new(1 << 14);
-    if (!same_user(&pg->replication, &pg->superuser))
-        add_role(op, &sql, &pg->replication, " REPLICATION");
-    if (!same_user(&pg->rewind, &pg->superuser)) {
-        if (!same_user(&pg->rewind, &pg->replication))
-            add_role(op, &sql, &pg->rewind, "");
-        add_rewind_grants(&sql, &pg->rewind);
-    }
+    passwords_forget(op->pg->passwords);
+    add_role(op, &sql, &pg->replication);
+    if (!text_equal(pg->rewind.username, pg->replication.username))
+        add_role(op, &sql, &pg->rewind);
     text_add(&sql, "SELECT 1");
     op_query(op, text_str(&sql), SESSION_ANY, 0, when_made);
 }

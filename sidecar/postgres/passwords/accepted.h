@@ -1,0 +1,20 @@
+#pragma once
+/* <state_dir>/passwords.json, mode 0600: for each of pgvigil's roles, the password that this member last
+ * saw in force, and the verifier that the server had for it. It lets a restarted sidecar tell a rotation
+ * from a password that somebody else has set, and keep using the previous password meanwhile. */
+#include "loop/loop.h"
+
+struct accepted;
+
+/* Reads the file, which blocks: call it at startup. A missing or damaged file counts as empty. */
+struct accepted *accepted_new(struct loop *loop, const char *state_dir);
+struct accepted *accepted_free(struct accepted *accepted);
+
+/* NULL: none. Borrowed until the next change. */
+const char *accepted_password(const struct accepted *accepted, const char *role);
+const char *accepted_verifier(const struct accepted *accepted, const char *role);
+
+/* Changes are written in the thread pool. `verifier` NULL: the password was used but never compared. */
+void accepted_put(struct accepted *accepted, const char *role, const char *password,
+                  const char *verifier);
+void accepted_clear(struct accepted *accepted);

@@ -1,0 +1,392 @@
+#include "sidecar/postgres/passwords/passwords.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "sidecar/core/password_rotation.h"
+#include "sidecar/postgres/context.h"
+#include "sidecar/postgres/passwords/accepted.h"
+#include "sidecar/postgres/passwords/own_roles.h"
+#include "sidecar/postgres/passwords/role_password.h"
+
+enum {
+    ROLES = 3,
+    QUERY_MS = 5000,
+    SOON_MS = 1000,     /* a rotation is in progress */
+    RETRY_MS = 5000,    /* after an error */
+    RECHECK_MS = 60000, /* for a password that was changed by hand */
+    SWITCH_MS = 2000,   /* a standby that cannot stream tries each password for so long */
+    SQL_MAX = 1 << 14,
+};
+
+struct role_state {
+    bool try_new;              /* offer the configured password although it is not accepted yet */
+    bool reported;             /* the mismatch was logged */
+    bool set;                  /* the last statement set it */
+    struct mono differs_since; /* as the primary; 0: it does not differ */
+};
+
+struct passwords {
+    struct postgres *pg;
+    struct session *session;
+    struct accepted *accepted;
+    struct role_state roles[ROLES];
+    bool leads;
+    struct mono due;          /* of the next comparison; MONO_NEVER: none is needed */
+    struct mono pending_from; /* the configuration last changed */
+    struct mono stalled_from; /* the standby last streamed, or switched passwords */
+    char complaint[ERR_TEXT_MAX];
+};
+
+static struct mono now_of(const struct passwords *passwords)
+{
+    return loop_now(passwords->pg->parts.loop);
+}
+
+/* NULL: it has no password, or it is the same role as an earlier login. */
+static const struct config_login *login_at(const struct passwords *passwords, size_t at)
+{
+    const struct config_postgresql *pg = &passwords->pg->parts.config->postgresql;
+    const struct config_login *const logins[ROLES] = { &pg->superuser, &pg->replication,
+                                                       &pg->rewind };
+    if (logins[at]->username == NULL || logins[at]->password == NULL)
+        return NULL;
+    for (size_t i = 0; i < at; i++)
+        if (logins[i]->password != NULL && text_equal(logins[i]->username, logins[at]->username))
+            return NULL;
+    return logins[at];
+}
+
+/* The accepted password while the configured one is another; else NULL. */
+static const char *previous_of(const struct passwords *passwords, const struct config_login *login)
+{
+    if (login == NULL || login->username == NULL || login->password == NULL)
+        return NULL;
+    const char *accepted = accepted_password(passwords->accepted, login->username);
+    return text_equal(accepted, login->password) ? NULL : accepted;
+}
+
+/* ---- the password that is offered to other members ---- */
+
+void passwords_apply(const struct passwords *passwords, struct conf_files *files)
+{
+    struct config_postgresql pg = passwords->pg->parts.config->postgresql;
+    struct config_login *const logins[ROLES] = { &pg.superuser, &pg.replication, &pg.rewind };
+    for (size_t at = 0; at < ROLES; at++) {
+        const struct config_login *login = login_at(passwords, at);
+        const char *previous = previous_of(passwords, login);
+        if (previous == NULL || passwords->roles[at].try_new)
+            continue;
+        for (size_t i = 0; i < ROLES; i++)
+            if (text_equal(logins[i]->username, login->username))
+                logins[i]->password = (char *)(uintptr_t)previous;
+    }
+    conf_render_pgpass(&pg, files);
+}
+
+static bool names_role(const char *output, const struct config_login *login)
+{
+    auto_text struct text quoted = text_new(LIMIT_PATH);
+    if (login == NULL)
+        return false;
+    text_addf(&quoted, "\"%s\"", login->username);
+    return strstr(output, text_str(&quoted)) != NULL;
+}
+
+/* Of the roles that `output` names, or of all if it names none (the server's message may be translated). */
+static void switch_passwords(struct passwords *passwords, const char *output)
+{
+    bool named = false, switched = false;
+    for (size_t at = 0; at < ROLES; at++)
+        named |= names_role(output, login_at(passwords, at));
+    for (size_t at = 0; at < ROLES; at++) {
+        const struct config_login *login = login_at(passwords, at);
+        if (previous_of(passwords, login) == NULL || (named && !names_role(output, login)))
+            continue;
+        passwords->roles[at].try_new = !passwords->roles[at].try_new;
+        switched = true;
+    }
+    if (switched)
+        conf_compare(passwords->pg);
+}
+
+void passwords_tool_ended(struct passwords *passwords, const char *output)
+{
+    /* libpq adds this to SQLSTATE 28P01. A running standby switches by follow_stream instead. */
+    if (passwords->pg->state == PG_DOWN && output != NULL &&
+        strstr(output, "password retrieved from file") != NULL)
+        switch_passwords(passwords, output);
+}
+
+/* A standby that is disconnected cannot learn from the WAL which password the primary has. */
+static void follow_stream(struct passwords *passwords, const struct view *view)
+{
+    bool stalled = view->pg.state != PG_DOWN && view->pg.in_recovery && !view->pg.streaming &&
+                   view->pg.upstream[0] != '\0';
+    if (stalled && mono_diff(view->now, passwords->stalled_from) < SWITCH_MS)
+        return;
+    passwords->stalled_from = view->now;
+    if (stalled)
+        switch_passwords(passwords, "");
+}
+
+/* ---- comparing and setting ---- */
+
+static void look_within(struct passwords *passwords, int64_t ms)
+{
+    struct mono at = mono_add(now_of(passwords), ms);
+    if (mono_before(at, passwords->due))
+        passwords->due = at;
+}
+
+static void query(struct passwords *passwords, const char *sql, session_done_fn *done)
+{
+    const struct session_query query = { .sql = sql,
+                                         .deadline = mono_add(now_of(passwords), QUERY_MS),
+                                         .done = done,
+                                         .arg = passwords };
+    session_query(passwords->session, &query);
+}
+
+/* One row per role, in order: its verifier, and whether it exists and can do its job. */
+static void add_read_sql(const struct passwords *passwords, struct text *sql)
+{
+    const struct config_postgresql *pg = &passwords->pg->parts.config->postgresql;
+    text_add(
+        sql,
+        "SELECT a.rolpassword, a.oid IS NOT NULL AND (NOT r.rewinds OR"
+        " has_function_privilege(a.oid, 'pg_read_binary_file(text)', 'EXECUTE')) FROM (VALUES ");
+    for (size_t at = 0; at < ROLES; at++) {
+        const struct config_login *login = login_at(passwords, at);
+        const char *role = login != NULL ? login->username : "";
+        auto_free char *name = session_quote_literal(role);
+        text_addf(sql, "%s(%zu, %s, %s)", at > 0 ? ", " : "", at, name,
+                  text_equal(role, pg->rewind.username) ? "true" : "false");
+    }
+    text_add(
+        sql,
+        ") r(n, name, rewinds) LEFT JOIN pg_authid a ON a.rolname = r.name::name ORDER BY r.n");
+}
+
+static bool is_in_force(const struct passwords *passwords, const struct config_login *login,
+                        const char *stored)
+{
+    const char *role = login->username, *previous = previous_of(passwords, login);
+    if (text_equal(stored, accepted_verifier(passwords->accepted, role)))
+        return previous == NULL;
+    enum password_match match = password_matches(role, login->password, stored);
+    /* A standby takes a new verifier that it cannot check for that of its own new password. */
+    if (match == PASSWORD_UNKNOWN && !passwords->leads && previous != NULL)
+        return password_matches(role, previous, stored) != PASSWORD_SAME;
+    return match == PASSWORD_SAME;
+}
+
+static enum password_move decide(struct passwords *passwords, size_t at, const char *stored)
+{
+    const struct config_login *login = login_at(passwords, at);
+    struct role_state *state = &passwords->roles[at];
+    const char *role = login->username, *previous = previous_of(passwords, login);
+    bool in_force = state->set || is_in_force(passwords, login, stored);
+    if (in_force || !passwords->leads)
+        state->differs_since = (struct mono){ 0 };
+    else if (state->differs_since.ms == 0)
+        state->differs_since = now_of(passwords);
+    return password_move(&(struct password_facts){
+        .leads = passwords->leads,
+        .from_file = login->password_file != NULL,
+        .in_force = in_force,
+        .changed = !text_equal(accepted_password(passwords->accepted, role), login->password),
+        .has_previous = passwords->leads && previous != NULL &&
+                        password_matches(role, previous, stored) == PASSWORD_SAME,
+        .differs_ms =
+            state->differs_since.ms == 0 ? 0 : mono_diff(now_of(passwords), state->differs_since),
+    });
+}
+
+static void accept_password(struct passwords *passwords, size_t at, const char *stored)
+{
+    const struct config_login *login = login_at(passwords, at);
+    bool rotated = previous_of(passwords, login) != NULL;
+    if (passwords->roles[at].set)
+        log_info("passwords: set the password of role %s", login->username);
+    else if (rotated)
+        log_info("passwords: the new password of role %s is in force", login->username);
+    accepted_put(passwords->accepted, login->username, login->password, stored);
+    passwords->roles[at] = (struct role_state){ .try_new = false };
+    if (rotated)
+        conf_compare(passwords->pg);
+}
+
+static void report_mismatch(struct passwords *passwords, size_t at, enum password_move move)
+{
+    const struct config_login *login = login_at(passwords, at);
+    if (passwords->roles[at].reported)
+        return;
+    passwords->roles[at].reported = true;
+    if (move == PASSWORD_WAIT)
+        log_warn(
+            "passwords: the password of role %s was changed elsewhere and differs from %s; it will be "
+            "set from that file when the file changes, or in %d s",
+            login->username, login->password_file, PASSWORD_PATIENCE_MS / 1000);
+    else if (previous_of(passwords, login) != NULL)
+        log_warn(
+            "passwords: role %s has neither the previous nor the new configured password, so it is "
+            "left unchanged; run ALTER ROLE, or use password_file to let pgvigil set it",
+            login->username);
+}
+
+/* Appends to `sql` what the role needs. */
+static void handle_role(struct passwords *passwords, size_t at, const PGresult *rows,
+                        struct text *sql)
+{
+    const struct config_login *login = login_at(passwords, at);
+    const char *stored = PQgetvalue(rows, (int)at, 0);
+    bool usable = PQgetvalue(rows, (int)at, 1)[0] == 't';
+    bool recent = mono_diff(now_of(passwords), passwords->pending_from) < PASSWORD_PATIENCE_MS;
+    if (passwords->leads && login->password_file != NULL) {
+        look_within(passwords, RECHECK_MS);
+        if (!usable && !passwords->roles[at].set)
+            own_role_add_sql(sql, &passwords->pg->parts.config->postgresql, login->username);
+    }
+    enum password_move move = decide(passwords, at, stored);
+    switch (move) {
+    case PASSWORD_ACCEPT:
+        accept_password(passwords, at, stored);
+        break;
+    case PASSWORD_SET:
+        passwords->roles[at].set = role_password_add_sql(sql, passwords->session, login->username,
+                                                         login->password, stored);
+        break;
+    case PASSWORD_FOLLOW:
+        if (previous_of(passwords, login) != NULL || login->password_file != NULL)
+            look_within(passwords, recent ? SOON_MS : RECHECK_MS);
+        break;
+    case PASSWORD_WAIT:
+    case PASSWORD_LEAVE:
+        report_mismatch(passwords, at, move);
+        break;
+    }
+}
+
+/* Whether a statement in progress took effect is found out by the next comparison. */
+static void start_over(struct passwords *passwords, int64_t in_ms)
+{
+    session_close(passwords->session);
+    for (size_t at = 0; at < ROLES; at++)
+        passwords->roles[at].set = false;
+    passwords->due = mono_add(now_of(passwords), in_ms);
+}
+
+static void report_failure(struct passwords *passwords, const struct session_answer *answer)
+{
+    if (passwords->leads && strcmp(passwords->complaint, answer->err->text) != 0)
+        log_warn(
+            "passwords: could not check or set the passwords of pgvigil's roles: %s; will retry",
+            answer->err->text);
+    (void)text_copy(passwords->complaint, sizeof(passwords->complaint), answer->err->text);
+    start_over(passwords, RETRY_MS);
+}
+
+/* `after_write` is NULL for the rows that follow a write, so that one round writes at most once. */
+static void take_rows(struct passwords *passwords, const struct session_answer *answer,
+                      session_done_fn *after_write)
+{
+    auto_text struct text sql = text_new(SQL_MAX);
+    if (answer->code != ERR_OK) {
+        report_failure(passwords, answer);
+        return;
+    }
+    passwords->due = MONO_NEVER;
+    for (size_t at = 0; at < ROLES && (int)at < PQntuples(answer->result); at++)
+        if (login_at(passwords, at) != NULL)
+            handle_role(passwords, at, answer->result, &sql);
+    if (sql.len > 0 && after_write == NULL) {
+        start_over(passwords, RETRY_MS);
+    } else if (sql.len > 0) {
+        add_read_sql(passwords, &sql); /* in the same transaction: the verifiers are ours */
+        query(passwords, text_str(&sql), after_write);
+    } else {
+        passwords->complaint[0] = '\0';
+        if (mono_diff(passwords->due, now_of(passwords)) > SOON_MS)
+            session_close(passwords->session);
+    }
+}
+
+static void on_written(void *arg, const struct session_answer *answer)
+{
+    take_rows(arg, answer, NULL);
+}
+
+static void on_rows(void *arg, const struct session_answer *answer)
+{
+    take_rows(arg, answer, on_written);
+}
+
+void passwords_observe(struct passwords *passwords, const struct view *view)
+{
+    /* The bootstrap creates the roles itself. */
+    bool leads = view_is_primary(view) && view_self_leads(view) && view->store.config_exists &&
+                 view->store.initialize != 0;
+    follow_stream(passwords, view);
+    if (leads != passwords->leads || view->pg.state != PG_UP) {
+        passwords->leads = leads;
+        start_over(passwords, SOON_MS);
+    }
+    if (session_busy(passwords->session) || mono_before(view->now, passwords->due))
+        return;
+    auto_text struct text sql = text_new(SQL_MAX);
+    add_read_sql(passwords, &sql);
+    query(passwords, text_str(&sql), on_rows);
+}
+
+/* ---- life ---- */
+
+void passwords_take_config(struct postgres *postgres, struct config *config)
+{
+    struct passwords *passwords = postgres->passwords;
+    struct config_postgresql *pg = &config->postgresql;
+    struct config_login *const logins[ROLES] = { &pg->superuser, &pg->replication, &pg->rewind };
+    for (size_t at = 0; at < ROLES; at++) {
+        const struct config_login *former = login_at(passwords, at);
+        if (former != NULL && !text_equal(former->password, logins[at]->password)) {
+            if (accepted_password(passwords->accepted, former->username) == NULL)
+                accepted_put(passwords->accepted, former->username, former->password, NULL);
+            passwords->roles[at] = (struct role_state){ .try_new = false };
+        }
+    }
+    for (size_t at = 0; at < ROLES; at++) {
+        free(logins[at]->previous_password);
+        logins[at]->previous_password = mem_strdup(previous_of(passwords, logins[at]));
+    }
+    passwords->pending_from = now_of(passwords);
+    start_over(passwords, 0);
+}
+
+void passwords_forget(struct passwords *passwords)
+{
+    accepted_clear(passwords->accepted);
+    start_over(passwords, 0);
+}
+
+struct passwords *passwords_new(struct postgres *postgres)
+{
+    struct passwords *passwords = mem_struct(struct passwords);
+    passwords->pg = postgres;
+    /* Its commits do not wait for a standby (session_settings.c): the standby may need the password first. */
+    passwords->session = upkeep_session(postgres, "-c statement_timeout=4000");
+    passwords->accepted = accepted_new(postgres->parts.loop, postgres->place.state_dir);
+    return passwords;
+}
+
+struct passwords *passwords_free(struct passwords *passwords)
+{
+    if (passwords == NULL)
+        return NULL;
+    session_free(passwords->session);
+    accepted_free(passwords->accepted);
+    free(passwords);
+    return NULL;
+}
