@@ -122,6 +122,8 @@ static void on_cycle(void *arg)
         slices_forget(controller->slices);
     controller->writes = writes;
     secrets_set_oldest_pod(controller->secrets, oldest_pod(controller));
+    if (kube_watch_current(controller->pods_watch))
+        secrets_see_pods(controller->secrets);
     secrets_set_active(controller->secrets, writes);
     roles_set_active(controller->roles, writes);
     if (controller->fleet != NULL)
@@ -304,6 +306,7 @@ static void build_secrets(struct controller *controller)
                                        .kube = controller->kube,
                                        .ns = controller->ns,
                                        .options = controller->options,
+                                       .pods = &controller->pods.pods,
                                        .fn = on_own_secrets,
                                        .say = controller_say,
                                        .arg = controller };

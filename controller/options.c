@@ -252,6 +252,7 @@ static enum err_code read_all(struct options *options, struct err *err)
     options->certificate_names = mem_strdup(variable("PGVIGIL_CERTIFICATE_NAMES", ""));
     options->cluster_domain = mem_strdup(variable("PGVIGIL_CLUSTER_DOMAIN", "cluster.local"));
     options->rest_user = mem_strdup(variable("PGVIGIL_RESTAPI_USERNAME", "pgvigil"));
+    options->existing_secret = mem_strdup(variable("PGVIGIL_EXISTING_SECRET", ""));
     options->app_database = mem_strdup(variable("PGVIGIL_APP_DATABASE", ""));
     options->app_user = mem_strdup(variable("PGVIGIL_APP_USER", options->app_database));
     return code;
@@ -279,6 +280,7 @@ struct options *options_free(struct options *options)
         options->etcd_ca,           options->etcd_cert,      options->etcd_key,
         options->certificate_names, options->cluster_domain, options->listen_host,
         options->rest_user,         options->app_database,   options->app_user,
+        options->existing_secret,
     };
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
         free(texts[i]);

@@ -33,6 +33,7 @@ struct options {
     char *rest_user;
     char *app_database; /* "": no secret for an application */
     char *app_user;
+    char *existing_secret; /* "": none */
     bool watch_nodes;
     bool roles; /* there is a ConfigMap <release>-roles */
     bool manages_secrets, manages_settings, manages_events, manages_roll, manages_scale;

@@ -6,6 +6,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/url.h"
+#include "settings/password.h"
 
 enum { REST_MS = 30000, CONNECT_MS = 3000 }; /* a switchover is answered when it is done */
 
@@ -13,6 +14,7 @@ struct rest {
     struct http *http;
     const char *user;
     char *password;       /* NULL: not known */
+    char *previous;       /* for a member that does not have the new password yet */
     struct http_tls *tls; /* NULL: plain */
 };
 
@@ -30,14 +32,25 @@ struct rest *rest_free(struct rest *rest)
         return NULL;
     http_tls_free(rest->tls);
     free(rest->password);
+    free(rest->previous);
     free(rest);
     return NULL;
 }
 
 void rest_set_password(struct rest *rest, const char *password)
 {
-    free(rest->password);
-    rest->password = mem_strdup(password);
+    char *clean = NULL;
+    if (password == NULL || password_clean(password, &clean, NULL) != ERR_OK ||
+        text_equal(clean, rest->password)) {
+        free(clean);
+        return;
+    }
+    free(rest->previous);
+    rest->previous = rest->password;
+    rest->password = clean;
+    /* Members that read it from their environment keep a trailing newline. */
+    if (rest->previous == NULL && !text_equal(clean, password))
+        rest->previous = mem_strdup(password);
 }
 
 void rest_set_tls(struct rest *rest, struct http_tls *tls)
@@ -66,6 +79,7 @@ struct http_call *rest_send(const struct rest *rest, const struct rest_order *or
         .tls = rest->tls,
         .user = rest->password != NULL ? rest->user : NULL,
         .password = rest->password,
+        .previous_password = rest->previous,
     };
     return http_start(rest->http, &request, done, arg);
 }

@@ -2,25 +2,36 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 
 #include "base/clean.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "controller/credentials.h"
 #include "controller/kube/kube.h"
+#include "controller/kube/refresh.h"
 #include "controller/kube/secret.h"
+#include "controller/kube/secret_watch.h"
+#include "controller/login_secret.h"
 #include "controller/pki/authority.h"
 #include "controller/pki/pki.h"
 
 enum {
-    PASSWORD_LEN = 32,
-    AGAIN_MS = 60000, /* all is there */
-    SOON_MS = 1000,   /* something is missing */
+    REPEAT_MS = 1800000, /* Events are kept for an hour */
+    AGAIN_MS = 60000,    /* all is there */
+    SOON_MS = 1000,      /* something is missing */
 };
 
-/* In this order: a certificate needs the CA. */
-enum kind { KIND_CREDENTIALS, KIND_APP, KIND_CA, KIND_SERVER, KIND_CLIENT, KIND_MAX };
+/* In this order: our passwords follow the user's, and a certificate needs the CA. */
+enum kind {
+    KIND_EXISTING,
+    KIND_CREDENTIALS,
+    KIND_APP,
+    KIND_CA,
+    KIND_SERVER,
+    KIND_CLIENT,
+    KIND_MAX
+};
 
 struct secrets {
     struct secrets_spec spec;
@@ -34,12 +45,20 @@ struct secrets {
     bool throttled; /* the timer is waiting out a Retry-After */
     struct wall oldest_pod;
     enum authority_move ca_said;
+    struct kube_secret_watch *watches[KIND_APP + 1];
+    struct kube_refresh *refresh;
+    bool changed;               /* since this round began */
+    bool wrote;                 /* the current one is being written */
+    bool can_rotate;            /* every member follows <release>-credentials */
+    char problem[ERR_TEXT_MAX]; /* of the user's Secret, as last reported */
+    struct mono problem_at;
 };
 
 static const struct {
     const char *suffix;
     const char *type;
 } kinds[KIND_MAX] = {
+    [KIND_EXISTING] = { "", "Opaque" },
     [KIND_CREDENTIALS] = { "credentials", "Opaque" },
     [KIND_APP] = { "app", "Opaque" },
     [KIND_CA] = { "ca", "kubernetes.io/tls" },
@@ -56,66 +75,128 @@ static const char *value(const json_t *data, const char *key)
 
 /* ---- passwords -------------------------------------------------------------------------------- */
 
-static json_t *new_password(void)
+static const char *existing_name(const struct secrets *secrets)
 {
-    static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
-    char password[PASSWORD_LEN + 1] = "";
-    size_t len = 0;
-    while (len < PASSWORD_LEN) {
-        unsigned char byte;
-        if (getrandom(&byte, 1, 0) == 1 && byte < 248) /* 4 * 62: each letter as likely */
-            password[len++] = letters[byte % 62];
-    }
-    json_t *json = json_string(password);
-    explicit_bzero(password, sizeof(password));
-    return json;
+    return secrets->spec.options->existing_secret;
 }
 
-static json_t *missing_credentials(const json_t *data)
+static void name_of(const struct secrets *secrets, enum kind kind, struct text *to)
 {
-    static const char *const keys[] = { "superuser-password", "replication-password",
-                                        "rewind-password", "restapi-password" };
-    json_t *news = json_object();
-    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
-        if (value(data, keys[i]) == NULL)
-            json_object_set_new(news, keys[i], new_password());
+    if (kind == KIND_EXISTING)
+        text_add(to, existing_name(secrets));
+    else
+        text_addf(to, "%s-%s", secrets->spec.options->release, kinds[kind].suffix);
+}
+
+/* The user's Secret has the name of ours, so ours must not be written. */
+static bool existing_is_own(const struct secrets *secrets)
+{
+    auto_text struct text own = text_new(LIMIT_PATH);
+    name_of(secrets, KIND_CREDENTIALS, &own);
+    return text_equal(text_str(&own), existing_name(secrets));
+}
+
+/* No password is generated in place of one that the user's Secret may still bring. */
+static bool awaits_existing(const struct secrets *secrets, const json_t *data)
+{
+    return data == NULL && existing_name(secrets)[0] != '\0' &&
+           secrets->data[KIND_EXISTING] == NULL;
+}
+
+/* A pod from before password files has its passwords in its environment, and would be locked out. */
+static bool pods_can_rotate(const struct secrets *secrets)
+{
+    const struct pods *pods = secrets->spec.pods;
+    for (size_t i = 0; i < pods->n; i++) {
+        const struct pod *pod = &pods->pod[i];
+        if ((pod->component == COMPONENT_DATA || pod->component == COMPONENT_WITNESS) &&
+            !pod->password_files)
+            return false;
+    }
+    return true;
+}
+
+static void say_invalid(struct secrets *secrets, enum kind kind, const char *problem)
+{
+    auto_text struct text line = text_new(LIMIT_LOG_LINE);
+    text_add(&line, kind == KIND_EXISTING ? "existingSecret " : "Secret ");
+    name_of(secrets, kind, &line);
+    text_addf(&line, ": %s", problem);
+    log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "SecretInvalid" }, "secrets: %s",
+             text_str(&line));
+    secrets->spec.say(secrets->spec.arg, "SecretInvalid", true, text_str(&line));
+}
+
+/* Once for each problem, and again before its Event expires. */
+static void check_existing(struct secrets *secrets)
+{
+    struct mono now = loop_now(secrets->spec.loop);
+    auto_text struct text problem = text_new(sizeof(secrets->problem) - 1);
+    credentials_check_existing(secrets->data[KIND_EXISTING], existing_is_own(secrets), &problem);
+    if (text_equal(secrets->problem, text_str(&problem)) &&
+        mono_diff(now, secrets->problem_at) < REPEAT_MS)
+        return;
+    (void)text_copy(secrets->problem, sizeof(secrets->problem), text_str(&problem));
+    secrets->problem_at = now;
+    if (problem.len > 0)
+        say_invalid(secrets, KIND_EXISTING, text_str(&problem));
+}
+
+static json_t *missing_credentials(struct secrets *secrets, const json_t *data)
+{
+    auto_text struct text problem = text_new(LIMIT_LOG_LINE);
+    if (existing_is_own(secrets) || awaits_existing(secrets, data))
+        return NULL;
+    json_t *news =
+        credentials_news(&(struct credentials_input){ .own = data,
+                                                      .before = secrets->data[KIND_CREDENTIALS],
+                                                      .existing = secrets->data[KIND_EXISTING],
+                                                      .keep = !secrets->can_rotate });
+    credentials_check_values(data, &problem);
+    if (problem.len > 0 && json_object_size(news) > 0) {
+        text_add(
+            &problem,
+            ". The previous or a generated password was put there; set a valid one, or remove the key to get a new one");
+        say_invalid(secrets, KIND_CREDENTIALS, text_str(&problem));
+    }
     return news;
 }
 
-/* Takes the reference. What is there stays. Returns what it is then; borrowed. */
-static const char *settle(json_t *news, const json_t *data, const char *key, json_t *text)
-{
-    const char *there = value(data, key);
-    if (there != NULL) {
-        json_decref(text);
-        return there;
-    }
-    json_object_set_new(news, key, text);
-    return value(news, key);
-}
-
-/* Of what the secret says, which a person may have made beforehand, with another user or a password that
- * has to be written in another way here. */
 static json_t *missing_app(const struct secrets *secrets, const json_t *data)
 {
     const struct options *options = secrets->spec.options;
-    json_t *news = json_object();
-    const char *host = settle(
-        news, data, "host", json_sprintf("%s-primary.%s.svc", options->release, secrets->spec.ns));
-    const char *port = settle(news, data, "port", json_sprintf("%d", options->postgres_port));
-    auto_text struct text user = text_new(LIMIT_PATH);
-    auto_text struct text password = text_new(LIMIT_PATH);
-    auto_text struct text database = text_new(LIMIT_PATH);
-    kube_add_query(&user, settle(news, data, "user", json_string(options->app_user)));
-    kube_add_query(&password, settle(news, data, "password", new_password()));
-    kube_add_query(&database, settle(news, data, "dbname", json_string(options->app_database)));
-    (void)settle(news, data, "uri",
-                 json_sprintf("postgresql://%s:%s@%s:%s/%s", text_str(&user), text_str(&password),
-                              host, port, text_str(&database)));
-    (void)settle(news, data, "jdbc-uri",
-                 json_sprintf("jdbc:postgresql://%s:%s/%s?user=%s&password=%s", host, port,
-                              text_str(&database), text_str(&user), text_str(&password)));
-    return news;
+    if (awaits_existing(secrets, data))
+        return NULL;
+    bool keep = !secrets->can_rotate && value(data, "password") != NULL;
+    auto_free char *password =
+        keep ? NULL : credentials_password(secrets->data[KIND_EXISTING], CREDENTIALS_APP_KEY);
+    return login_secret_news(data, &(struct login_defaults){ .release = options->release,
+                                                             .ns = secrets->spec.ns,
+                                                             .port = options->postgres_port,
+                                                             .user = options->app_user,
+                                                             .dbname = options->app_database,
+                                                             .password = password });
+}
+
+/* `before` and `now` are two states of <release>-credentials. */
+static void announce_rotation(struct secrets *secrets, const json_t *before, const json_t *now)
+{
+    auto_text struct text changed = text_new(LIMIT_REASON);
+    const char *key;
+    json_t *password;
+    json_object_foreach ((json_t *)(uintptr_t)now, key, password)
+        if (!json_equal(password, json_object_get(before, key)))
+            text_addf(&changed, "%s%s", changed.len > 0 ? ", " : "", key);
+    if (changed.len == 0)
+        return;
+    auto_text struct text line = text_new(LIMIT_LOG_LINE);
+    text_addf(
+        &line,
+        "Secret %s-credentials has new values for %s; the members apply them without a restart",
+        secrets->spec.options->release, text_str(&changed));
+    log_with(LOG_LEVEL_INFO, (struct log_fields){ .event = "PasswordChanged" }, "secrets: %s",
+             text_str(&line));
+    secrets->spec.say(secrets->spec.arg, "PasswordChanged", false, text_str(&line));
 }
 
 /* ---- certificates ----------------------------------------------------------------------------- */
@@ -291,7 +372,7 @@ static json_t *on_missing(void *arg, const json_t *data)
         return NULL;
     switch (secrets->kind) {
     case KIND_CREDENTIALS:
-        news = missing_credentials(data);
+        news = missing_credentials(secrets, data);
         break;
     case KIND_APP:
         news = missing_app(secrets, data);
@@ -304,6 +385,7 @@ static json_t *on_missing(void *arg, const json_t *data)
         if (secrets->spec.options->certificates == CERTIFICATES_MAKE)
             news = missing_leaf(secrets, data);
         break;
+    case KIND_EXISTING: /* never written */
     case KIND_MAX:
         break;
     }
@@ -311,7 +393,8 @@ static json_t *on_missing(void *arg, const json_t *data)
         return NULL;
     log_info("secrets: writing %s-%s because it %s", secrets->spec.options->release,
              kinds[secrets->kind].suffix,
-             data == NULL ? "does not exist" : "is incomplete or due for renewal");
+             data == NULL ? "does not exist" : "is incomplete, out of date or due for renewal");
+    secrets->wrote = true;
     return json_incref(news);
 }
 
@@ -322,9 +405,29 @@ static void tell_own(const struct secrets *secrets)
         .ca = value(client, "ca.crt"),
         .cert = value(client, "tls.crt"),
         .key = value(client, "tls.key"),
-        .rest_password = value(secrets->data[KIND_CREDENTIALS], "restapi-password"),
+        .rest_password = value(secrets->data[KIND_CREDENTIALS], CREDENTIALS_REST_KEY),
     };
     secrets->spec.fn(secrets->spec.arg, &own);
+}
+
+static void take_data(struct secrets *secrets, enum kind kind, const json_t *data)
+{
+    auto_json json_t *before = secrets->data[kind];
+    bool news = !json_equal(data, before) && data != before;
+    secrets->data[kind] = json_incref((json_t *)(uintptr_t)data);
+    secrets->missing |= data == NULL && kind != KIND_EXISTING;
+    if (news && (kind == KIND_CREDENTIALS || kind == KIND_CLIENT))
+        tell_own(secrets);
+    if (!secrets->active || !secrets->spec.options->manages_secrets)
+        return;
+    if (kind == KIND_EXISTING)
+        check_existing(secrets);
+    if (kind != KIND_CREDENTIALS || data == NULL || !news)
+        return;
+    if (before != NULL)
+        announce_rotation(secrets, before, data);
+    if (before != NULL || secrets->wrote)
+        kube_refresh_request(secrets->refresh);
 }
 
 static void on_done(void *arg, const json_t *data, const struct err *err)
@@ -334,20 +437,17 @@ static void on_done(void *arg, const json_t *data, const struct err *err)
     int64_t retry_after_ms = kube_secret_retry_ms(secrets->current);
     secrets->current = kube_secret_free(secrets->current);
     if (err != NULL) {
+        auto_text struct text name = text_new(LIMIT_PATH);
+        name_of(secrets, kind, &name);
         if (strcmp(secrets->complaint, err->text) != 0)
-            log_warn("secrets: %s-%s: %s; will retry", secrets->spec.options->release,
-                     kinds[kind].suffix, err->text);
+            log_warn("secrets: %s: %s; will retry", text_str(&name), err->text);
         (void)text_copy(secrets->complaint, sizeof(secrets->complaint), err->text);
         secrets->missing = true;
     } else {
-        secrets->missing |= data == NULL;
-        bool news = !json_equal(data, secrets->data[kind]) && data != secrets->data[kind];
-        json_decref(secrets->data[kind]);
-        secrets->data[kind] = json_incref((json_t *)(uintptr_t)data);
-        if (news && (kind == KIND_CREDENTIALS || kind == KIND_CLIENT))
-            tell_own(secrets);
+        take_data(secrets, kind, data);
     }
     secrets->kind++;
+    secrets->wrote = false;
     secrets->throttled = retry_after_ms > 0;
     if (secrets->throttled)
         source_arm_in(secrets->timer, retry_after_ms);
@@ -360,6 +460,8 @@ static bool is_wanted(const struct secrets *secrets, enum kind kind)
     const struct options *options = secrets->spec.options;
     bool makes = secrets->active && options->manages_secrets;
     switch (kind) {
+    case KIND_EXISTING:
+        return makes && existing_name(secrets)[0] != '\0';
     case KIND_CREDENTIALS:
         return true;
     case KIND_APP:
@@ -382,11 +484,11 @@ static void next(struct secrets *secrets)
     if (secrets->kind == KIND_MAX) {
         if (!secrets->missing)
             secrets->complaint[0] = '\0';
-        source_arm_in(secrets->timer, secrets->missing ? SOON_MS : AGAIN_MS);
+        source_arm_in(secrets->timer, secrets->missing || secrets->changed ? SOON_MS : AGAIN_MS);
         return;
     }
     auto_text struct text name = text_new(LIMIT_PATH);
-    text_addf(&name, "%s-%s", secrets->spec.options->release, kinds[secrets->kind].suffix);
+    name_of(secrets, secrets->kind, &name);
     const struct kube_secret_spec spec = { .kube = secrets->spec.kube,
                                            .ns = secrets->spec.ns,
                                            .name = text_str(&name),
@@ -402,10 +504,42 @@ static void on_timer(void *arg)
     struct secrets *secrets = arg;
     if (secrets->current != NULL)
         return;
-    secrets->kind = KIND_CREDENTIALS;
+    secrets->kind = KIND_EXISTING;
+    secrets->changed = false;
     secrets->missing = false;
     secrets->throttled = false;
     next(secrets);
+}
+
+static void on_changed(void *arg)
+{
+    struct secrets *secrets = arg;
+    secrets->changed = true;
+    if (!secrets->throttled)
+        source_arm_in(secrets->timer, 0);
+}
+
+static void watch_passwords(struct secrets *secrets)
+{
+    const struct secrets_spec *spec = &secrets->spec;
+    const bool wanted[] = { [KIND_EXISTING] = existing_name(secrets)[0] != '\0',
+                            [KIND_CREDENTIALS] = true,
+                            [KIND_APP] = spec->options->app_database[0] != '\0' };
+    for (enum kind kind = KIND_EXISTING; kind <= KIND_APP; kind++) {
+        auto_text struct text name = text_new(LIMIT_PATH);
+        name_of(secrets, kind, &name);
+        if (wanted[kind])
+            secrets->watches[kind] = kube_secret_watch_new(spec->loop, spec->kube, spec->ns,
+                                                           text_str(&name), on_changed, secrets);
+    }
+}
+
+void secrets_see_pods(struct secrets *secrets)
+{
+    bool could = secrets->can_rotate;
+    secrets->can_rotate = pods_can_rotate(secrets);
+    if (secrets->can_rotate && !could && existing_name(secrets)[0] != '\0')
+        on_changed(secrets);
 }
 
 void secrets_set_oldest_pod(struct secrets *secrets, struct wall made)
@@ -428,6 +562,9 @@ struct secrets *secrets_new(const struct secrets_spec *spec)
     struct secrets *secrets = mem_struct(struct secrets);
     secrets->spec = *spec;
     secrets->timer = loop_timer(spec->loop, on_timer, secrets);
+    secrets->refresh = kube_refresh_new(spec->loop, spec->kube, spec->ns, spec->pods);
+    if (spec->options->manages_secrets)
+        watch_passwords(secrets);
     source_arm_in(secrets->timer, 0);
     return secrets;
 }
@@ -438,6 +575,9 @@ struct secrets *secrets_free(struct secrets *secrets)
         return NULL;
     kube_secret_free(secrets->current);
     source_free(secrets->timer);
+    kube_refresh_free(secrets->refresh);
+    for (int kind = 0; kind <= KIND_APP; kind++)
+        kube_secret_watch_free(secrets->watches[kind]);
     for (int kind = 0; kind < KIND_MAX; kind++)
         json_decref(secrets->data[kind]);
     free(secrets);

@@ -3,6 +3,7 @@
  * active controller, CA and all (pki/authority.h); read by both, for the client certificate and the password of the REST API. */
 #include "base/err.h"
 #include "base/instant.h"
+#include "controller/core/view.h"
 #include "controller/options.h"
 #include "loop/loop.h"
 
@@ -24,6 +25,7 @@ struct secrets_spec {
     struct kube *kube;
     const char *ns; /* borrowed, as the options are */
     const struct options *options;
+    const struct pods *pods;
     secrets_fn *fn;
     secrets_say_fn *say;
     void *arg;
@@ -31,6 +33,8 @@ struct secrets_spec {
 
 struct secrets *secrets_new(const struct secrets_spec *spec);
 struct secrets *secrets_free(struct secrets *secrets);
+/* Call it in each cycle in which the pods are known. */
+void secrets_see_pods(struct secrets *secrets);
 /* When the oldest pod with a certificate was made; 0: not known. */
 void secrets_set_oldest_pod(struct secrets *secrets, struct wall made);
 /* Whether this controller may write; becoming active looks at once. */

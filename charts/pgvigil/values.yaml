@@ -45,6 +45,7 @@ postgresql:
     max_connections: 100
     shared_buffers: 128MB
   # pg_hba.conf lines, added after pgvigil's own. Empty: any user from any address, with a password.
+  # postgres can connect from any address too, unless a line here names that user; then only these lines decide.
   hba: []
   # Application database and its owner, created at bootstrap. The password is in the Secret <release>-app.
   database: app
@@ -216,7 +217,13 @@ tls:
   # Additional DNS names and IP addresses for the server certificate.
   names: []
 
+# A Secret of yours with any of the keys superuser-password, replication-password, rewind-password, restapi-password and
+# app-password; the others are generated. Changing it rotates the passwords without a restart.
+existingSecret: ""
+
 restapi:
+  # Require the REST password for GET /config, which shows settings such as archive_command and pg_hba.
+  authenticateConfig: false
   # With TLS: none, or optional to require a client certificate for requests that change state.
   # `required` is rejected because Kubernetes probes send no certificate.
   verifyClient: none

@@ -34,6 +34,7 @@ struct pod {
     char claims[LIMIT_CLAIMS];   /* names of its volume claims, with blanks between; "": none */
     char
         pending[LIMIT_PENDING]; /* why it finds no node, in the scheduler's words; "": it has one */
+    bool password_files;        /* its sidecar follows changes of <release>-credentials */
     bool ready;
     bool was_ready; /* now or at some time in its life */
     bool runs;      /* any of its containers does; before that it has no vote and uses no data */

@@ -94,6 +94,7 @@ static void read_claims(const json_t *spec, struct pod *pod)
     size_t at;
     const json_t *volume;
     json_array_foreach (json_object_get(spec, "volumes"), at, volume) {
+        pod->password_files |= strcmp(text_at(volume, "name"), "pgvigil-passwords") == 0;
         const char *name = text_at(json_object_get(volume, "persistentVolumeClaim"), "claimName");
         if (name[0] != '\0')
             text_addf(&names, "%s%s", names.len > 0 ? " " : "", name);

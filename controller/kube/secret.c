@@ -22,7 +22,7 @@ struct kube_secret {
 
 static void read_secret(struct kube_secret *secret);
 
-/* The texts of `data`; new reference. What is not base64 is left out. */
+/* The texts of `data`; new reference. What is not base64 is left out; binary data is null. */
 static json_t *decode(const json_t *object)
 {
     json_t *texts = json_object();
@@ -34,8 +34,10 @@ static json_t *decode(const json_t *object)
             continue;
         size_t len = strlen(encoded);
         auto_free char *text = mem_new(len / 4 * 3 + 4);
-        if (codec_base64(encoded, len, text, &len, NULL) == ERR_OK)
-            json_object_set_new(texts, key, json_string(text));
+        if (codec_base64(encoded, len, text, &len, NULL) != ERR_OK)
+            continue;
+        json_t *string = strlen(text) == len ? json_string(text) : NULL;
+        json_object_set_new(texts, key, string != NULL ? string : json_null());
     }
     return texts;
 }

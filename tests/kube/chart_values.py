@@ -447,3 +447,29 @@ def bad_values(release):
         ({"tags": {"nosync": "on"}}, "nosync"),
     ):
         refused(release, {**STRICT, **values}, word)
+
+
+@check
+def superuser_access(release):
+    """pgvigil's line for the superuser gives way to a line that names it; its other lines stay first."""
+    for line, ours in (
+        ("host all all all reject", True),
+        ("host postgres app all scram-sha-256 # postgres", True),
+        ("local all postgres peer", True),
+        ("host replication postgres all reject", True),
+        ("host all postgres all reject", False),
+        ('hostssl  "a b", c  admin, "postgres"  10.0.0.0/8 cert', False),
+    ):
+        hba = settings(render(release, {"postgresql": {"hba": [line]}}))["postgresql"]["pg_hba"]
+        users = ["postgres", "all", "replicator", "rewinder"] + ["postgres"] * ours
+        assert [rule.split()[2] for rule in hba[:-1]] == users and hba[-1] == line, hba
+
+
+@check
+def existing_secret(release):
+    """The controller may read the user's Secret but not write it, and naming one replaces no member."""
+    objects = render(release, {"existingSecret": "mine"})
+    rules = one(objects, "Role", "shop-controller")["rules"]
+    assert [rule["verbs"] for rule in rules if "mine" in rule.get("resourceNames", [])] == [["get", "list", "watch"]]
+    assert revision(objects) == revision(render(release, {}))
+    refused(release, {"existingSecret": "shop-app"}, "existingSecret")

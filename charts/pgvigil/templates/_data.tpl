@@ -97,10 +97,7 @@ spec:
           valueFrom: {fieldRef: {fieldPath: metadata.name}}
         - {name: PGVIGIL_RESTAPI_CONNECT_ADDRESS, value: "$(PGVIGIL_NAME).{{ include "pgvigil.domain" . }}:8008"}
         - {name: PGVIGIL_POSTGRESQL_CONNECT_ADDRESS, value: "$(PGVIGIL_NAME).{{ include "pgvigil.domain" . }}:5432"}
-        {{- include "pgvigil.secretEnv" (dict "root" . "name" "PGVIGIL_SUPERUSER_PASSWORD" "key" "superuser-password") | nindent 8 }}
-        {{- include "pgvigil.secretEnv" (dict "root" . "name" "PGVIGIL_REPLICATION_PASSWORD" "key" "replication-password") | nindent 8 }}
-        {{- include "pgvigil.secretEnv" (dict "root" . "name" "PGVIGIL_REWIND_PASSWORD" "key" "rewind-password") | nindent 8 }}
-        {{- include "pgvigil.secretEnv" (dict "root" . "name" "PGVIGIL_RESTAPI_PASSWORD" "key" "restapi-password") | nindent 8 }}
+        {{- include "pgvigil.passwordEnv" (dict "root" . "roles" (list "superuser" "replication" "rewind" "restapi")) | trim | nindent 8 }}
         {{- include "pgvigil.externalEnv" . | nindent 8 }}
       ports:
         - {name: rest, containerPort: 8008}
@@ -122,6 +119,7 @@ spec:
         {{- include "pgvigil.names" . | nindent 8 }}
         {{- include "pgvigil.tlsMount" . | nindent 8 }}
         {{- include "pgvigil.externalMount" . | nindent 8 }}
+        {{- include "pgvigil.passwordMount" . | nindent 8 }}
   containers:
     - name: postgres
       image: {{ include "pgvigil.image" (dict "root" . "image" .Values.postgres.image) }}
@@ -179,6 +177,7 @@ spec:
       emptyDir: {medium: Memory, sizeLimit: 1Mi}
     - name: shm
       emptyDir: {medium: Memory, sizeLimit: {{ .Values.postgres.shm }}}
+    {{- include "pgvigil.passwordVolume" (dict "root" .) | nindent 4 }}
     - name: config
       configMap: {name: {{ include "pgvigil.fullname" . }}-config}
     - name: roles

@@ -1,6 +1,7 @@
 {{/* What the schema cannot see: values that contradict each other, or what is installed. */}}
 {{- define "pgvigil.refuse" -}}
 {{- include "pgvigil.refuseNames" . }}
+{{- include "pgvigil.refuseCredentials" . }}
 {{- range $part := list "postgres" "sidecar" "etcd" "controller" }}
 {{- $image := get (get $.Values $part) "image" }}
 {{- $tag := regexFind ":[^:/]+$" $image }}

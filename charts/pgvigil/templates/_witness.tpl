@@ -74,7 +74,7 @@ spec:
       env:
         - {name: PGVIGIL_NAME, value: {{ include "pgvigil.fullname" . }}-witness}
         - {name: PGVIGIL_RESTAPI_CONNECT_ADDRESS, value: "{{ include "pgvigil.fullname" . }}-witness.{{ include "pgvigil.domain" . }}:8008"}
-        {{- include "pgvigil.secretEnv" (dict "root" . "name" "PGVIGIL_RESTAPI_PASSWORD" "key" "restapi-password") | nindent 8 }}
+        {{- include "pgvigil.passwordEnv" (dict "root" . "roles" (list "restapi")) | trim | nindent 8 }}
       ports:
         - {name: rest, containerPort: 8008}
       {{- include "pgvigil.probes" . | nindent 6 }}
@@ -85,6 +85,7 @@ spec:
         - {name: tmp, mountPath: /tmp, subPath: sidecar}
         - {name: config, mountPath: /etc/pgvigil/pgvigil.yml, subPath: witness.yml, readOnly: true}
         - {name: etcd, mountPath: /var/lib/etcd}
+        {{- include "pgvigil.passwordMount" . | nindent 8 }}
         {{- include "pgvigil.names" . | nindent 8 }}
         {{- include "pgvigil.tlsMount" . | nindent 8 }}
   volumes:
@@ -94,6 +95,7 @@ spec:
       emptyDir: {sizeLimit: 64Mi}
     - name: etcd
       emptyDir: {sizeLimit: 2Gi}
+    {{- include "pgvigil.passwordVolume" (dict "root" . "only" "restapi-password") | nindent 4 }}
     - name: config
       configMap: {name: {{ include "pgvigil.fullname" . }}-config}
     {{- include "pgvigil.tlsVolume" . | nindent 4 }}

@@ -96,6 +96,9 @@ spec:
             - {name: PGVIGIL_APP_USER, value: {{ .Values.postgresql.owner | default .Values.postgresql.database | quote }}}
             {{- end }}
             - {name: PGVIGIL_ROLES, value: "true"}
+            {{- with .Values.existingSecret }}
+            - {name: PGVIGIL_EXISTING_SECRET, value: {{ quote . }}}
+            {{- end }}
             - {name: PGVIGIL_WATCH_NODES, value: {{ .Values.controller.watchNodes | quote }}}
             - {name: PGVIGIL_LOG_LEVEL, value: {{ .Values.controller.logLevel }}}
           ports:

@@ -53,6 +53,10 @@ rules:
     verbs: [get, patch]
   {{- include "pgvigil.rolesRules" . | nindent 2 }}
   - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: [{{ include "pgvigil.fullname" . }}-credentials, {{ include "pgvigil.fullname" . }}-app{{ with .Values.existingSecret }}, {{ quote . }}{{ end }}]
+    verbs: [get, list, watch]
+  - apiGroups: [""]
     resources: [events]
     verbs: [create, patch]
 ---

@@ -1,4 +1,5 @@
 {{- if include "pgvigil.enabled" . -}}
+{{- $restricted := include "pgvigil.ownSuperuserRule" . -}}
 # Writes through the primary's Service and reads it back through the replicas'.
 apiVersion: v1
 kind: Pod
@@ -27,8 +28,8 @@ spec:
       resources: {{ toYaml .Values.rolloutHook.resources | nindent 8 }}
       env:
         - name: PGPASSWORD
-          valueFrom: {secretKeyRef: {name: {{ include "pgvigil.fullname" . }}-credentials, key: superuser-password}}
-        - {name: PGUSER, value: postgres}
+          valueFrom: {secretKeyRef: {name: {{ include "pgvigil.fullname" . }}-credentials, key: {{ if $restricted }}rewind{{ else }}superuser{{ end }}-password}}
+        - {name: PGUSER, value: {{ if $restricted }}rewinder{{ else }}postgres{{ end }}}
         - {name: PGDATABASE, value: postgres}
         - {name: PGCONNECT_TIMEOUT, value: "3"}
         - {name: PGPORT, value: {{ .Values.service.port | quote }}}
@@ -37,11 +38,18 @@ spec:
         - -ec
         - |
           {{- include "pgvigil.findPrograms" . | nindent 10 }}
+          PGPASSWORD=$(printf %s "$PGPASSWORD" | tr -d '\r\n')
+          {{- if $restricted }}
+          # pg_hba.conf may refuse the superuser here, and this role cannot create a table: follow a commit instead.
+          until mark=$(psql -X -A -t -h {{ include "pgvigil.fullname" . }}-primary -c "SELECT txid_current()"); do sleep 1; done
+          until psql -X -A -t -h {{ include "pgvigil.fullname" . }}-replicas -c "SELECT txid_status($mark)" | grep -qx committed; do sleep 1; done
+          {{- else }}
           mark="$(hostname)-$(date +%s)"
           until psql -X -q -h {{ include "pgvigil.fullname" . }}-primary -c "CREATE TABLE IF NOT EXISTS pgvigil_helm_test (mark text)" \
               -c "INSERT INTO pgvigil_helm_test VALUES ('$mark')"; do sleep 1; done
           until psql -X -A -t -h {{ include "pgvigil.fullname" . }}-replicas -c "SELECT mark FROM pgvigil_helm_test" | grep -qx "$mark"; do sleep 1; done
           psql -X -q -h {{ include "pgvigil.fullname" . }}-primary -c "DROP TABLE pgvigil_helm_test"
+          {{- end }}
           echo "written to the primary and read from a replica: $mark"
       volumeMounts:
         - {name: run, mountPath: /tmp}
