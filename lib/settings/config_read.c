@@ -172,9 +172,9 @@ static char *take_variable(const char *name, int n_prefixes, bool unset)
     return found;
 }
 
-enum err_code config_read_variable(json_t **ret_tree, struct err *err)
+enum err_code config_read_variable(bool unset, json_t **ret_tree, struct err *err)
 {
-    auto_free char *yaml = take_variable("CONFIGURATION", PREFIXES, true);
+    auto_free char *yaml = take_variable("CONFIGURATION", PREFIXES, unset);
     auto_json json_t *tree = NULL;
     if (yaml == NULL) {
         *ret_tree = json_object();

@@ -10,7 +10,7 @@
  * reference. Errors: ERR_NOT_FOUND, ERR_SYSTEM, ERR_INVALID, ERR_LIMIT. */
 enum err_code config_read_files(const char *path, json_t **ret_tree, struct err *err);
 /* YAML from PGVIGIL_CONFIGURATION or PATRONI_CONFIGURATION; an empty object when neither is set. */
-enum err_code config_read_variable(json_t **ret_tree, struct err *err);
+enum err_code config_read_variable(bool unset, json_t **ret_tree, struct err *err);
 /* Puts the variables of the option table over the tree; `unset` removes them. */
 enum err_code config_read_environment(json_t *tree, bool unset, struct err *err);
 /* One line for each variable that begins as ours do and is none of the option table: its name, never its
