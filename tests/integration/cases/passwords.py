@@ -118,7 +118,7 @@ def members_are_not_superusers(node, config):
 
 @case("password-rotation")
 def password_rotation(context):
-    """All passwords change under load without a restart; then failover, pg_rewind and a clone without a remote superuser."""
+    """All passwords change under load without a restart; then failover, rewind and clone with no remote superuser."""
     cluster = up_with_files(context, edit=members_are_not_superusers)
     writer = context.load()
     old = cluster.leader()
@@ -199,7 +199,7 @@ def password_rotation_failover(context):
 
 @case("password-in-yaml")
 def password_in_yaml(context):
-    """A changed password in the YAML file is set, also in strict mode without a standby; one that was set by hand stays."""
+    """A changed password in the YAML file is set, also in strict mode without a standby; one set by hand stays."""
     cluster = context.up(dcs={"synchronous_mode_strict": True})
     context.load()
     primary = cluster.leader()
