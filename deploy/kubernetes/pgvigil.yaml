@@ -357,7 +357,7 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     helm.sh/chart: pgvigil-0.2.0
   annotations:
-    pgvigil/revision: "ad9156028751750d"
+    pgvigil/revision: "e92e889d3e4a38ee"
     pgvigil/bootstrap: "93b3f0432e2f4359"
 data:
   config.yml: |
@@ -392,7 +392,7 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     helm.sh/chart: pgvigil-0.2.0
 data:
-  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"ad9156028751750d\",\"roles\":[]}"
+  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"e92e889d3e4a38ee\",\"roles\":[]}"
 
 ---
 # Source: pgvigil/templates/rbac.yaml
@@ -444,6 +444,10 @@ rules:
     resources: [secrets]
     resourceNames: ["db-roles"]
     verbs: [get, patch]
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: [db-credentials, db-app]
+    verbs: [get, list, watch]
   - apiGroups: [""]
     resources: [events]
     verbs: [create, patch]
@@ -678,8 +682,8 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     helm.sh/chart: pgvigil-0.2.0
   annotations: 
-    pgvigil/revision: ad9156028751750d
-    pgvigil/template: d1df267c1c3ff52c
+    pgvigil/revision: e92e889d3e4a38ee
+    pgvigil/template: 6c8d45825d1aad48
 spec:
   replicas: 1
   revisionHistoryLimit: 2
@@ -799,6 +803,7 @@ spec:
             - {name: PGVIGIL_RESTAPI_CONNECT_ADDRESS, value: "db-witness.db.default.svc.cluster.local:8008"}
             - name: PGVIGIL_RESTAPI_PASSWORD
               valueFrom: {secretKeyRef: {name: db-credentials, key: restapi-password}}
+            - {name: PGVIGIL_RESTAPI_PASSWORD_FILE, value: /etc/pgvigil/passwords/restapi-password}
           ports:
             - {name: rest, containerPort: 8008}
           livenessProbe:
@@ -827,6 +832,7 @@ spec:
             - {name: tmp, mountPath: /tmp, subPath: sidecar}
             - {name: config, mountPath: /etc/pgvigil/pgvigil.yml, subPath: witness.yml, readOnly: true}
             - {name: etcd, mountPath: /var/lib/etcd}
+            - {name: pgvigil-passwords, mountPath: /etc/pgvigil/passwords, readOnly: true}
             - {name: run, mountPath: /etc/passwd, subPath: passwd, readOnly: true}
             - {name: run, mountPath: /etc/group, subPath: group, readOnly: true}
             
@@ -837,6 +843,11 @@ spec:
           emptyDir: {sizeLimit: 64Mi}
         - name: etcd
           emptyDir: {sizeLimit: 2Gi}
+        - name: pgvigil-passwords
+          secret:
+            secretName: db-credentials
+            defaultMode: 0444
+            items: [{key: restapi-password, path: restapi-password}]
         - name: config
           configMap: {name: db-config}
         
@@ -854,7 +865,7 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     helm.sh/chart: pgvigil-0.2.0
   annotations:
-    pgvigil/revision: "ad9156028751750d"
+    pgvigil/revision: "e92e889d3e4a38ee"
 spec:
   serviceName: db
   replicas: 2
@@ -964,12 +975,16 @@ spec:
             - {name: PGVIGIL_POSTGRESQL_CONNECT_ADDRESS, value: "$(PGVIGIL_NAME).db.default.svc.cluster.local:5432"}
             - name: PGVIGIL_SUPERUSER_PASSWORD
               valueFrom: {secretKeyRef: {name: db-credentials, key: superuser-password}}
+            - {name: PGVIGIL_SUPERUSER_PASSWORD_FILE, value: /etc/pgvigil/passwords/superuser-password}
             - name: PGVIGIL_REPLICATION_PASSWORD
               valueFrom: {secretKeyRef: {name: db-credentials, key: replication-password}}
+            - {name: PGVIGIL_REPLICATION_PASSWORD_FILE, value: /etc/pgvigil/passwords/replication-password}
             - name: PGVIGIL_REWIND_PASSWORD
               valueFrom: {secretKeyRef: {name: db-credentials, key: rewind-password}}
+            - {name: PGVIGIL_REWIND_PASSWORD_FILE, value: /etc/pgvigil/passwords/rewind-password}
             - name: PGVIGIL_RESTAPI_PASSWORD
               valueFrom: {secretKeyRef: {name: db-credentials, key: restapi-password}}
+            - {name: PGVIGIL_RESTAPI_PASSWORD_FILE, value: /etc/pgvigil/passwords/restapi-password}
             
           ports:
             - {name: rest, containerPort: 8008}
@@ -1006,6 +1021,7 @@ spec:
             - {name: run, mountPath: /etc/group, subPath: group, readOnly: true}
             
             
+            - {name: pgvigil-passwords, mountPath: /etc/pgvigil/passwords, readOnly: true}
       containers:
         - name: postgres
           image: postgres:17.12-trixie
@@ -1041,6 +1057,10 @@ spec:
           emptyDir: {medium: Memory, sizeLimit: 1Mi}
         - name: shm
           emptyDir: {medium: Memory, sizeLimit: 256Mi}
+        - name: pgvigil-passwords
+          secret:
+            secretName: db-credentials
+            defaultMode: 0444
         - name: config
           configMap: {name: db-config}
         - name: roles

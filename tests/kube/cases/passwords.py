@@ -8,8 +8,8 @@ from . import case
 SECRET = "my-passwords"
 ROLES = {"superuser-password": "postgres", "replication-password": "replicator", "rewind-password": "rewinder"}
 FIRST = {"superuser-password": "first-superuser\n", "replication-password": "first-replication"}
-SECOND = {"superuser-password": "it's \"a\":b\\ $$ \u00e4\n", "replication-password": " :\\' ", "rewind-password": "\u5bc6",
-          "restapi-password": "r:\u00e4 '\\\n", "app-password": "a/b@c:d%+ ?&\n"}
+SECOND = {"superuser-password": "it's \"a\":b\\ $$ \u00e4\n", "replication-password": " :\\' ",
+          "rewind-password": "\u5bc6", "restapi-password": "r:\u00e4 '\\\n", "app-password": "a/b@c:d%+ ?&\n"}
 # One database only, because the writer logs in as the superuser.
 HBA = ["host template1 postgres all reject", "host all all all scram-sha-256"]
 
