@@ -11,8 +11,8 @@
 #include "cluster/tags_json.h"
 #include "config_etcd.h"
 #include "config_methods.h"
-#include "settings/backup.h"
 #include "config_passwords.h"
+#include "settings/backup.h"
 #include "json/json.h"
 
 /* ---- names -------------------------------------------------------------------------- */
