@@ -27,6 +27,7 @@ static const char healthy[] =
     "    status:\n"
     "      {state: running, role: primary, pgvigil: {lease_left_ms: 8000, etcd_voter: true},\n"
     "       details: {etcd: {reachable: true}, leader: a, archiving: true,\n"
+    "         backup: {time: 100000, recoverable_from: 10, next: {time: 78400}},\n"
     "         settings: {synchronous_mode: true, synchronous_node_count: 1,\n"
     "                    maximum_lag_on_failover: 1048576},\n"
     "         replication: [{name: b, streaming: true, sync: true, flush_lag: 0, replay_lag: 9}],\n"
@@ -66,7 +67,7 @@ static const struct {
     { "members: {a: " SILENT "}", 1,
       "members=warning(unreachable) leader=critical(leader-unreachable) "
       "sync-standby=unknown(blocked) lag=unknown(blocked) disk=unknown(blocked) "
-      "archive=unknown(blocked) slots=unknown(blocked) certificates=unknown(blocked) "
+      "archive=unknown(blocked) backup=unknown(blocked) slots=unknown(blocked) certificates=unknown(blocked) "
       "pending-restart=unknown(blocked) alarms=unknown(blocked)" },
     { STATUS("b", "state: stopped"), 3,
       "members=warning(postgres-down) slots=unknown(blocked) pending-restart=unknown(blocked)" },
@@ -94,10 +95,10 @@ static const struct {
 
     { STATUS("a", "role: replica"), 1,
       "leader=critical(no-primary) sync-standby=unknown(blocked) lag=unknown(blocked) "
-      "archive=unknown(blocked)" },
+      "archive=unknown(blocked) backup=unknown(blocked)" },
     { STATUS("b", "role: primary"), 1,
       "leader=critical(multiple-primaries) sync-standby=unknown(blocked) lag=unknown(blocked) "
-      "archive=unknown(blocked)" },
+      "archive=unknown(blocked) backup=unknown(blocked)" },
     { STATUS("a", "pgvigil: {lease_left_ms: 0}"), 3, "leader=warning(no-lease)" },
     { STATUS("b", "tags: {nofailover: true}"), 3, "leader=warning(no-candidate)" },
     { STATUS("b", "tags: {failover_priority: 0}"), 3, "leader=warning(no-candidate)" },
@@ -122,6 +123,10 @@ static const struct {
     { DETAILS("b", "volumes: {data: null}"), 4, "disk=unknown(not-checked)" },
     { DETAILS("b", "old_data_directories: 1"), 3, "disk=warning(old-data)" },
     { DETAILS("a", "archiving: false"), 0, "archive=skipped()" },
+    { DETAILS("a", "backup: null"), 0, "backup=skipped()" },
+    { DETAILS("a", "backup: {recoverable_from: null}"), 3, "backup=warning(no-backup)" },
+    { DETAILS("a", "backup: {time: 100001}"), 3, "backup=warning(backup-overdue)" },
+    { ALARM("backup-verify-failed"), 1, "backup=critical(backup-verify-failed)" },
     { DETAILS("b", "slots: [{name: s, retained: 1073741825}]"), 3, "slots=warning(slot-behind)" },
 
     { ALARM("disk-low"), 1, "disk=critical(disk-low)" },
@@ -225,7 +230,7 @@ START_TEST(nothing_is_ok_without_answers)
     json_t *check;
     json_array_foreach (value_at(report, "checks"), i, check)
         ck_assert_str_eq(text_at(check, "status"), i == 0 ? "critical" : "unknown");
-    ck_assert_uint_eq(i, 12);
+    ck_assert_uint_eq(i, 13);
 }
 END_TEST
 

@@ -1,0 +1,88 @@
+/* The commands that backup.enabled gives PostgreSQL, run by a real shell. */
+#include "settings/backup.h"
+
+#include "base/clean.h"
+#include "loop/process.h"
+#include "sidecar/postgres/storage/spool.h"
+#include "tests/unit/support/suite.h"
+
+static char echo[] = "/bin/echo", missing[] = "/nonexistent", stanza[] = "demo";
+static char data_dir[] = "/it's 100%p $(full)/";
+
+static struct config config_with(char *bin)
+{
+    return (struct config){ .backup = { .enabled = true, .bin = bin, .stanza = stanza },
+                            .postgresql = { .data_dir = data_dir } };
+}
+
+struct expected {
+    struct loop *loop;
+    int status;
+    const char *output;
+};
+
+static void on_done(void *arg, const struct process_result *result)
+{
+    const struct expected *expected = arg;
+    ck_assert_int_eq(result->exit_code, expected->status);
+    ck_assert_str_eq(result->output, expected->output);
+    loop_stop(expected->loop);
+}
+
+/* Frees the command. */
+static void expect(char *command, const char *path, int status, const char *output)
+{
+    struct expected expected = { loop_new(), status, output };
+    struct process *shell;
+    auto_text struct text script = text_new(LIMIT_FILE);
+    archive_shell_command(command, path, "F", &script);
+    text_add(&script, " 2>/dev/null");
+    free(command);
+    const char *const argv[] = { "/bin/sh", "-c", text_str(&script), NULL };
+    const struct process_spec spec = {
+        .argv = argv, .deadline = MONO_NEVER, .done = on_done, .arg = &expected
+    };
+    ck_assert_int_eq(process_start(expected.loop, &spec, &shell, NULL), ERR_OK);
+    loop_run(expected.loop);
+    process_free(shell);
+    loop_free(expected.loop);
+}
+
+START_TEST(paths_stay_text)
+{
+    const struct config config = config_with(echo);
+    expect(backup_archive_command(&config), "pg_wal/F", 0,
+           "--stanza=demo --pg1-path=/it's 100%p $(full) archive-push pg_wal/F\n");
+}
+END_TEST
+
+START_TEST(recovery_is_served_only_on_demand)
+{
+    const struct config config = config_with(echo);
+#define GETS "--stanza=demo --pg1-path=/it's 100%p $(full) --no-archive-async archive-get F "
+    expect(backup_restore_command(&config, false), "pg_wal/RECOVERYXLOG", 1, "");
+    expect(backup_restore_command(&config, false), "pg_wal/RECOVERYHISTORY", 1, "");
+    expect(backup_restore_command(&config, false), "/d/pg_wal/F", 0, GETS "/d/pg_wal/F\n");
+    expect(backup_restore_command(&config, true), "pg_wal/RECOVERYXLOG", 0,
+           GETS "pg_wal/RECOVERYXLOG\n");
+}
+END_TEST
+
+START_TEST(a_missing_program_does_not_crash_the_server)
+{
+    const struct config config = config_with(missing);
+    expect(backup_archive_command(&config), "pg_wal/F", 1, "");
+    expect(backup_restore_command(&config, true), "pg_wal/RECOVERYXLOG", 1, "");
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("settings/backup");
+    TCase *tests = tcase_create("commands");
+    tcase_add_test(tests, paths_stay_text);
+    tcase_add_test(tests, recovery_is_served_only_on_demand);
+    tcase_add_test(tests, a_missing_program_does_not_crash_the_server);
+    suite_add_tcase(suite, tests);
+    return suite_run(suite);
+}
