@@ -85,6 +85,7 @@ struct pg_op {
     op_after_fn *checked; /* of pg_write_checked */
     op_fn *versioned;     /* of pg_ask_version and pg_match_source */
     int source_major;
+    bool old_source; /* see pg_retry_older_source */
     unsigned checks;
 };
 
@@ -148,5 +149,9 @@ void pg_ask_version(struct pg_op *op, op_fn *then);
  * psql's, for PG_SHOW_VERSION on that member; without a version in it nothing is checked. */
 #define PG_SHOW_VERSION "SHOW server_version_num"
 void pg_match_source(struct pg_op *op, const char *output, op_fn *then);
+/* A server before 17 rejects the session settings of later versions. True, once: ask again, with a
+ * connection string for pg_source_version. */
+bool pg_retry_older_source(struct pg_op *op, const struct tool_result *result);
+int pg_source_version(const struct pg_op *op);
 void pg_make_argv(const struct pg_op *op, bool primary, struct argv *ret_argv);
 void add_arg(struct argv *argv, const char *format, ...) __attribute__((format(printf, 2, 3)));

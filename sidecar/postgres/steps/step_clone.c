@@ -24,6 +24,7 @@ static const char *const refused[] = { "pgdata", "format",   "wal-method", "xlog
 
 static void begin(struct pg_op *op);
 static void next_method(struct pg_op *op);
+static void ask_source_version(struct pg_op *op);
 
 static const char *method_name(const struct pg_op *op)
 {
@@ -330,7 +331,10 @@ static enum err_code prepare(struct op_job *job, struct err *err)
 /* A failure is left to the method: a user's own may not need the source at all. */
 static void after_source_version(struct pg_op *op, const struct tool_result *result)
 {
-    pg_match_source(op, result->output, next_method);
+    if (pg_retry_older_source(op, result))
+        ask_source_version(op);
+    else
+        pg_match_source(op, result->output, next_method);
 }
 
 static void ask_source_version(struct pg_op *op)
@@ -342,7 +346,7 @@ static void ask_source_version(struct pg_op *op)
         .host = op->host,
         .port = op->port,
         .application_name = "pgvigil_reach",
-        .version = postgres_version(op->pg),
+        .version = pg_source_version(op),
         .walsender = true,
     };
     conf_conninfo(&op->pg->place, &source, &conninfo);

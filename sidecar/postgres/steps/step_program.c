@@ -109,3 +109,16 @@ void pg_match_source(struct pg_op *op, const char *output, op_fn *then)
     else
         look_up(op, when_source_version);
 }
+
+bool pg_retry_older_source(struct pg_op *op, const struct tool_result *result)
+{
+    if (op->old_source || strstr(result->output, "transaction_timeout") == NULL)
+        return false;
+    op->old_source = true;
+    return true;
+}
+
+int pg_source_version(const struct pg_op *op)
+{
+    return op->old_source ? 160000 : postgres_version(op->pg);
+}

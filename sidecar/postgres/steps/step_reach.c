@@ -7,9 +7,15 @@
 #include "sidecar/postgres/steps/op.h"
 #include "sidecar/postgres/steps/options.h"
 
+static void ask(struct pg_op *op);
+
 static void after_answer(struct pg_op *op, const struct tool_result *result)
 {
     struct err err = { .code = ERR_OK };
+    if (pg_retry_older_source(op, result)) {
+        ask(op);
+        return;
+    }
     if (tool_verdict(result, "psql", &err) != ERR_OK) {
         op_fail(op, ERR_UNREACHABLE, "could not connect to %s as a primary: %s", op->step.name,
                 err.text);
@@ -34,7 +40,7 @@ static void ask(struct pg_op *op)
         .host = op->host,
         .port = op->port,
         .application_name = "pgvigil_reach",
-        .version = postgres_version(op->pg),
+        .version = pg_source_version(op),
         .walsender = true,
         .primary = true,
     };
