@@ -26,8 +26,8 @@ def provide(major):
 def install_and_fail_over(context, major):
     provide(major)
     release, primary = context.up()
-    assert release.sql(MAJOR, primary) == str(major)
-    assert release.sql("show data_checksums", primary) == "on"
+    assert release.sql(MAJOR, primary) == [str(major)]
+    assert release.sql("show data_checksums", primary) == ["on"]
     release.test()
     return check_failover(context)
 
