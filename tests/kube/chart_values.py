@@ -471,5 +471,5 @@ def existing_secret(release):
     objects = render(release, {"existingSecret": "mine"})
     rules = one(objects, "Role", "shop-controller")["rules"]
     assert [rule["verbs"] for rule in rules if "mine" in rule.get("resourceNames", [])] == [["get", "list", "watch"]]
-    assert revision(objects) == revision(render(release, {}))
+    assert all(pods(objects)[part] == pods(render(release, {}))[part] for part in ("data", "witness"))
     refused(release, {"existingSecret": "shop-app"}, "existingSecret")
