@@ -60,10 +60,10 @@ CCACHE  := $(shell command -v ccache)
 
 # What runs in the dev container. The PORTABLE targets also run without one.
 PORTABLE := check check-all check-kube unit fuzz sim mutations mutation-seeds lint format coverage integration demo manifests
-INNER := $(PORTABLE) soak cross bench images node-image kube-check bench-kube \
+INNER := $(PORTABLE) soak cross bench bench-backups images node-image kube-check bench-kube \
 	kube-cluster-up kube-cluster-down dev-shell
 # What this machine does itself, or hands on under another name.
-OUTER := demo-down push kube-up kube-down kube-programs kube-programs-here kube-helm etcd-next other-postgres
+OUTER := demo-down push kube-up kube-down kube-programs kube-programs-here kube-helm etcd-next other-postgres s3-server
 
 # ---- which compiler, which flags --------------------------------------------------
 
@@ -143,6 +143,7 @@ GUARD_SRC      := $(call sources,guard)
 GUARD_LIB_SRC  := $(filter-out guard/main.c,$(GUARD_SRC))
 SIDECAR_SRC    := $(call sources,sidecar)
 SIDECAR_LIB_SRC := $(filter-out sidecar/main.c,$(SIDECAR_SRC))
+RESTORE_SRC    := $(call sources,restore)
 CONTROLLER_SRC := $(call sources,controller)
 CONTROLLER_LIB_SRC := $(filter-out controller/main.c,$(CONTROLLER_SRC))
 BACKUP_SRC     := $(call sources,backup)
@@ -156,12 +157,14 @@ FUZZ_SRC       := $(call sources,tests/fuzz)
 
 PROGRAM_SRC := $(LIB_SRC) $(GUARD_SRC) $(SIDECAR_SRC) $(CONTROLLER_SRC) $(CTL_SRC) $(BACKUP_SRC)
 ALL_SRC     := $(PROGRAM_SRC) $(FAKE_SRC) $(SIM_SRC) $(SUPPORT_SRC) $(TEST_SRC) $(FUZZ_SRC)
+ALL_SRC     += $(RESTORE_SRC)
 ALL_OBJ     := $(call objects,$(ALL_SRC))
 
 GUARD_OBJ := $(patsubst %.c,$(BUILD)/musl/%.o,$(GUARD_SRC))
 
 LIBPGVIGIL := $(BUILD)/libpgvigil.a
 LIBSIDECAR := $(BUILD)/libsidecar.a
+LIBRESTORE := $(BUILD)/librestore.a
 LIBGUARD   := $(BUILD)/libguard.a
 LIBCONTROLLER := $(BUILD)/libcontroller.a
 LIBBACKUP  := $(BUILD)/libbackup.a
@@ -171,6 +174,7 @@ LIBSUPPORT := $(BUILD)/libsupport.a
 
 # A program is built as soon as it has a main.
 PROGRAMS := $(if $(wildcard guard/main.c),$(BUILD)/pgvigil-guard) \
+            $(BUILD)/pgvigil-restore \
             $(if $(wildcard sidecar/main.c),$(BUILD)/pgvigil-sidecar) \
             $(if $(wildcard controller/main.c),$(BUILD)/pgvigil-controller) \
             $(BUILD)/pgvigil-backup \
@@ -236,6 +240,7 @@ $(BUILD)/tidy/%.ok: %.c $(BUILD)/obj/%.o .clang-tidy
 
 $(LIBPGVIGIL): $(call objects,$(LIB_SRC))
 $(LIBSIDECAR): $(call objects,$(SIDECAR_LIB_SRC))
+$(LIBRESTORE): $(call objects,$(filter-out restore/main.c,$(RESTORE_SRC)))
 $(LIBGUARD): $(call objects,$(GUARD_LIB_SRC))
 $(LIBCONTROLLER): $(call objects,$(CONTROLLER_LIB_SRC))
 $(LIBCTL): $(call objects,$(CTL_LIB_SRC))
@@ -252,6 +257,11 @@ endef
 $(BUILD)/pgvigil-sidecar: $(call objects,$(wildcard sidecar/main.c)) $(LIBSIDECAR) $(LIBPGVIGIL)
 	$(call LINK)
 
+# Static, because it runs in PostgreSQL's image. Sanitizers need dynamic linking.
+$(BUILD)/pgvigil-restore: $(call objects,restore/main.c) $(LIBRESTORE) $(LIBSIDECAR) $(LIBPGVIGIL)
+	$(if $(V),,@echo '  LINK    $@')
+	$(Q)$(CC) $(if $(SANITIZE_LIBS),$(LINK_FLAGS),-static $(LDFLAGS)) -o $@ $^ $(filter -L% -ljansson,$(PACKAGE_LIBS)) -lm
+
 $(BUILD)/pgvigil-controller: $(call objects,$(wildcard controller/main.c)) $(LIBCONTROLLER) $(LIBPGVIGIL)
 	$(call LINK)
 
@@ -266,6 +276,8 @@ $(BUILD)/pgvigil-sim: $(call objects,$(SIM_SRC)) $(LIBFAKE) $(LIBSIDECAR) $(LIBG
 
 $(BUILD)/unit/%: $(BUILD)/obj/tests/unit/%.o $(LIBSUPPORT) $(LIBFAKE) $(LIBSIDECAR) $(LIBCONTROLLER) $(LIBCTL) $(LIBBACKUP) $(LIBGUARD) $(LIBPGVIGIL)
 	$(call LINK,$(CHECK_LIBS))
+
+$(filter $(BUILD)/unit/restore/%,$(TESTS)): $(LIBRESTORE)
 
 # A harness stands in for parts of the libraries: it comes first.
 FUZZ_LIBS := $(LIBSUPPORT) $(LIBFAKE) $(LIBSIDECAR) $(LIBGUARD) $(LIBPGVIGIL)
@@ -365,6 +377,11 @@ etcd-next:
 ifeq ($(filter 1,$(PGVIGIL_NATIVE)),)
 check-all $(if $(CASE),$(if $(filter postgres-1% major-change%,$(CASE)),kube-check),kube-check): other-postgres
 endif
+ifeq ($(filter 1,$(PGVIGIL_NATIVE) $(PGVIGIL_DEV)),)
+check-all bench-backups $(if $(CASE),$(if $(filter backup-% restore-%,$(CASE)),integration kube-check),integration kube-check): s3-server
+endif
+s3-server:
+	@scripts/setup/conda.sh seaweedfs=4.18 >/dev/null || true
 other-postgres:
 	@for major in 16 18; do scripts/setup/conda.sh postgresql=$$major >/dev/null || true; done
 
@@ -400,7 +417,7 @@ lint:
 	@tests/lint/run $(CHECKS)
 
 format:
-	clang-format -i $(shell find include lib guard sidecar controller ctl backup tests -name '*.[ch]' 2>/dev/null)
+	clang-format -i $(shell find include lib guard sidecar controller ctl backup restore tests -name '*.[ch]' 2>/dev/null)
 
 # Branches of the pure part that unit tests and simulation take.
 ifeq ($(COVERAGE),)
@@ -431,6 +448,8 @@ cross:
 
 bench: node-image
 	tests/bench/run
+bench-backups: node-image
+	tests/bench/backups $(CASE)
 
 demo: $(NODES)
 	@BUILD=$(BUILD) NODE_IMAGE=$(NODE_IMAGE) scripts/demo/demo.sh

@@ -208,6 +208,26 @@ backup:
   resources:
     requests: {cpu: 10m, memory: 64Mi}
   extraEnv: []
+  # A CronJob that restores the latest backup to scratch space and checks it; see docs/restore.md.
+  verify:
+    # Cron syntax, in UTC. Empty: never.
+    schedule: ""
+    # Empty size and class: those of storage.data. emptyDir uses the node's disk instead of a claim.
+    scratch: {size: "", storageClass: "", emptyDir: false}
+    # Connections of pg_amcheck.
+    jobs: 2
+    timeoutSeconds: 43200
+    resources:
+      requests: {cpu: 100m, memory: 256Mi}
+
+# Creates a new release's database from a backup repository; see docs/restore.md. It never replaces existing data.
+restore:
+  # true or false. It must be set once there is a source.
+  enabled: null
+  # The keys s3, volume.existingClaim, path, encryption, options, secretOptions and secretFiles of `backup`, and stanza.
+  source: {}
+  # One of time ("2026-01-31 14:30:00+00"), lsn and name; also exclusive, timeline and backup. Empty: all archived WAL.
+  target: {}
 
 tls:
   # off    No TLS.

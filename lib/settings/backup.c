@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "cluster/restored.h"
 
 static bool is_stanza(const char *name)
 {
@@ -59,21 +60,41 @@ static void add_word(struct text *to, const char *prefix, const char *word, size
     text_add(to, "'");
 }
 
-static void add_pgbackrest(struct text *to, const struct config *config)
+static void add_repository(struct text *to, const struct config_backup *backup)
 {
-    const struct config_backup *backup = &config->backup;
-    const char *data_dir = config->postgresql.data_dir;
     add_word(to, "", backup->bin, strlen(backup->bin));
     if (backup->config_path != NULL)
         add_word(to, " --config-path=", backup->config_path, path_length(backup->config_path));
     text_addf(to, " --stanza=%s", backup->stanza);
+}
+
+static void add_pgbackrest(struct text *to, const struct config *config)
+{
+    const char *data_dir = config->postgresql.data_dir;
+    add_repository(to, &config->backup);
     add_word(to, " --pg1-path=", data_dir, path_length(data_dir));
+}
+
+/* A restored cluster has its source's system identifier, so pgBackRest would accept its WAL there. */
+static void add_source_check(struct text *to, const struct config *config)
+{
+    const char *data_dir = config->postgresql.data_dir;
+    add_word(to, "f=", data_dir, path_length(data_dir));
+    text_add(to, "/" RESTORED_FILE "; if [ -e \"$f\" ]; then found=$(");
+    add_repository(to, &config->backup);
+    text_addf(
+        to,
+        " repo-ls \"backup/%s/$(cat \"$f\")\") || exit 1; [ -z \"$found\" ] || { echo 'ERROR: "
+        "this cluster was restored from this repository; archive to another path' >&2; "
+        "exit 1; }; fi; ",
+        config->backup.stanza);
 }
 
 /* Both commands exit with 1, because PostgreSQL treats a status above 125 as a crash. */
 char *backup_archive_command(const struct config *config)
 {
     struct text command = text_new(LIMIT_FILE);
+    add_source_check(&command, config);
     add_pgbackrest(&command, config);
     text_add(&command, " archive-push \"%p\" || exit 1");
     return text_take(&command);

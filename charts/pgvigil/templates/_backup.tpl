@@ -149,7 +149,7 @@
 - name: pgbackrest
   image: {{ include "pgvigil.image" (dict "root" . "image" .Values.sidecar.image) }}
   imagePullPolicy: {{ .Values.imagePullPolicy }}
-  command: [/bin/sh, -ec, "cp -Rf /opt/pgbackrest/* /copy/"]
+  command: [/bin/sh, -ec, "cp -Rf /opt/pgbackrest/* /copy/; cp -f /usr/local/bin/pgvigil-restore /copy/bin/"]
   securityContext: {{ include "pgvigil.security" . | nindent 4 }}
   resources: {{ toYaml .Values.sidecar.resources | nindent 4 }}
   volumeMounts:

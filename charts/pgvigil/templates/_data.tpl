@@ -9,7 +9,9 @@ bootstrap:
   {{- else if $wal }}
   initdb_extra: {{ toYaml $wal | nindent 4 }}
   {{- end }}
-  {{- if include "pgvigil.hasFirst" . }}
+  {{- if include "pgvigil.restore" . }}
+  {{- include "pgvigil.restoreBootstrap" . | nindent 2 }}
+  {{- else if include "pgvigil.hasFirst" . }}
   post_bootstrap: /bin/sh /etc/pgvigil/first.sh
   {{- end }}
 {{- end }}
@@ -156,6 +158,9 @@ spec:
         {{- if include "pgvigil.usesPgbackrest" . }}
         {{- include "pgvigil.pgbackrestMount" . | nindent 8 }}
         {{- end }}
+        {{- if include "pgvigil.restore" . }}
+        {{- include "pgvigil.restoreMounts" . | nindent 8 }}
+        {{- end }}
         {{- if include "pgvigil.backup" . }}
         {{- include "pgvigil.repositoryMounts" (dict "root" . "repo" .Values.backup "name" "backup") | nindent 8 }}
         {{- end }}
@@ -191,6 +196,9 @@ spec:
       emptyDir: {sizeLimit: 16Mi}
     {{- end }}
     {{- include "pgvigil.tlsVolume" . | nindent 4 }}
+    {{- if include "pgvigil.restore" . }}
+    {{- include "pgvigil.restoreVolumes" . | nindent 4 }}
+    {{- end }}
     {{- if include "pgvigil.backup" . }}
     {{- include "pgvigil.repositoryVolumes" (dict "root" . "repo" .Values.backup "name" "backup") | nindent 4 }}
     {{- end }}

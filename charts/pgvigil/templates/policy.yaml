@@ -83,7 +83,7 @@ metadata:
   name: {{ include "pgvigil.fullname" . }}-jobs
   labels: {{ include "pgvigil.labels" . | nindent 4 }}
 spec:
-  podSelector: {{ include "pgvigil.components" (dict "root" . "components" (list "test" "rollout")) | nindent 4 }}
+  podSelector: {{ include "pgvigil.components" (dict "root" . "components" (concat (list "test" "rollout") (ternary (list "verify") list (not (empty ((.Values.backup).verify).schedule))))) | nindent 4 }}
   policyTypes: [Ingress, Egress]
   ingress: []
   egress: {{ include "pgvigil.egress" . | nindent 4 }}

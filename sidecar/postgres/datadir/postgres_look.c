@@ -284,6 +284,10 @@ static void look_done(struct postgres *postgres)
     look->found = look->coming;
     if (!look->dir_known && dir->dir == DATA_DIR_BROKEN)
         log_error("cannot start PostgreSQL on this data directory: %s", dir->trouble);
+    if (!look->looked && dir->dir == DATA_DIR_VALID &&
+        text_equal(postgres->parts.config->bootstrap.method, "restore"))
+        log_info("restore: skipped, because this member has data; a restore never replaces data");
+    look->looked = true;
     look->dir_known = true;
     postgres->pending_for = 0; /* the floors may have changed */
     conf_adopt_disk(postgres);

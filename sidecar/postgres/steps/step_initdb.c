@@ -11,6 +11,7 @@
 #include "sidecar/postgres/datadir/fresh.h"
 #include "sidecar/postgres/steps/op.h"
 #include "sidecar/postgres/steps/options.h"
+#include "sidecar/postgres/steps/step_restore.h"
 #include "sidecar/postgres/version.h"
 #include "json/json.h"
 
@@ -64,8 +65,9 @@ static enum err_code complete(struct op_job *job, struct err *err)
     if (code == ERR_OK && !file_exists(path_join(path, job->place.fresh_data, "PG_VERSION")))
         code = err_set(err, ERR_INVALID, "bootstrap did not create a data directory in %s",
                        job->place.fresh_data);
-    if (code == ERR_OK)
-        code = file_replace(job->place.post_bootstrap, "", 0, 0600, err);
+    if (code == ERR_OK) /* a restored database has been set up before */
+        code = job->flag ? file_remove(job->place.post_bootstrap, err)
+                         : file_replace(job->place.post_bootstrap, "", 0, 0600, err);
     return code == ERR_OK ? fresh_complete(&job->place, "initdb", err) : code;
 }
 
@@ -124,6 +126,7 @@ static void finish(struct pg_op *op)
 {
     struct op_job *job = op_job_new(op);
     const json_t *section = method_section(&op->pg->parts.config->bootstrap);
+    job->flag = restore_is_method(&op->pg->parts.config->bootstrap);
     job->recovery = recovery_settings(json_object_get(section, "recovery_conf"));
     if (op->pg->parts.settings->pg_hba.n == 0)
         job->text = first_hba(&op->pg->parts.config->bootstrap.pg_hba);
@@ -232,12 +235,15 @@ static void after_prepare(struct pg_op *op, enum err_code code, const struct err
 {
     const struct config_bootstrap *bootstrap = &op->pg->parts.config->bootstrap;
     const json_t *section = method_section(bootstrap);
+    char path[LIMIT_PATH];
     bool custom = is_custom(bootstrap);
     const char *command = json_string_value(json_object_get(section, "command"));
     if (code != ERR_OK)
         op_fail_with(op, code, err);
     else if (op->flag)
         op_done(op);
+    else if (restore_is_method(bootstrap))
+        restore_run(op, pwfile_path(path, &op->pg->place), finish);
     else if (custom && command == NULL)
         op_fail(op, ERR_INVALID, "bootstrap.%s.command is missing", bootstrap->method);
     else if (custom)
@@ -253,7 +259,8 @@ static void begin(struct pg_op *op)
     postgres_set_activity(op->pg, MEMBER_INITDB);
     postgres_render(op->pg, &job->files);
     job->text = mem_strdup(password);
-    job->own = !is_custom(&op->pg->parts.config->bootstrap);
+    job->own = !is_custom(&op->pg->parts.config->bootstrap) ||
+               restore_is_method(&op->pg->parts.config->bootstrap);
     op_work(op, job, prepare, after_prepare);
 }
 

@@ -15,12 +15,12 @@ DEFAULTS = {"compress-type": "zst", "compress-level": "1", "repo1-bundle": "y", 
             "log-level-file": "off", "repo1-retention-full": "4"}
 
 
-def configure(node: Any, options: dict[str, str]) -> None:
+def configure(node: Any, options: dict[str, str], config_path: str = CONFIG_PATH) -> None:
     """Writes pgbackrest.conf into the node's container, which may be stopped."""
     content = "".join(["[global]\n", *(f"{k}={v}\n" for k, v in {**DEFAULTS, **options}.items())]).encode()
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w") as tar:
-        entry = tarfile.TarInfo("pgbackrest/pgbackrest.conf")
+        entry = tarfile.TarInfo(config_path.removeprefix("/etc/pgvigil/") + "/pgbackrest.conf")
         entry.size, entry.mode = len(content), 0o644
         tar.addfile(entry, io.BytesIO(content))
     subprocess.run(["docker", "cp", "-", f"{node.container}:/etc/pgvigil/"], input=packed.getvalue(), check=True,

@@ -121,7 +121,8 @@ class S3:
                  "--cacert", authority.name, "--aws-sigv4", f"aws:amz:{REGION}:s3", "--user", f"{KEY}:{SECRET}",
                  "--request", method, *(["--data-binary", "@-"] if body is not None else []),
                  "--header", "Content-Type: application/octet-stream",
-                 f"https://{self.endpoint}/{self.bucket}{target}"], input=body, capture_output=True, timeout=60)
+                 f"https://{self.endpoint}/{self.bucket}{target}"], input=body, capture_output=True, timeout=60,
+                check=False)
         if done.returncode != 0:
             raise CommandFailed(f"S3 {method} {target}: {(done.stderr + done.stdout).decode(errors='replace')[-500:]}")
         return done.stdout

@@ -1,0 +1,97 @@
+{{- if and (include "pgvigil.enabled" .) (include "pgvigil.backup" .) (.Values.backup.verify).schedule }}
+{{- $verify := .Values.backup.verify }}
+{{- $repository := dict "root" . "repo" .Values.backup "name" "backup" }}
+{{- $parameters := (include "pgvigil.settings" . | fromYaml).postgresql.parameters }}
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: {{ include "pgvigil.fullname" . }}-verify
+  labels:
+    {{- include "pgvigil.labels" . | nindent 4 }}
+    app.kubernetes.io/component: verify
+spec:
+  schedule: {{ quote $verify.schedule }}
+  timeZone: Etc/UTC
+  concurrencyPolicy: Forbid
+  successfulJobsHistoryLimit: 1
+  failedJobsHistoryLimit: 1
+  jobTemplate:
+    spec:
+      backoffLimit: 0
+      activeDeadlineSeconds: {{ $verify.timeoutSeconds | default 43200 | int }}
+      # The scratch volume exists as long as the pod does. The result is in the repository.
+      ttlSecondsAfterFinished: 7200
+      template:
+        metadata:
+          labels:
+            {{- include "pgvigil.labels" . | nindent 12 }}
+            app.kubernetes.io/component: verify
+        spec:
+          restartPolicy: Never
+          serviceAccountName: {{ include "pgvigil.dataAccount" . }}
+          automountServiceAccountToken: false
+          enableServiceLinks: false
+          securityContext: {{ include "pgvigil.podSecurity" . | nindent 12 }}
+          {{- include "pgvigil.placement" (dict "root" . "part" "job") | nindent 10 }}
+          {{- with .Values.tolerations }}
+          tolerations: {{ toYaml . | nindent 12 }}
+          {{- end }}
+          initContainers:
+            {{- include "pgvigil.init" . | nindent 12 }}
+            {{- include "pgvigil.pgbackrestInit" . | nindent 12 }}
+          containers:
+            - name: verify
+              image: {{ include "pgvigil.image" (dict "root" . "image" .Values.postgres.image) }}
+              imagePullPolicy: {{ .Values.imagePullPolicy }}
+              command:
+                - /bin/sh
+                - -ec
+                - |
+                  {{- include "pgvigil.findPrograms" . | replace "$" "$$" | nindent 18 }}
+                  exec /opt/pgbackrest/bin/pgvigil-restore verify "$$@"
+                - verify
+                - --stanza=db
+                - --scratch=/scratch
+                - --bin=/opt/pgbackrest/bin/pgbackrest
+                - --jobs={{ $verify.jobs | default 2 | int }}
+                {{- with include "pgvigil.binDir" . }}
+                - {{ printf "--bin-dir=%s" . | quote }}
+                {{- end }}
+                {{- with ($parameters).shared_preload_libraries }}
+                - {{ printf "--preload=%s" . | quote }}
+                {{- end }}
+              {{- with concat (.Values.postgres.extraEnv | default list) (.Values.backup.extraEnv | default list) }}
+              env: {{ toYaml (uniq .) | nindent 16 }}
+              {{- end }}
+              terminationMessagePolicy: FallbackToLogsOnError
+              securityContext: {{ include "pgvigil.security" . | nindent 16 }}
+              resources: {{ toYaml ($verify.resources | default (dict "requests" (dict "cpu" "100m" "memory" "256Mi"))) | nindent 16 }}
+              volumeMounts:
+                - {name: scratch, mountPath: /scratch}
+                - {name: tmp, mountPath: /tmp, subPath: verify}
+                {{- include "pgvigil.names" . | nindent 16 }}
+                {{- include "pgvigil.pgbackrestMount" . | nindent 16 }}
+                {{- include "pgvigil.repositoryMounts" $repository | nindent 16 }}
+          volumes:
+            - name: run
+              emptyDir: {medium: Memory, sizeLimit: 16Mi}
+            - name: tmp
+              emptyDir: {sizeLimit: 1Gi}
+            {{- $size := ($verify.scratch).size | default (include "pgvigil.claimSize" (dict "root" . "name" "data")) }}
+            - name: scratch
+              {{- if ($verify.scratch).emptyDir }}
+              emptyDir: {sizeLimit: {{ $size }}}
+              {{- else }}
+              ephemeral:
+                volumeClaimTemplate:
+                  spec:
+                    accessModes: [ReadWriteOnce]
+                    {{- with ($verify.scratch).storageClass | default .Values.storage.data.storageClass }}
+                    storageClassName: {{ quote . }}
+                    {{- end }}
+                    resources:
+                      requests:
+                        storage: {{ $size }}
+              {{- end }}
+            {{- include "pgvigil.repositoryVolumes" $repository | nindent 12 }}
+{{- end }}

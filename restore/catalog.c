@@ -1,0 +1,219 @@
+#include "restore/catalog.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "json/json.h"
+
+enum {
+    SEGMENT_DIGITS = 24,
+    /* pgBackRest's status codes */
+    NO_STANZA_PATH = 1,
+    NO_STANZA_DATA = 3,
+    UNREADABLE = 99,
+    CLOCK_SKEW_MS = 900000, /* between a database server and S3, which refuses more */
+};
+
+static uint64_t hex_part(const char *name, size_t from, size_t digits)
+{
+    char part[17] = "";
+    if (strspn(name, "0123456789ABCDEF") < SEGMENT_DIGITS)
+        return 0;
+    memcpy(part, name + from, digits);
+    return strtoull(part, NULL, 16);
+}
+
+uint32_t segment_timeline(const char *name)
+{
+    return (uint32_t)hex_part(name, 0, 8);
+}
+
+uint64_t segment_position(const char *name)
+{
+    return hex_part(name, 8, 16);
+}
+
+static const char *text_of(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+    return text != NULL ? text : "";
+}
+
+static json_int_t number_in(const json_t *object, const char *part, const char *key)
+{
+    return json_integer_value(json_object_get(json_object_get(object, part), key));
+}
+
+/* False for an offline backup, which has no WAL. */
+static bool read_backup(const json_t *json, struct backup *backup)
+{
+    *backup = (struct backup){ .damaged = json_is_true(json_object_get(json, "error")),
+                               .ended = { (number_in(json, "timestamp", "stop") + 1) * 1000 } };
+    (void)text_copy(backup->last_segment, sizeof(backup->last_segment),
+                    text_of(json_object_get(json, "archive"), "stop"));
+    backup->tli = segment_timeline(backup->last_segment);
+    return text_copy(backup->label, sizeof(backup->label), text_of(json, "label")) &&
+           backup->tli != 0 &&
+           lsn_parse(text_of(json_object_get(json, "lsn"), "stop"), &backup->end);
+}
+
+static void read_stanza(const json_t *stanza, struct catalog *catalog)
+{
+    size_t i;
+    const json_t *item;
+    json_int_t id = 0;
+    json_array_foreach (json_object_get(stanza, "db"), i, item) {
+        if (json_integer_value(json_object_get(item, "id")) < id)
+            continue;
+        id = json_integer_value(json_object_get(item, "id"));
+        (void)text_copy(catalog->version, sizeof(catalog->version), text_of(item, "version"));
+    }
+    json_array_foreach (json_object_get(stanza, "archive"), i, item) {
+        if (number_in(item, "database", "id") != id)
+            continue;
+        (void)text_copy(catalog->archive_id, sizeof(catalog->archive_id), text_of(item, "id"));
+        (void)text_copy(catalog->last_segment, sizeof(catalog->last_segment), text_of(item, "max"));
+    }
+    const json_t *backups = json_object_get(stanza, "backup");
+    catalog->backups = mem_array(json_array_size(backups) + 1, sizeof(struct backup));
+    json_array_foreach (backups, i, item) {
+        if (number_in(item, "database", "id") == id &&
+            read_backup(item, &catalog->backups[catalog->n]))
+            catalog->n++;
+    }
+}
+
+/* Later lines list HTTP headers and hints. */
+static enum err_code unreadable(const json_t *repo, struct err *err)
+{
+    const char *message = text_of(json_object_get(repo, "status"), "message");
+    const char *cause = strstr(message, "CryptoError");
+    if (cause != NULL || strstr(message, "FormatError") != NULL)
+        return err_set(err, ERR_UNREACHABLE,
+                       "backup.info cannot be decrypted or parsed; check the encryption "
+                       "passphrase");
+    cause = strstr(message, ":\n");
+    if (cause != NULL && strstr(message, "unable to load info file") != NULL)
+        message = cause + 2;
+    return err_set(err, ERR_UNREACHABLE, "%.*s", (int)strcspn(message, "\n"), message);
+}
+
+enum err_code catalog_parse(const char *json, struct catalog *ret_catalog, struct err *err)
+{
+    auto_json json_t *all = NULL;
+    enum err_code code = json_parse(json, strlen(json), "pgbackrest info", &all, err);
+    if (code != ERR_OK)
+        return code;
+    size_t i;
+    const json_t *repo;
+    const json_t *stanza = json_array_get(all, 0);
+    struct catalog catalog = { .exists = false };
+    if (json_array_size(json_object_get(stanza, "repo")) == 0)
+        return err_set(err, ERR_PROTOCOL, "pgbackrest info did not report a repository");
+    json_array_foreach (json_object_get(stanza, "repo"), i, repo) {
+        json_int_t status = number_in(repo, "status", "code");
+        if (status == UNREADABLE)
+            return unreadable(repo, err);
+        catalog.exists |= status != NO_STANZA_PATH && status != NO_STANZA_DATA;
+    }
+    read_stanza(stanza, &catalog);
+    *ret_catalog = catalog;
+    return ERR_OK;
+}
+
+void catalog_done(struct catalog *catalog)
+{
+    free(catalog->backups);
+    *catalog = (struct catalog){ .exists = false };
+}
+
+static bool leads_to(const struct backup *backup, const struct timeline *timeline)
+{
+    for (uint32_t i = 0; i < timeline->n; i++)
+        if (timeline->entries[i].tli == backup->tli)
+            return backup->end <= timeline->entries[i].switch_at;
+    return backup->tli == timeline->tli;
+}
+
+void catalog_follow(struct catalog *catalog, const struct timeline *timeline)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < catalog->n; i++)
+        if (leads_to(&catalog->backups[i], timeline))
+            catalog->backups[kept++] = catalog->backups[i];
+    catalog->n = kept;
+}
+
+static bool precedes(const struct backup *backup, const struct target *target)
+{
+    if (target->kind == TARGET_TIME)
+        return backup->ended.ms <= target->time.ms;
+    return target->kind != TARGET_LSN || backup->end <= target->lsn;
+}
+
+static enum err_code find_label(const struct catalog *catalog, const struct target *target,
+                                size_t *ret_index, struct err *err)
+{
+    for (size_t i = 0; i < catalog->n; i++) {
+        if (strcmp(catalog->backups[i].label, target->backup) != 0)
+            continue;
+        if (!precedes(&catalog->backups[i], target))
+            return err_set(err, ERR_INVALID, "backup %s ended after the target %s %s",
+                           target->backup, target_noun(target), target->text);
+        *ret_index = i;
+        return ERR_OK;
+    }
+    return err_set(err, ERR_INVALID, "backup %.64s does not exist or is on another timeline",
+                   target->backup);
+}
+
+enum err_code catalog_choose(const struct catalog *catalog, const struct target *target,
+                             struct wall now, size_t *ret_index, struct err *err)
+{
+    bool stale = catalog->last_archived.ms != 0 &&
+                 target->time.ms > catalog->last_archived.ms + CLOCK_SKEW_MS;
+    if (target->kind == TARGET_TIME && (stale || target->time.ms > now.ms))
+        return err_set(err, ERR_INVALID, "the target time %s is after the last archived WAL",
+                       target->text);
+    if (target->backup != NULL)
+        return find_label(catalog, target, ret_index, err);
+    for (size_t i = catalog->n; i-- > 0;)
+        if (precedes(&catalog->backups[i], target)) {
+            *ret_index = i;
+            return ERR_OK;
+        }
+    return err_set(err, ERR_INVALID, "the target %s %s is before the end of the oldest backup",
+                   target_noun(target), target->text);
+}
+
+size_t catalog_earlier(const struct catalog *catalog, size_t missed)
+{
+    size_t step = catalog->n - missed;
+    return missed > step ? missed - step : 0;
+}
+
+static void add_time(struct text *to, struct wall at)
+{
+    char buffer[CLOCK_ISO_MAX];
+    text_addf(to, "%.19sZ", clock_iso(at, buffer));
+}
+
+void catalog_window(const struct catalog *catalog, const char *end, struct text *to)
+{
+    char lsn[LSN_TEXT_MAX];
+    text_add(to, "The recoverable window is from ");
+    add_time(to, catalog->backups[0].ended);
+    text_addf(to, " (LSN %s) to ", lsn_format(catalog->backups[0].end, lsn));
+    if (end != NULL) {
+        text_add(to, end);
+        return;
+    }
+    if (catalog->last_archived.ms != 0) {
+        text_add(to, "about ");
+        add_time(to, catalog->last_archived);
+        text_add(to, " ");
+    }
+    text_addf(to, "(WAL file %s)", catalog->last_segment);
+}

@@ -1,0 +1,235 @@
+#include "restore/child.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/wait.h>
+
+#include "base/clean.h"
+#include "base/mem.h"
+
+enum { NOT_EXECUTED = 127 };
+
+void command_add(struct command_line *command, const char *format, ...)
+{
+    struct text word = text_new(LIMIT_FILE);
+    va_list args;
+    assert(command->n < LIMIT_ARGV);
+    va_start(args, format);
+    text_vaddf(&word, format, args);
+    va_end(args);
+    command->word[command->n++] = text_take(&word);
+}
+
+void command_done(struct command_line *command)
+{
+    for (size_t i = 0; i < command->n; i++)
+        free(command->word[i]);
+    *command = (struct command_line){ .n = 0 };
+}
+
+static sigset_t caught(void)
+{
+    sigset_t set;
+    sigemptyset(&set);
+    sigaddset(&set, SIGTERM);
+    sigaddset(&set, SIGINT);
+    sigaddset(&set, SIGCHLD);
+    return set;
+}
+
+void child_catch_signals(void)
+{
+    sigset_t set = caught();
+    (void)signal(SIGCHLD, SIG_DFL);
+    (void)sigprocmask(SIG_BLOCK, &set, NULL);
+}
+
+struct child {
+    const struct child_spec *spec;
+    int input, output, errors[2], signals;
+    pid_t pid; /* 0: it has exited */
+    int status;
+    bool cancelled;
+    struct text line;
+};
+
+struct child *child_free(struct child *child)
+{
+    clean_close(&child->input);
+    clean_close(&child->output);
+    clean_close(&child->errors[0]);
+    clean_close(&child->errors[1]);
+    clean_close(&child->signals);
+    text_done(&child->line);
+    free(child);
+    return NULL;
+}
+
+void child_signal(const struct child *child, int signum)
+{
+    if (child->pid > 0)
+        (void)kill(child->pid, signum);
+}
+
+static int stop_signal(const struct child_spec *spec)
+{
+    return spec->stop_signal != 0 ? spec->stop_signal : SIGTERM;
+}
+
+static _Noreturn void become(const struct child *child, pid_t parent)
+{
+    const struct child_spec *spec = child->spec;
+    sigset_t none;
+    sigemptyset(&none);
+    (void)sigprocmask(SIG_SETMASK, &none, NULL);
+    if (prctl(PR_SET_PDEATHSIG, stop_signal(spec)) == 0 && getppid() == parent &&
+        dup2(child->input, STDIN_FILENO) >= 0 &&
+        dup2(spec->output != NULL ? child->output : child->errors[1], STDOUT_FILENO) >= 0 &&
+        dup2(child->errors[1], STDERR_FILENO) >= 0)
+        execvp(spec->command->word[0], spec->command->word);
+    _exit(NOT_EXECUTED);
+}
+
+/* Input and output are files in memory, so only one pipe has to be served. */
+static bool start(struct child *child)
+{
+    const char *input = child->spec->input != NULL ? child->spec->input : "";
+    pid_t parent = getpid();
+    sigset_t set = caught();
+    child->input = memfd_create("input", MFD_CLOEXEC);
+    child->output = memfd_create("output", MFD_CLOEXEC);
+    child->signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+    if (child->signals < 0 || child->input < 0 || child->output < 0 ||
+        pipe2(child->errors, O_CLOEXEC) != 0 ||
+        pwrite(child->input, input, strlen(input), 0) != (ssize_t)strlen(input) ||
+        fcntl(child->errors[0], F_SETFL, O_NONBLOCK) != 0)
+        return false;
+    child->pid = fork();
+    if (child->pid == 0)
+        become(child, parent);
+    return child->pid > 0;
+}
+
+enum err_code child_start(const struct child_spec *spec, struct child **ret_child, struct err *err)
+{
+    struct child *child = mem_struct(struct child);
+    *child = (struct child){ spec, -1, -1, { -1, -1 }, -1, .line = text_new(LIMIT_LOG_LINE) };
+    if (start(child)) {
+        *ret_child = child;
+        return ERR_OK;
+    }
+    enum err_code code = err_errno(err, errno, "could not start %s", spec->command->word[0]);
+    child_free(child);
+    return code;
+}
+
+static void end_line(struct child *child)
+{
+    const struct child_spec *spec = child->spec;
+    int signum = child->line.len > 0 ? spec->line(spec->arg, text_str(&child->line)) : 0;
+    if (signum != 0)
+        child_signal(child, signum);
+    text_clear(&child->line);
+}
+
+static bool read_lines(struct child *child)
+{
+    char bytes[4096];
+    ssize_t got = read(child->errors[0], bytes, sizeof(bytes));
+    for (ssize_t i = 0; i < got; i++)
+        if (bytes[i] == '\n')
+            end_line(child);
+        else
+            text_add_bytes(&child->line, bytes + i, 1);
+    return got > 0;
+}
+
+/* As process 1 of a container, this also reaps orphans. */
+static void reap(struct child *child)
+{
+    int status;
+    for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;)
+        for (struct child *one = child; one != NULL; one = one->spec->beside)
+            if (pid == one->pid) {
+                one->pid = 0;
+                one->status = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+            }
+}
+
+static void serve(struct child *child)
+{
+    struct child *beside = child->spec->beside;
+    struct signalfd_siginfo info;
+    struct pollfd ready[] = { { child->errors[0], POLLIN },
+                              { child->signals, POLLIN },
+                              { beside != NULL ? beside->errors[0] : -1, POLLIN } };
+    (void)poll(ready, 3, -1);
+    (void)read_lines(child);
+    if (beside != NULL)
+        (void)read_lines(beside);
+    if (read(child->signals, &info, sizeof(info)) != sizeof(info))
+        return;
+    if (info.ssi_signo == SIGCHLD) {
+        reap(child);
+        return;
+    }
+    child_signal(child, child->cancelled ? SIGKILL : stop_signal(child->spec));
+    child->cancelled = true;
+}
+
+static void collect_output(const struct child *child)
+{
+    char bytes[4096];
+    struct text *output = child->spec->output;
+    ssize_t got;
+    for (off_t at = 0; !output->overflow && (got = pread(child->output, bytes, 4096, at)) > 0;
+         at += got)
+        text_add_bytes(output, bytes, (size_t)got);
+}
+
+/* Waits for the exit and not for the end of the output: pgBackRest may leave a process behind that
+ * prefetches WAL. */
+enum err_code child_await(struct child *child, const bool *until, int *ret_status, struct err *err)
+{
+    const struct child_spec *spec = child->spec;
+    const char *program = spec->command->word[0];
+    while (child->pid != 0 && (until == NULL || !*until || child->cancelled))
+        serve(child);
+    if (child->pid != 0) {
+        *ret_status = -1;
+        return ERR_OK;
+    }
+    while (read_lines(child))
+        ;
+    end_line(child);
+    if (child->cancelled)
+        return err_set(err, ERR_CANCELLED, "interrupted by a signal while %s was running", program);
+    if (child->status == NOT_EXECUTED)
+        return err_set(err, ERR_NOT_FOUND, "could not execute %s; check that it is installed",
+                       program);
+    if (spec->output != NULL)
+        collect_output(child);
+    if (spec->output != NULL && spec->output->overflow)
+        return err_set(err, ERR_LIMIT, "%s printed more than %zu bytes", program,
+                       spec->output->max);
+    *ret_status = child->status;
+    return ERR_OK;
+}
+
+enum err_code child_run(const struct child_spec *spec, int *ret_status, struct err *err)
+{
+    struct child *child = NULL;
+    enum err_code code = child_start(spec, &child, err);
+    if (child == NULL)
+        return code;
+    code = child_await(child, NULL, ret_status, err);
+    child_free(child);
+    return code;
+}

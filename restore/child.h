@@ -1,0 +1,47 @@
+#pragma once
+/* Runs programs and waits for them. A child does not outlive this process. */
+#include <stdbool.h>
+
+#include "base/err.h"
+#include "base/limits.h"
+#include "base/text.h"
+
+struct command_line {
+    size_t n;
+    char *word[LIMIT_ARGV + 1];
+};
+
+void command_add(struct command_line *command, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+void command_done(struct command_line *command);
+#define auto_command __attribute__((cleanup(command_done)))
+
+struct child;
+
+/* Returns a signal to send to the child, or 0. */
+typedef int child_line_fn(void *arg, const char *line);
+
+struct child_spec {
+    const struct command_line *command; /* the program is looked up in PATH */
+    const char *input;                  /* NULL: none */
+    struct text *output;                /* gets standard output; NULL: `line` does */
+    child_line_fn *line;                /* gets standard error */
+    void *arg;
+    int stop_signal;      /* makes it exit at once; 0: SIGTERM */
+    struct child *beside; /* a running child whose output must be read meanwhile; may be NULL */
+};
+
+/* From now on SIGTERM and SIGINT stop the running child and make child_run() return ERR_CANCELLED. */
+void child_catch_signals(void);
+
+/* `ret_status` is the exit status, or 128 plus the signal.
+ * Errors: ERR_SYSTEM, ERR_NOT_FOUND (no such program), ERR_CANCELLED, ERR_LIMIT (of `output`). */
+enum err_code child_run(const struct child_spec *spec, int *ret_status, struct err *err);
+
+/* The same in parts. `spec` is borrowed. child_await() also returns once `*until` is true, with a
+ * status of -1; `until` may be NULL. */
+enum err_code child_start(const struct child_spec *spec, struct child **ret_child, struct err *err);
+enum err_code child_await(struct child *child, const bool *until, int *ret_status, struct err *err);
+void child_signal(const struct child *child, int signum);
+/* The child must have exited. */
+struct child *child_free(struct child *child);

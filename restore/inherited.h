@@ -1,0 +1,14 @@
+#pragma once
+/* The source's configuration inside a backup. What ties it to the source's archive, peers or
+ * machine must not reach the new cluster. */
+#include "base/err.h"
+#include "base/text.h"
+
+/* Copies a configuration file's text without those settings, and lists their names. Pure. */
+void inherited_filter(const char *conf, struct text *kept, struct text *dropped);
+
+/* Before recovery: cleans the data directory and takes postgresql.auto.conf out of it, which would
+ * override the private server's configuration. */
+enum err_code inherited_remove(const char *data, struct text *ret_auto_conf, struct err *err);
+/* After recovery: writes back the harmless part of postgresql.auto.conf. */
+enum err_code inherited_return(const char *data, const char *auto_conf, struct err *err);

@@ -1,0 +1,43 @@
+/* pgvigil-restore: restores and verifies pgBackRest backups. It is linked statically, because it runs
+ * in PostgreSQL's image. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "restore/child.h"
+#include "restore/commands.h"
+#include "restore/say.h"
+#include "json/json.h"
+
+/* These would send the clients to another server. */
+static void prepare_environment(void)
+{
+    static const char *const names[] = { "PGHOSTADDR", "PGSERVICE", "PGDATABASE", "PGDATA", NULL };
+    for (const char *const *name = names; *name != NULL; name++)
+        (void)unsetenv(*name);
+    (void)setenv("LC_ALL", "C", 1); /* their output is parsed */
+    (void)umask(077);
+}
+
+int main(int argc, char **argv)
+{
+    struct options options;
+    struct err err = { .code = ERR_OK };
+    if (argc > 1 && strcmp(argv[argc - 1], "--help") == 0)
+        return fputs(options_usage, stdout) < 0;
+    if (argc == 2 && strcmp(argv[1], "--version") == 0)
+        return puts("pgvigil-restore " PGVIGIL_VERSION) < 0;
+    if (options_parse(argc - 1, (const char *const *)argv + 1, &options, &err) != ERR_OK) {
+        say("error: %s", err.text);
+        return 2;
+    }
+    json_setup();
+    prepare_environment();
+    child_catch_signals();
+    enum err_code code = options.command == COMMAND_VERIFY ? command_verify(&options, &err)
+                                                           : command_restore(&options, &err);
+    if (code != ERR_OK)
+        say("error: %s", err.text);
+    return code != ERR_OK;
+}

@@ -1,0 +1,135 @@
+#include "restore/options.h"
+
+#include <stddef.h>
+#include <string.h>
+
+#include "base/limits.h"
+#include "base/text.h"
+
+const char options_usage[] =
+    "Usage: pgvigil-restore verify --stanza=NAME --scratch=DIR [OPTION...]\n"
+    "       pgvigil-restore restore --stanza=NAME --datadir=DIR TARGET [OPTION...]\n"
+    "\n"
+    "verify restores the latest pgBackRest backup below --scratch, checks it with pg_amcheck and\n"
+    "stores the result in the repository. restore makes a recovered, cleanly shut down data\n"
+    "directory; the sidecar runs it for bootstrap.method: restore.\n"
+    "\n"
+    "  --config-path=DIR     pgBackRest's configuration directory\n"
+    "  --repo=N              the repository in that configuration (1)\n"
+    "  --bin=PATH            the pgbackrest program\n"
+    "  --bin-dir=DIR         PostgreSQL's programs (by the backup's version, or from PATH)\n"
+    "  --user=NAME           a superuser of the backup (postgres)\n"
+    "  --preload=LIBRARIES   shared_preload_libraries, if recovery or the check needs them\n"
+    "verify:\n"
+    "  --jobs=N              connections of pg_amcheck (2)\n"
+    "restore:\n"
+    "  --latest | --time=TIME | --lsn=LSN | --name=RESTORE_POINT\n"
+    "  --exclusive           stop just before the time or LSN\n"
+    "  --timeline=N          the timeline to follow (the newest in the archive)\n"
+    "  --backup=LABEL        the backup to start from (chosen by the target)\n"
+    "  --waldir=DIR          an empty directory for pg_wal\n"
+    "  --password-file=FILE  the new password of --user\n"
+    "  --own-stanza=NAME, --own-config-path=DIR\n"
+    "                        where the new cluster will archive; it must not be in use\n";
+
+enum { RESTORE = 1 << COMMAND_RESTORE, VERIFY = 1 << COMMAND_VERIFY, BOTH = RESTORE | VERIFY };
+
+struct written {
+    struct options options;
+    struct target_words target;
+};
+
+#define AT(member) offsetof(struct written, member)
+static const struct row {
+    const char *name;
+    size_t offset;
+    int commands;
+    bool path;
+} rows[] = {
+    { "stanza", AT(options.source.stanza), BOTH },
+    { "config-path", AT(options.source.config_path), BOTH, true },
+    { "repo", AT(options.source.number), BOTH },
+    { "bin", AT(options.source.program), BOTH },
+    { "bin-dir", AT(options.bin_dir), BOTH, true },
+    { "user", AT(options.user), BOTH },
+    { "preload", AT(options.preload), BOTH },
+    { "scratch", AT(options.scratch), VERIFY, true },
+    { "jobs", AT(options.jobs), VERIFY },
+    { "datadir", AT(options.datadir), RESTORE, true },
+    { "waldir", AT(options.waldir), RESTORE, true },
+    { "password-file", AT(options.password_file), RESTORE, true },
+    { "own-stanza", AT(options.own.stanza), RESTORE },
+    { "own-config-path", AT(options.own.config_path), RESTORE, true },
+    { "latest", AT(target.latest), RESTORE },
+    { "time", AT(target.time), RESTORE },
+    { "lsn", AT(target.lsn), RESTORE },
+    { "name", AT(target.name), RESTORE },
+    { "exclusive", AT(target.exclusive), RESTORE },
+    { "timeline", AT(target.timeline), RESTORE },
+    { "backup", AT(target.backup), RESTORE },
+};
+
+static enum err_code take_option(const char *argument, struct written *written, struct err *err)
+{
+    const char *name = text_starts_with(argument, "--") ? argument + 2 : "";
+    size_t len = strcspn(name, "=");
+    for (const struct row *row = rows; row < rows + sizeof(rows) / sizeof(rows[0]); row++) {
+        if (strlen(row->name) != len || strncmp(row->name, name, len) != 0 ||
+            (row->commands & (1 << written->options.command)) == 0)
+            continue;
+        bool flag = row->offset == AT(target.latest) || row->offset == AT(target.exclusive);
+        const char *value = name[len] == '=' ? name + len + 1 : flag ? "true" : "";
+        if (value[0] == '\0')
+            return err_set(err, ERR_INVALID, "--%s needs a value: --%s=VALUE", row->name,
+                           row->name);
+        if (row->path && (value[0] != '/' || strlen(value) > LIMIT_PATH / 2))
+            return err_set(err, ERR_INVALID, "--%s must be an absolute path of at most %d bytes",
+                           row->name, LIMIT_PATH / 2);
+        *(const char **)((char *)written + row->offset) = value;
+        return ERR_OK;
+    }
+    return err_set(err, ERR_INVALID, "unknown option %.*s; see pgvigil-restore --help",
+                   (int)strcspn(argument, "="), argument);
+}
+
+static bool is_count(const char *text)
+{
+    return text[0] != '0' && strlen(text) <= 3 && text[strspn(text, "0123456789")] == '\0';
+}
+
+static enum err_code complete(struct written *written, struct err *err)
+{
+    struct options *options = &written->options;
+    bool verify = options->command == COMMAND_VERIFY;
+    options->own.program = options->source.program;
+    if (options->source.stanza == NULL)
+        return err_set(err, ERR_INVALID, "--stanza is required");
+    if ((verify ? options->scratch : options->datadir) == NULL)
+        return err_set(err, ERR_INVALID, "--%s is required", verify ? "scratch" : "datadir");
+    if (!is_count(options->jobs) || !is_count(options->source.number))
+        return err_set(err, ERR_INVALID, "--jobs and --repo must be numbers from 1 to 999");
+    if (!verify)
+        return target_parse(&written->target, &options->target, err);
+    options->target.kind = TARGET_CONSISTENT;
+    return ERR_OK;
+}
+
+enum err_code options_parse(int argc, const char *const *argv, struct options *ret_options,
+                            struct err *err)
+{
+    struct written written = { .options = { .source = { .program = "pgbackrest", .number = "1" },
+                                            .user = "postgres",
+                                            .preload = "",
+                                            .jobs = "2" } };
+    if (argc < 1 || (strcmp(argv[0], "restore") != 0 && strcmp(argv[0], "verify") != 0))
+        return err_set(err, ERR_INVALID, "expected restore or verify; see pgvigil-restore --help");
+    written.options.command = strcmp(argv[0], "verify") == 0 ? COMMAND_VERIFY : COMMAND_RESTORE;
+    enum err_code code = ERR_OK;
+    for (int i = 1; i < argc && code == ERR_OK; i++)
+        code = take_option(argv[i], &written, err);
+    if (code == ERR_OK)
+        code = complete(&written, err);
+    if (code == ERR_OK)
+        *ret_options = written.options;
+    return code;
+}

@@ -1,0 +1,32 @@
+#pragma once
+/* The command line of pgvigil-restore. Texts are borrowed from argv; an absent one is NULL. */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/err.h"
+#include "restore/target.h"
+
+enum command { COMMAND_RESTORE, COMMAND_VERIFY };
+
+/* How pgBackRest finds a repository. */
+struct repository {
+    const char *program;
+    const char *config_path;
+    const char *stanza;
+    const char *number; /* of the repository in that configuration */
+};
+
+struct options {
+    enum command command;
+    struct repository source;
+    struct repository own; /* where the new cluster archives; no stanza: nowhere */
+    struct target target;
+    const char *datadir, *waldir, *scratch;
+    const char *bin_dir, *user, *password_file, *preload, *jobs;
+};
+
+extern const char options_usage[];
+
+/* `argv` begins with the subcommand. Errors: ERR_INVALID. */
+enum err_code options_parse(int argc, const char *const *argv, struct options *ret_options,
+                            struct err *err);

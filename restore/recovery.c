@@ -1,0 +1,123 @@
+#include "restore/recovery.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/clock.h"
+#include "restore/inherited.h"
+#include "restore/say.h"
+#include "sidecar/postgres/datadir/files.h"
+
+enum err_code recovery_add_window(const struct recovery *recovery, const char *end, struct err *err)
+{
+    auto_text struct text text = text_new(ERR_TEXT_MAX);
+    text_addf(&text, "%s. ", err->text);
+    catalog_window(&recovery->catalog, end, &text);
+    return err_set(err, ERR_INVALID, "%s", text_str(&text));
+}
+
+/* PostgreSQL's own search for the latest timeline stops at the first missing history file, and a
+ * promotion that was cut short can leave such a gap. */
+static enum err_code follow_timeline(struct recovery *recovery, struct err *err)
+{
+    struct catalog *catalog = &recovery->catalog;
+    const struct target *target = &recovery->options->target;
+    struct timeline timeline;
+    uint32_t newest = segment_timeline(catalog->last_segment);
+    recovery->timeline = target->timeline != 0 ? target->timeline : newest;
+    if (newest == 0)
+        return err_set(err, ERR_INVALID, "the repository has backups but no archived WAL");
+    if (target->kind == TARGET_CONSISTENT)
+        return ERR_OK;
+    enum err_code code = repository_timeline(&recovery->options->source, catalog,
+                                             recovery->timeline, &timeline, err);
+    if (code != ERR_OK)
+        return code;
+    uint32_t of_last_backup = catalog->backups[catalog->n - 1].tli;
+    catalog_follow(catalog, &timeline);
+    if (catalog->n == 0)
+        return err_set(err, ERR_INVALID,
+                       "no backup leads to timeline %u. The newest archived timeline is %u and the "
+                       "latest backup is on timeline %u; set the target's timeline accordingly",
+                       recovery->timeline, newest, of_last_backup);
+    return ERR_OK;
+}
+
+static enum err_code choose(struct recovery *recovery, struct err *err)
+{
+    const struct options *options = recovery->options;
+    struct catalog *catalog = &recovery->catalog;
+    enum err_code code = repository_catalog(&options->source, catalog, err);
+    if (code != ERR_OK) {
+        (void)err_wrap(err, "could not read the repository");
+        return err->code = ERR_UNREACHABLE;
+    }
+    if (catalog->n == 0)
+        return err_set(err, ERR_NOT_FOUND,
+                       "the repository has no %s \"%s\"; check its bucket, path and stanza",
+                       catalog->exists ? "backup of stanza" : "stanza", options->source.stanza);
+    if ((code = follow_timeline(recovery, err)) != ERR_OK)
+        return code;
+    if (options->target.kind == TARGET_TIME || options->target.kind == TARGET_LSN ||
+        options->target.backup != NULL)
+        repository_date(&options->source, catalog);
+    code = catalog_choose(catalog, &options->target, clock_wall(), &recovery->chosen, err);
+    return code == ERR_OK ? code : recovery_add_window(recovery, NULL, err);
+}
+
+/* Not below the data directory: the path of a socket has at most 107 bytes. */
+static enum err_code make_work(struct recovery *recovery, struct err *err)
+{
+    char path[] = "/tmp/pgvigil-restore.XXXXXX";
+    if (mkdtemp(path) == NULL)
+        return err_errno(err, errno, "could not create a directory in /tmp");
+    (void)text_copy(recovery->work, sizeof(recovery->work), path);
+    /* On the command line, this option is refused unless archive-async is set. */
+    (void)setenv("PGBACKREST_SPOOL_PATH", path, 1);
+    return ERR_OK;
+}
+
+enum err_code recovery_prepare(struct recovery *recovery, const struct options *options,
+                               struct err *err)
+{
+    *recovery = (struct recovery){
+        .options = options,
+        .destination = { .work = recovery->work },
+        .server = { .options = options, .destination = &recovery->destination, .arg = recovery },
+        .auto_conf = text_new(LIMIT_FILE),
+    };
+    enum err_code code = choose(recovery, err);
+    if (code == ERR_OK)
+        code = server_find(&recovery->server, recovery->catalog.version, err);
+    return code == ERR_OK ? make_work(recovery, err) : code;
+}
+
+enum err_code recovery_run(struct recovery *recovery, struct err *err)
+{
+    const struct backup *backup = &recovery->catalog.backups[recovery->chosen];
+    const struct options *options = recovery->options;
+    /* A restored cluster's first timeline has no history file in its archive. */
+    bool stays = options->target.kind == TARGET_CONSISTENT || backup->tli == recovery->timeline;
+    recovery->server.timeline = stays ? 0 : recovery->timeline;
+    say("restoring backup %s", backup->label);
+    enum err_code code =
+        repository_restore(&options->source, backup->label, &recovery->destination, err);
+    recovery->destination.again = true;
+    if (code == ERR_OK)
+        code = inherited_remove(recovery->destination.data, &recovery->auto_conf, err);
+    if (code != ERR_OK)
+        return code;
+    say("replaying WAL on timeline %u", stays ? backup->tli : recovery->timeline);
+    return server_run(&recovery->server, err);
+}
+
+void recovery_done(struct recovery *recovery)
+{
+    if (recovery->work[0] != '\0')
+        (void)dir_remove(recovery->work, NULL);
+    catalog_done(&recovery->catalog);
+    text_done(&recovery->auto_conf);
+}

@@ -1,0 +1,26 @@
+#pragma once
+/* What restore and verify share: from a repository to a running private server. */
+#include "restore/server.h"
+
+struct recovery {
+    const struct options *options;
+    struct catalog catalog; /* only the backups that lead to `timeline` */
+    uint32_t timeline;
+    size_t chosen; /* index in the catalog */
+    char work[LIMIT_PATH];
+    struct destination destination;
+    struct server server;
+    struct text auto_conf; /* the source's postgresql.auto.conf */
+};
+
+/* Reads the repository, chooses a backup and finds PostgreSQL. Nothing is downloaded yet.
+ * ERR_NOT_FOUND: there is no backup. recovery_done() is due whatever the outcome. */
+enum err_code recovery_prepare(struct recovery *recovery, const struct options *options,
+                               struct err *err);
+/* Restores the chosen backup to `destination` and runs `server` on it. */
+enum err_code recovery_run(struct recovery *recovery, struct err *err);
+void recovery_done(struct recovery *recovery);
+
+/* Appends the recoverable window to the error. `end` as in catalog_window(). */
+enum err_code recovery_add_window(const struct recovery *recovery, const char *end,
+                                  struct err *err);

@@ -1,0 +1,213 @@
+/* Makes the first data directory of a new cluster. Recovery ends here, before the cluster exists,
+ * so a target that is not reached leaves nothing that could be started. */
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/clean.h"
+#include "cluster/restored.h"
+#include "restore/commands.h"
+#include "restore/inherited.h"
+#include "restore/recovery.h"
+#include "restore/say.h"
+#include "sidecar/postgres/datadir/files.h"
+
+/* ---- before ---- */
+
+static enum err_code check_empty(const char *directory, struct err *err)
+{
+    bool empty = true;
+    enum err_code code = directory != NULL ? dir_is_empty(directory, &empty, err) : ERR_OK;
+    if (code == ERR_OK && !empty)
+        return err_set(err, ERR_REFUSED,
+                       "%s is not empty, and a restore never overwrites data; use an empty volume",
+                       directory);
+    return code;
+}
+
+/* The restored cluster has its source's system identifier, so pgBackRest would accept its WAL there.
+ * Asking the repository also catches two names for the same place. */
+static enum err_code check_own_repository(const struct repository *own, struct err *err)
+{
+    struct catalog catalog;
+    if (own->stanza == NULL)
+        return ERR_OK;
+    if (repository_catalog(own, &catalog, err) != ERR_OK)
+        return err_wrap(err, "could not check that the new cluster's backup repository is unused");
+    bool used = catalog.exists;
+    catalog_done(&catalog);
+    if (used)
+        return err_set(err, ERR_REFUSED,
+                       "the new cluster would archive into stanza \"%s\" of a repository where it "
+                       "already exists, possibly the source's; give it an unused path or stanza "
+                       "(Helm: backup.path)",
+                       own->stanza);
+    return ERR_OK;
+}
+
+/* ---- on the recovered server ---- */
+
+static int keep_first(void *arg, const char *line)
+{
+    struct text *first = arg;
+    if (first->len == 0)
+        text_add(first, line);
+    return 0;
+}
+
+/* The sidecar must be able to log in before it can set the other passwords. */
+static enum err_code set_password(const struct server *server, struct err *err)
+{
+    auto_command struct command_line command = { .n = 0 };
+    auto_text struct text password = text_new(LIMIT_PATH);
+    auto_text struct text sql = text_new(LIMIT_FILE);
+    auto_text struct text said = text_new(LIMIT_REASON);
+    int status = 0;
+    if (server->options->password_file == NULL)
+        return ERR_OK;
+    enum err_code code = file_read(server->options->password_file, &password, err);
+    if (code != ERR_OK)
+        return code;
+    text_add(&sql, "SET pg_stat_statements.track_utility = off;\n");
+    text_add(&sql, "ALTER ROLE SESSION_USER VALID UNTIL 'infinity' PASSWORD E'");
+    for (size_t i = 0; i < password.len; i++)
+        text_addf(&sql, "\\x%02x", (unsigned char)password.data[i]);
+    text_add(&sql, "';\n");
+    server_client(server, "psql", &command);
+    command_add(&command, "--no-psqlrc");
+    command_add(&command, "--quiet");
+    command_add(&command, "--set=ON_ERROR_STOP=1");
+    command_add(&command, "--set=VERBOSITY=sqlstate"); /* a message may quote the statement */
+    command_add(&command, "--dbname=postgres");
+    const struct child_spec spec = { &command,   text_str(&sql), NULL,
+                                     keep_first, &said,          .beside = server->postmaster };
+    code = child_run(&spec, &status, err);
+    if (code == ERR_OK && status != 0)
+        return err_set(err, ERR_SYSTEM,
+                       "could not set the password of \"%s\", which must be a superuser of the "
+                       "source: %s",
+                       server->options->user, text_str(&said));
+    return code;
+}
+
+/* PostgreSQL takes the first missing or damaged WAL file for the end of the archive. */
+static bool stopped_early(const struct recovery *recovery)
+{
+    const char *last = recovery->catalog.last_segment;
+    return segment_timeline(last) == recovery->timeline &&
+           segment_position(recovery->server.log.segment) < segment_position(last);
+}
+
+static enum err_code report_gap(const struct recovery *recovery, struct err *err)
+{
+    const struct server_log *log = &recovery->server.log;
+    return err_set(err, ERR_INVALID,
+                   "WAL is missing or damaged after %s, although the archive continues to %s. To "
+                   "restore what precedes the gap, set the target LSN to %s",
+                   log->segment, recovery->catalog.last_segment, log->end);
+}
+
+static enum err_code accept(const struct server *server, struct err *err)
+{
+    if (server->options->target.kind == TARGET_LATEST && stopped_early(server->arg))
+        return report_gap(server->arg, err);
+    return set_password(server, err);
+}
+
+/* ---- recovery ---- */
+
+static enum err_code report_missed(struct recovery *recovery, struct err *err)
+{
+    const struct target *target = &recovery->options->target;
+    const struct server_log *log = &recovery->server.log;
+    auto_text struct text end = text_new(LIMIT_REASON);
+    text_addf(&end, "%s (LSN %s)", log->committed[0] != '\0' ? log->committed : "the same time",
+              log->end);
+    if (log->too_early)
+        err_set(err, ERR_INVALID, "the target %s \"%s\" is before the end of backup %s",
+                target_noun(target), target->text,
+                recovery->catalog.backups[recovery->chosen].label);
+    else if (target->kind == TARGET_NAME)
+        err_set(err, ERR_INVALID, "restore point \"%s\" was not found", target->text);
+    else if (stopped_early(recovery))
+        err_set(err, ERR_INVALID, "the target %s %s is not reachable: WAL is missing after %s",
+                target_noun(target), target->text, log->segment);
+    else
+        err_set(err, ERR_INVALID,
+                "the target %s %s is after the last archived %s; choose an earlier one, or latest",
+                target_noun(target), target->text,
+                target->kind == TARGET_TIME ? "commit" : "WAL record");
+    return recovery_add_window(recovery, log->end[0] != '\0' ? text_str(&end) : NULL, err);
+}
+
+static bool missed(const struct server_log *log)
+{
+    return log->not_reached || log->too_early;
+}
+
+/* Each further attempt replays only the WAL that the one before it did not. */
+static enum err_code recover(struct recovery *recovery, struct err *err)
+{
+    const struct target *target = &recovery->options->target;
+    struct server *server = &recovery->server;
+    enum err_code code = recovery_run(recovery, err);
+    const struct server_log newest = server->log;
+    while (code == ERR_SYSTEM && missed(&server->log) && target->kind == TARGET_NAME &&
+           target->backup == NULL && recovery->chosen > 0) {
+        const struct backup *tried = &recovery->catalog.backups[recovery->chosen];
+        say("restore point \"%s\" does not follow backup %s; trying an earlier one", target->text,
+            tried->label);
+        server->give_up_after = segment_position(tried->last_segment) + 1;
+        server->log = (struct server_log){ .ready = false };
+        recovery->chosen = catalog_earlier(&recovery->catalog, recovery->chosen);
+        code = recovery_run(recovery, err);
+    }
+    if (code != ERR_SYSTEM || !missed(&server->log))
+        return code;
+    if (!server->log.too_early && !newest.too_early)
+        server->log = newest; /* it has seen the end of the window */
+    return report_missed(recovery, err);
+}
+
+/* ---- afterwards ---- */
+
+static enum err_code finish(const struct recovery *recovery, struct err *err)
+{
+    char path[LIMIT_PATH];
+    const char *data = recovery->destination.data;
+    const char *label = recovery->catalog.backups[recovery->chosen].label;
+    const struct server_log *log = &recovery->server.log;
+    auto_text struct text manifest = text_new(LIMIT_PATH);
+    text_addf(&manifest, "backup.history/%.4s/%s.manifest.gz\n", label, label);
+    enum err_code code = inherited_return(data, text_str(&recovery->auto_conf), err);
+    if (code == ERR_OK)
+        code = file_replace(path_join(path, data, RESTORED_FILE), text_str(&manifest), manifest.len,
+                            0600, err);
+    if (code == ERR_OK)
+        say("restored backup %s and its WAL up to LSN %s%s%s", label, log->end,
+            log->committed[0] != '\0' ? "; the last transaction committed at " : "",
+            log->committed);
+    return code;
+}
+
+enum err_code command_restore(const struct options *options, struct err *err)
+{
+    struct recovery recovery;
+    enum err_code code = check_empty(options->datadir, err);
+    if (code == ERR_OK)
+        code = check_empty(options->waldir, err);
+    if (code == ERR_OK)
+        code = check_own_repository(&options->own, err);
+    if (code != ERR_OK)
+        return code;
+    code = recovery_prepare(&recovery, options, err);
+    recovery.destination.data = options->datadir;
+    recovery.destination.wal = options->waldir;
+    recovery.server.use = accept;
+    if (code == ERR_OK)
+        code = recover(&recovery, err);
+    if (code == ERR_OK)
+        code = finish(&recovery, err);
+    recovery_done(&recovery);
+    return code;
+}

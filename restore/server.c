@@ -1,0 +1,246 @@
+#include "restore/server.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/clock.h"
+#include "restore/say.h"
+#include "sidecar/postgres/datadir/controldata.h"
+#include "sidecar/postgres/datadir/files.h"
+#include "sidecar/postgres/probe/session_settings.h"
+
+enum { SPARE_PREPARED = 100 }; /* the source may have raised its limit after the backup */
+
+static int show_line(void *arg, const char *line)
+{
+    (void)arg;
+    say("%s", line);
+    return 0;
+}
+
+static enum err_code ask(const struct server *server, const char *program, const char *argument,
+                         struct text *output, struct err *err)
+{
+    auto_command struct command_line command = { .n = 0 };
+    const struct child_spec spec = { &command, NULL, output, show_line };
+    int status;
+    command_add(&command, "%s%s", server->bin_dir, program);
+    command_add(&command, "%s", argument);
+    enum err_code code = child_run(&spec, &status, err);
+    if (code == ERR_OK && status != 0)
+        return err_set(err, ERR_SYSTEM, "%s exited with status %d", program, status);
+    return code;
+}
+
+static void choose_bin_dir(struct server *server)
+{
+    char path[LIMIT_PATH];
+    char *dir = server->bin_dir;
+    if (server->options->bin_dir != NULL) {
+        (void)snprintf(dir, LIMIT_PATH, "%s/", server->options->bin_dir);
+        return;
+    }
+    (void)snprintf(dir, LIMIT_PATH, "/usr/lib/postgresql/%d/bin/", server->version);
+    if (!file_exists(path_join(path, dir, "postgres")))
+        (void)snprintf(dir, LIMIT_PATH, "/usr/pgsql-%d/bin/", server->version);
+    if (!file_exists(path_join(path, dir, "postgres")))
+        dir[0] = '\0';
+}
+
+enum err_code server_find(struct server *server, const char *version, struct err *err)
+{
+    auto_text struct text output = text_new(LIMIT_PATH);
+    server->version = (int)strtol(version, NULL, 10);
+    choose_bin_dir(server);
+    enum err_code code = ask(server, "postgres", "--version", &output, err);
+    const char *said = text_str(&output);
+    long found = strtol(said + strcspn(said, "0123456789"), NULL, 10);
+    if (code == ERR_OK && found != server->version)
+        return err_set(err, ERR_INVALID,
+                       "the backups are of PostgreSQL %s, but the programs are version %ld; use "
+                       "the same major version (Helm: postgres.image)",
+                       version, found);
+    return code;
+}
+
+/* ---- its configuration ---- */
+
+/* Without hot standby, recovery does not need the source's max_connections and the like. */
+static const char isolation[] = "listen_addresses = ''\n"
+                                "port = 5432\n"
+                                "archive_mode = off\n"
+                                "hot_standby = off\n"
+                                "max_wal_senders = 0\n"
+                                "max_worker_processes = 0\n"
+                                "max_logical_replication_workers = 0\n"
+                                "autovacuum = off\n"
+                                "wal_log_hints = on\n"
+                                "max_wal_size = 512MB\n"
+                                "dynamic_shared_memory_type = mmap\n"
+                                "recovery_target_action = promote\n"
+                                "lc_messages = C\n"
+                                "log_timezone = UTC\n"
+                                "log_checkpoints = off\n"
+                                "log_line_prefix = '" SERVER_LOG_PREFIX "'\n";
+
+static void add_setting(struct text *conf, const char *name, const char *value)
+{
+    text_addf(conf, "%s = '", name);
+    for (; *value != '\0'; value++)
+        text_addf(conf, strchr("'\\\n", *value) != NULL ? "\\%03o" : "%c", *value);
+    text_add(conf, "'\n");
+}
+
+static void add_target(const struct server *server, struct text *conf)
+{
+    static const char *const names[] = { [TARGET_TIME] = "recovery_target_time",
+                                         [TARGET_LSN] = "recovery_target_lsn",
+                                         [TARGET_NAME] = "recovery_target_name" };
+    const struct target *target = &server->options->target;
+    if (target->kind == TARGET_CONSISTENT)
+        text_add(conf, "recovery_target = immediate\nfsync = off\n");
+    else if (target->kind != TARGET_LATEST)
+        add_setting(conf, names[target->kind], target->text);
+    text_addf(conf, "recovery_target_inclusive = %s\n", target->exclusive ? "off" : "on");
+    if (server->timeline == 0)
+        text_add(conf, "recovery_target_timeline = current\n");
+    else
+        text_addf(conf, "recovery_target_timeline = '%u'\n", server->timeline);
+}
+
+/* Prepared transactions need their slots and locks. Commit timestamps are discarded when a server
+ * runs without them. */
+static enum err_code add_from_control(const struct server *server, struct text *conf,
+                                      struct err *err)
+{
+    static const char tracking[] = "track_commit_timestamp setting:";
+    auto_text struct text output = text_new(LIMIT_FILE);
+    struct controldata control;
+    enum err_code code = ask(server, "pg_controldata", server->destination->data, &output, err);
+    if (code == ERR_OK)
+        code = controldata_parse(text_str(&output), &control, err);
+    if (code != ERR_OK)
+        return code;
+    const char *tracks = strstr(text_str(&output), tracking);
+    tracks = tracks != NULL ? tracks + strlen(tracking) : "";
+    text_addf(conf, "track_commit_timestamp = %s\n",
+              text_starts_with(tracks + strspn(tracks, " "), "on") ? "on" : "off");
+    text_addf(conf, "max_prepared_transactions = %lld\nmax_locks_per_transaction = %lld\n",
+              (long long)control.max_prepared_transactions + SPARE_PREPARED,
+              (long long)control.max_locks_per_transaction);
+    return ERR_OK;
+}
+
+static enum err_code write_file(const char *directory, const char *name, const char *content,
+                                struct err *err)
+{
+    char path[LIMIT_PATH];
+    return file_replace_soon(path_join(path, directory, name), content, strlen(content), 0600, err);
+}
+
+/* The socket's directory is private, so connections through it are trusted. */
+static enum err_code configure(const struct server *server, struct err *err)
+{
+    const struct destination *destination = server->destination;
+    auto_text struct text conf = text_new(LIMIT_FILE);
+    auto_text struct text restore_command = text_new(LIMIT_FILE);
+    repository_restore_command(&server->options->source, destination, &restore_command);
+    text_add(&conf, isolation);
+    add_setting(&conf, "data_directory", destination->data);
+    add_setting(&conf, "unix_socket_directories", destination->work);
+    add_setting(&conf, "shared_preload_libraries", server->options->preload);
+    add_setting(&conf, "restore_command", text_str(&restore_command));
+    add_target(server, &conf);
+    enum err_code code = add_from_control(server, &conf, err);
+    if (code == ERR_OK)
+        code = write_file(destination->work, "postgresql.conf", text_str(&conf), err);
+    if (code == ERR_OK)
+        code = write_file(destination->work, "pg_hba.conf", "local all all trust\n", err);
+    if (code == ERR_OK)
+        code = write_file(destination->work, "pg_ident.conf", "", err);
+    return code == ERR_OK ? write_file(destination->data, "recovery.signal", "", err) : code;
+}
+
+/* ---- running ---- */
+
+struct run {
+    struct server *server;
+    struct mono said;
+    bool gave_up;
+};
+
+static int on_line(void *arg, const char *line)
+{
+    struct run *run = arg;
+    struct server *server = run->server;
+    if (server->log.ready || run->gave_up)
+        return 0; /* clients report their own errors */
+    if (server_log_read(&server->log, line))
+        say("%s", line);
+    else if (server->log.segment[0] != '\0' && say_is_due(&run->said))
+        say("replaying WAL file %s", server->log.segment);
+    if (server->give_up_after == 0 ||
+        segment_position(server->log.segment) <= server->give_up_after)
+        return 0;
+    run->gave_up = true;
+    return SIGQUIT;
+}
+
+static enum err_code failure(const struct run *run, int status, struct err *err)
+{
+    struct server_log *log = &run->server->log;
+    log->not_reached |= run->gave_up;
+    if (log->external[0] != '\0' && !log->not_reached)
+        return err_set(err, ERR_SYSTEM, "could not fetch WAL: %s", log->external);
+    if (log->error[0] != '\0')
+        return err_set(err, ERR_SYSTEM, "PostgreSQL failed: %s", log->error);
+    return err_set(err, ERR_SYSTEM, "PostgreSQL exited with status %d", status);
+}
+
+static enum err_code use_and_stop(struct server *server, struct err *err)
+{
+    int status = 0;
+    enum err_code code = server->use(server, err);
+    child_signal(server->postmaster, code == ERR_OK ? SIGINT : SIGQUIT);
+    enum err_code stopped =
+        child_await(server->postmaster, NULL, &status, code == ERR_OK ? err : NULL);
+    if (code == ERR_OK && stopped == ERR_OK && status != 0)
+        return err_set(err, ERR_SYSTEM, "PostgreSQL did not shut down cleanly (status %d)", status);
+    return code != ERR_OK ? code : stopped;
+}
+
+enum err_code server_run(struct server *server, struct err *err)
+{
+    auto_command struct command_line command = { .n = 0 };
+    auto_text struct text settings = text_new(SESSION_SETTINGS_MAX);
+    struct run run = { .server = server, .said = clock_mono() };
+    const struct child_spec spec = { &command, NULL, NULL, on_line, &run, .stop_signal = SIGQUIT };
+    int status = 0;
+    server->log = (struct server_log){ .ready = false };
+    session_settings(SESSION_SUPERUSER, server->version * 10000, &settings);
+    (void)setenv("PGOPTIONS", text_str(&settings), 1);
+    command_add(&command, "%spostgres", server->bin_dir);
+    command_add(&command, "-D%s", server->destination->work);
+    enum err_code code = configure(server, err);
+    if (code == ERR_OK)
+        code = child_start(&spec, &server->postmaster, err);
+    if (code != ERR_OK)
+        return code;
+    code = child_await(server->postmaster, &server->log.ready, &status, err);
+    if (code == ERR_OK)
+        code = status < 0 ? use_and_stop(server, err) : failure(&run, status, err);
+    server->postmaster = child_free(server->postmaster);
+    return code;
+}
+
+void server_client(const struct server *server, const char *program, struct command_line *command)
+{
+    command_add(command, "%s%s", server->bin_dir, program);
+    command_add(command, "--host=%s", server->destination->work);
+    command_add(command, "--port=5432");
+    command_add(command, "--username=%s", server->options->user);
+    command_add(command, "--no-password");
+}

@@ -1,0 +1,52 @@
+#include "restore/server_log.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/text.h"
+#include "restore/catalog.h"
+
+static const char *after(const char *line, const char *prefix)
+{
+    return line != NULL && text_starts_with(line, prefix) ? line + strlen(prefix) : NULL;
+}
+
+static void read_failure(struct server_log *log, const char *message)
+{
+    log->not_reached |= text_starts_with(message, "recovery ended before configured recovery");
+    log->too_early |= text_starts_with(message, "requested recovery stop point is before");
+    if (log->error[0] == '\0')
+        (void)text_copy(log->error, sizeof(log->error), message);
+}
+
+static bool read_notice(struct server_log *log, const char *message)
+{
+    const char *rest = after(message, "restored log file \"");
+    if (rest != NULL) {
+        if (segment_position(rest) > segment_position(log->segment))
+            (void)text_copy(log->segment, strlen("000000010000000000000001") + 1, rest);
+        return false;
+    }
+    if ((rest = after(message, "redo done at ")) != NULL)
+        (void)snprintf(log->end, sizeof(log->end), "%.*s", (int)strcspn(rest, " "), rest);
+    if ((rest = after(message, "last completed transaction was at log time ")) != NULL)
+        (void)text_copy(log->committed, sizeof(log->committed), rest);
+    log->ready |= strcmp(message, "database system is ready to accept connections") == 0;
+    return text_starts_with(message, "recovery stopping") || strstr(message, "invalid") != NULL ||
+           strstr(message, "incorrect") != NULL || strstr(message, "terminated by") != NULL;
+}
+
+bool server_log_read(struct server_log *log, const char *line)
+{
+    const char *own = after(line, SERVER_LOG_PREFIX);
+    const char *message = after(own, "LOG:  ");
+    if (message != NULL)
+        return read_notice(log, message);
+    /* Before its configuration is read, the server uses the default prefix. */
+    if ((message = strstr(line, "FATAL:  ")) != NULL ||
+        (message = strstr(line, "PANIC:  ")) != NULL)
+        read_failure(log, message + strlen("FATAL:  "));
+    else if (own == NULL && log->external[0] == '\0' && (message = strstr(line, "ERROR: ")) != NULL)
+        (void)text_copy(log->external, sizeof(log->external), message + strlen("ERROR: "));
+    return true;
+}

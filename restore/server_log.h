@@ -1,0 +1,25 @@
+#pragma once
+/* What the log of a recovering server says. Its prefix must be SERVER_LOG_PREFIX and its language
+ * English. Pure. */
+#include <stdbool.h>
+
+#include "base/err.h"
+#include "base/limits.h"
+#include "cluster/archive.h"
+#include "cluster/lsn.h"
+
+#define SERVER_LOG_PREFIX "postgres: "
+
+struct server_log {
+    bool ready;                  /* recovery has ended and the server accepts connections */
+    bool not_reached;            /* the WAL ended before the target */
+    bool too_early;              /* the target precedes the end of the backup */
+    char segment[WAL_NAME_MAX];  /* the furthest one fetched from the archive */
+    char end[LSN_TEXT_MAX];      /* of the last replayed record */
+    char committed[LIMIT_NAME];  /* time of the last replayed transaction */
+    char error[ERR_TEXT_MAX];    /* the first FATAL or PANIC */
+    char external[ERR_TEXT_MAX]; /* the first error of restore_command */
+};
+
+/* True if the line is worth showing. */
+bool server_log_read(struct server_log *log, const char *line);

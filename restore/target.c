@@ -1,0 +1,91 @@
+#include "restore/target.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/text.h"
+#include "cluster/failover.h"
+
+static enum err_code parse_time(const char *text, struct target *target, struct err *err)
+{
+    enum iso_verdict verdict = iso_parse(text, &target->time);
+    if (verdict == ISO_NO_ZONE)
+        return err_set(err, ERR_INVALID,
+                       "the target time \"%s\" has no time zone; add one, such as Z or +02:00",
+                       text);
+    if (verdict != ISO_OK || iso_normal(text, target->text) != ISO_OK)
+        return err_set(err, ERR_INVALID,
+                       "invalid target time \"%.64s\"; write it as 2026-01-31 14:30:00+00", text);
+    target->kind = TARGET_TIME;
+    return ERR_OK;
+}
+
+static enum err_code parse_point(const struct target_words *words, struct target *target,
+                                 struct err *err)
+{
+    if (words->time != NULL)
+        return parse_time(words->time, target, err);
+    if (words->lsn != NULL) {
+        if (!lsn_parse(words->lsn, &target->lsn))
+            return err_set(err, ERR_INVALID,
+                           "invalid target LSN \"%.64s\"; write it as 16/B374D848", words->lsn);
+        target->kind = TARGET_LSN;
+        (void)lsn_format(target->lsn, target->text);
+    }
+    if (words->name != NULL) {
+        if (!text_copy(target->text, sizeof(target->text), words->name))
+            return err_set(err, ERR_INVALID, "the name of a restore point has at most 63 bytes");
+        target->kind = TARGET_NAME;
+    }
+    return ERR_OK;
+}
+
+static bool is_flag(const char *text)
+{
+    return text == NULL || text_equal(text, "true") || text_equal(text, "false");
+}
+
+static enum err_code parse_timeline(const char *text, struct target *target, struct err *err)
+{
+    if (text == NULL)
+        return ERR_OK;
+    bool digits = strlen(text) < 10 && text[strspn(text, "0123456789")] == '\0';
+    target->timeline = digits ? (uint32_t)strtoul(text, NULL, 10) : 0;
+    if (target->timeline == 0)
+        return err_set(err, ERR_INVALID, "invalid timeline \"%.64s\"; use a decimal number from 1",
+                       text);
+    return ERR_OK;
+}
+
+enum err_code target_parse(const struct target_words *words, struct target *ret_target,
+                           struct err *err)
+{
+    struct target target = { .kind = TARGET_LATEST,
+                             .exclusive = text_equal(words->exclusive, "true"),
+                             .backup = words->backup };
+    int given = text_equal(words->latest, "true") + (words->time != NULL) + (words->lsn != NULL) +
+                (words->name != NULL);
+    if (!is_flag(words->latest) || !is_flag(words->exclusive))
+        return err_set(err, ERR_INVALID, "latest and exclusive must be true or false");
+    if (given != 1)
+        return err_set(err, ERR_INVALID, "set exactly one target: latest, time, lsn or name");
+    if (target.exclusive && words->time == NULL && words->lsn == NULL)
+        return err_set(err, ERR_INVALID, "exclusive applies only to a time or an LSN; remove it");
+    enum err_code code = parse_point(words, &target, err);
+    if (code == ERR_OK)
+        code = parse_timeline(words->timeline, &target, err);
+    if (code == ERR_OK)
+        *ret_target = target;
+    return code;
+}
+
+const char *target_noun(const struct target *target)
+{
+    static const char *const nouns[] = { [TARGET_LATEST] = "",
+                                         [TARGET_CONSISTENT] = "",
+                                         [TARGET_TIME] = "time",
+                                         [TARGET_LSN] = "LSN",
+                                         [TARGET_NAME] = "restore point" };
+    return nouns[target->kind];
+}

@@ -1,0 +1,39 @@
+#pragma once
+/* The point at which recovery ends. Pure. */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/err.h"
+#include "base/instant.h"
+#include "base/limits.h"
+#include "cluster/lsn.h"
+
+enum target_kind {
+    TARGET_LATEST,     /* the end of the archive */
+    TARGET_CONSISTENT, /* the end of the backup */
+    TARGET_TIME,
+    TARGET_LSN,
+    TARGET_NAME,
+};
+
+/* As the user wrote it; NULL: absent. */
+struct target_words {
+    const char *latest, *time, *lsn, *name, *exclusive, *timeline, *backup;
+};
+
+struct target {
+    enum target_kind kind;
+    char text[LIMIT_NAME]; /* the time, LSN or name in the form that PostgreSQL reads */
+    struct wall time;
+    lsn_t lsn;
+    bool exclusive;
+    uint32_t timeline;  /* 0: the newest in the archive */
+    const char *backup; /* borrowed; NULL: chosen by the target */
+};
+
+/* Errors: ERR_INVALID. */
+enum err_code target_parse(const struct target_words *words, struct target *ret_target,
+                           struct err *err);
+
+/* "time", "LSN" or "restore point"; "" for the other kinds. */
+const char *target_noun(const struct target *target);

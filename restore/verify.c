@@ -1,0 +1,135 @@
+/* Restores the latest backup to scratch space, checks it, and stores the result in the repository,
+ * where every member finds it. */
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/file.h>
+
+#include "base/clean.h"
+#include "base/clock.h"
+#include "restore/commands.h"
+#include "restore/recovery.h"
+#include "restore/say.h"
+#include "sidecar/postgres/datadir/files.h"
+#include "json/json.h"
+
+enum { SHOWN_LINES = 100 };
+
+struct findings {
+    size_t lines;
+    struct text first;
+};
+
+/* A finding is a line that names the relation, followed by indented ones. */
+static int on_finding(void *arg, const char *line)
+{
+    struct findings *findings = arg;
+    if (strstr(line, "warning: ") != NULL) {
+        say("%s", line);
+        return 0;
+    }
+    if (findings->lines < 2)
+        text_addf(&findings->first, "%s%s", findings->lines > 0 ? " " : "",
+                  line + strspn(line, " "));
+    if (findings->lines++ < SHOWN_LINES)
+        say("%s", line);
+    return 0;
+}
+
+static enum err_code check(const struct server *server, struct err *err)
+{
+    auto_command struct command_line command = { .n = 0 };
+    struct findings findings = { .first = text_new(LIMIT_REASON) };
+    const struct child_spec spec = { &command,   NULL,      NULL,
+                                     on_finding, &findings, .beside = server->postmaster };
+    int status = 0;
+    say("running pg_amcheck");
+    server_client(server, "pg_amcheck", &command);
+    command_add(&command, "--all");
+    command_add(&command, "--install-missing");
+    command_add(&command, "--heapallindexed");
+    command_add(&command, "--jobs=%s", server->options->jobs);
+    enum err_code code = child_run(&spec, &status, err);
+    if (code == ERR_OK && status != 0)
+        code = err_set(err, ERR_INVALID, "pg_amcheck exited with status %d: %s", status,
+                       text_str(&findings.first));
+    text_done(&findings.first);
+    return code;
+}
+
+/* `directory` is emptied before and after. */
+static enum err_code restore_and_check(struct recovery *recovery, const char *directory,
+                                       struct err *err)
+{
+    char data[LIMIT_PATH], tablespaces[LIMIT_PATH];
+    recovery->destination.data = path_join(data, directory, "data");
+    recovery->destination.tablespaces = path_join(tablespaces, directory, "tablespaces");
+    recovery->server.use = check;
+    enum err_code code = dir_remove(directory, err);
+    if (code == ERR_OK)
+        code = dir_make(directory, 0700, err);
+    if (code == ERR_OK)
+        code = recovery_run(recovery, err);
+    if (code == ERR_OK && recovery->catalog.backups[recovery->chosen].damaged)
+        code = err_set(err, ERR_INVALID,
+                       "pgBackRest found page checksum errors while it took this backup; "
+                       "\"pgbackrest info --set\" lists the files");
+    (void)dir_remove(directory, NULL);
+    recovery->destination = (struct destination){ .data = NULL };
+    return code;
+}
+
+static enum err_code publish(const struct repository *repository, const char *label,
+                             const char *failure, int64_t duration_s, struct err *err)
+{
+    auto_text struct text name = text_new(LIMIT_PATH);
+    auto_text struct text content = text_new(LIMIT_FILE);
+    auto_json json_t *result =
+        json_pack("{s:I,s:b,s:s,s:I,s:s}", "time", (json_int_t)(clock_wall().ms / 1000), "ok",
+                  failure == NULL, "backup", label, "duration_seconds", (json_int_t)duration_s,
+                  "message", failure != NULL ? failure : "");
+    json_write(&content, result);
+    text_addf(&name, "%s.verify.json", repository->stanza);
+    if (repository_put(repository, text_str(&name), text_str(&content), err) != ERR_OK)
+        return err_wrap(err, "could not store the result");
+    return ERR_OK;
+}
+
+static enum err_code verify(const struct options *options, const char *directory, struct err *err)
+{
+    struct recovery recovery;
+    struct err other;
+    struct mono began = clock_mono();
+    enum err_code code = recovery_prepare(&recovery, options, err);
+    /* Without a backup there is no result; the members raise their own alarm for that. */
+    if (recovery.catalog.n == 0) {
+        recovery_done(&recovery);
+        return code;
+    }
+    if (code == ERR_OK)
+        code = restore_and_check(&recovery, directory, err);
+    const char *label = recovery.catalog.backups[recovery.catalog.n - 1].label;
+    int64_t duration_s = (mono_diff(clock_mono(), began) + 999) / 1000;
+    text_make_printable(err->text);
+    if (code == ERR_OK) {
+        say("backup %s passed verification in %lld s", label, (long long)duration_s);
+        code = publish(&options->source, label, NULL, duration_s, err);
+    } else {
+        if (publish(&options->source, label, err->text, duration_s, &other) != ERR_OK)
+            say("%s", other.text);
+        (void)err_wrap(err, "backup %s failed verification", label);
+    }
+    recovery_done(&recovery);
+    return code;
+}
+
+enum err_code command_verify(const struct options *options, struct err *err)
+{
+    char directory[LIMIT_PATH];
+    auto_close int lock = open(options->scratch, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (lock < 0)
+        return err_errno(err, errno, "cannot open the scratch directory %s", options->scratch);
+    if (flock(lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+        return err_set(err, ERR_CONFLICT, "another verification is using %s", options->scratch);
+    return verify(options, path_join(directory, options->scratch, "pgvigil-verify"), err);
+}

@@ -1,0 +1,162 @@
+#include "sidecar/postgres/steps/step_restore.h"
+
+#include <string.h>
+
+#include "base/log.h"
+#include "base/text.h"
+#include "sidecar/postgres/steps/options.h"
+
+/* An attempt may download the whole database, so the pause after a failure grows with its duration. */
+enum { PAUSE_FACTOR = 4, PAUSE_MIN_MS = 10000, PAUSE_MAX_MS = 900000 };
+
+static const char error_prefix[] = "error: ";
+
+static const json_t *section_of(const struct config_bootstrap *bootstrap)
+{
+    return json_object_get(bootstrap->tree, "restore");
+}
+
+bool restore_is_method(const struct config_bootstrap *bootstrap)
+{
+    return text_equal(bootstrap->method, "restore") &&
+           json_object_get(section_of(bootstrap), "command") == NULL;
+}
+
+/* ---- failure ---- */
+
+static void give_up(struct pg_op *op)
+{
+    op_fail(op, ERR_SYSTEM, "%s", op->pg->trouble);
+}
+
+/* The cause is reported at once, as the alarm operation-failed. */
+static void fail_slowly(struct pg_op *op, const char *cause, size_t len)
+{
+    struct err err;
+    int64_t pause_ms = PAUSE_FACTOR * op_elapsed_ms(op);
+    pause_ms = pause_ms < PAUSE_MIN_MS ? PAUSE_MIN_MS : pause_ms;
+    pause_ms = pause_ms > PAUSE_MAX_MS ? PAUSE_MAX_MS : pause_ms;
+    (void)err_set(&err, ERR_SYSTEM, "restore failed: %.*s", (int)len, cause);
+    log_error("%s; retrying in %lld s", err.text, (long long)(pause_ms / 1000));
+    postgres_set_trouble(op->pg, err.text);
+    postgres_set_activity(op->pg, MEMBER_STATE_UNKNOWN);
+    op_later(op, pause_ms, give_up);
+}
+
+/* ---- the program ---- */
+
+static void on_line(struct pg_op *op, const char *line)
+{
+    if (text_starts_with(line, error_prefix))
+        return;
+    log_info("restore: %s", line);
+    postgres_set_progress(op->pg, line, -1);
+    postgres_changed(op->pg);
+}
+
+static const char *last_line(const char *output)
+{
+    const char *line = output + strlen(output);
+    if (line > output)
+        line--;
+    while (line > output && line[-1] != '\n')
+        line--;
+    return line;
+}
+
+static void after_program(struct pg_op *op, const struct tool_result *result)
+{
+    struct err err = { .code = ERR_OK };
+    const char *line = last_line(result->output);
+    if (tool_verdict(result, "pgvigil-restore", &err) == ERR_OK) {
+        op->restored(op);
+        return;
+    }
+    if (text_starts_with(line, error_prefix))
+        line += strlen(error_prefix);
+    else if (result->exit_code == 127)
+        line = "pgvigil-restore is not in PATH; set bootstrap.restore.program to its path";
+    else
+        line = err.text;
+    fail_slowly(op, line, strcspn(line, "\n"));
+}
+
+/* ---- its arguments ---- */
+
+/* A key that is dropped could turn a point in time into another, so each one must be understood. */
+static enum err_code add_key(struct arguments *arguments, const char *key, const json_t *value,
+                             struct err *err)
+{
+    static const char *const known[] = { "latest",    "time",     "lsn",    "name",        "backup",
+                                         "exclusive", "timeline", "stanza", "repo",        "bin",
+                                         "program",   "preload",  "waldir", "config_path", NULL };
+    const char *const *name = known;
+    while (*name != NULL && strcmp(*name, key) != 0)
+        name++;
+    if (*name == NULL)
+        return err_set(err, ERR_INVALID, "bootstrap.restore.%s: unknown key", key);
+    const char *option = strcmp(key, "config_path") == 0 ? "config-path" : key;
+    if (!json_is_string(value) && !json_is_integer(value) && !json_is_boolean(value))
+        return err_set(err, ERR_INVALID, "bootstrap.restore.%s: expected text; put it in quotes",
+                       key);
+    if (strcmp(key, "program") == 0)
+        return ERR_OK;
+    if (json_is_string(value))
+        arguments_add(arguments, "--%s=%s", option, json_string_value(value));
+    else if (json_is_integer(value))
+        arguments_add(arguments, "--%s=%lld", option, (long long)json_integer_value(value));
+    else
+        arguments_add(arguments, "--%s=%s", option, json_is_true(value) ? "true" : "false");
+    return ERR_OK;
+}
+
+/* Later options replace earlier ones. */
+static void add_defaults(const struct pg_op *op, struct arguments *arguments)
+{
+    const struct config *config = op->pg->parts.config;
+    struct parameters parameters = { .n = 0 };
+    postgres_parameters(op->pg, true, &parameters);
+    const char *preload = parameters_get(&parameters, "shared_preload_libraries");
+    if (preload != NULL && preload[0] != '\0')
+        arguments_add(arguments, "--preload=%s", preload);
+    parameters_done(&parameters);
+    arguments_add(arguments, "--datadir=%s", op->pg->place.fresh_data);
+    arguments_add(arguments, "--user=%s", config->postgresql.superuser.username);
+    arguments_add(arguments, "--stanza=%s", config->scope);
+    if (tools_bin_dir(op->pg->tools)[0] != '\0')
+        arguments_add(arguments, "--bin-dir=%s", tools_bin_dir(op->pg->tools));
+    if (!config->backup.enabled)
+        return;
+    arguments_add(arguments, "--bin=%s", config->backup.bin);
+    arguments_add(arguments, "--own-stanza=%s", config->backup.stanza);
+    if (config->backup.config_path != NULL)
+        arguments_add(arguments, "--own-config-path=%s", config->backup.config_path);
+}
+
+void restore_run(struct pg_op *op, const char *password_file, op_fn *restored)
+{
+    const struct config *config = op->pg->parts.config;
+    const json_t *section = section_of(&config->bootstrap);
+    const char *program = json_string_value(json_object_get(section, "program"));
+    struct arguments arguments = { .n = 0 };
+    struct err err = { .code = ERR_OK };
+    const char *key;
+    json_t *value;
+    op->restored = restored;
+    arguments_add(&arguments, "%s", program != NULL ? program : "pgvigil-restore");
+    arguments_add(&arguments, "restore");
+    add_defaults(op, &arguments);
+    if (config->postgresql.superuser.password != NULL)
+        arguments_add(&arguments, "--password-file=%s", password_file);
+    json_object_foreach ((json_t *)(uintptr_t)section, key, value) {
+        if (add_key(&arguments, key, value, &err) != ERR_OK)
+            break;
+    }
+    postgres_set_activity(op->pg, MEMBER_CUSTOM_BOOTSTRAP);
+    if (err.code != ERR_OK)
+        fail_slowly(op, err.text, strlen(err.text));
+    else
+        op_command(op, "/usr/bin/env", (const char *const *)arguments.item, NULL, on_line,
+                   after_program);
+    arguments_done(&arguments);
+}
