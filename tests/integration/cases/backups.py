@@ -10,8 +10,8 @@ from lab.cluster import DATA, wait_for
 from lab.docker import docker, run
 from lab.s3 import S3
 
-from . import case, now, unharmed
-from .archive import quick_switchover, roles, small_wal, wait_quiet, write_segments
+from . import case, now, unharmed, within
+from .archive import roles, small_wal, wait_quiet, write_segments
 from .browser import Browser, build_image
 from .order import restart
 from .status_page import shot, wait_page
@@ -53,6 +53,17 @@ def restores_every_row(context, sync=True):
     spare.exec("sh", "-ec", "cd /tmp/restore; pg_ctl start -t 120 -D . -l log -o '-c archive_mode=off "
                "-c hba_file=pg_hba.conf -c ident_file=pg_ident.conf -c synchronous_standby_names='", timeout=130)
     wait_for("every acknowledged row in the restored backup", lambda: not context.writer.missing(spare), 90, 0.5)
+
+
+def switch_over(context, old, new):
+    """Returns the write gap."""
+    began = now()
+    status, body = old.rest("/switchover", "POST", {"leader": old.name, "candidate": new.name}, timeout=60)
+    assert status == 200, (status, body)
+    context.writer.wait_writes(30)
+    gap = context.writer.gap(began)
+    context.cluster.wait_sync(60, standby=old)
+    return gap
 
 
 def doctor(node):
@@ -117,7 +128,7 @@ def failover(context):
     with ThreadPoolExecutor() as pool:
         requested = pool.submit(spare.ctl, "backup", "--type", "diff")
         wait_held()
-        words = quick_switchover(context, old, new)
+        gap = switch_over(context, old, new)
         assert not old.pids("pgbackrest.* backup ")
         spare.exec("rm", "/shared/hold")
         label = requested.result().split()[-1]
@@ -131,7 +142,7 @@ def failover(context):
     cluster.wait_leader(30, other_than=new)
     backup.wait_backups(old, ["full", "diff", "full"])
     restores_every_row(context, sync=False)
-    return words
+    return within("write gap of the switchover", gap, 2.0)
 
 
 @case("backup-schedule")
@@ -223,7 +234,7 @@ def s3_down(context):
 
     for node in cluster.data:
         node.cut([s3])
-    words = quick_switchover(context, old, new)
+    gap = switch_over(context, old, new)
     write_segments(new, 1)
     new.signal("^\\S*/?postgres .*(-D|data)", 9)
     context.writer.wait_writes(30)
@@ -237,14 +248,14 @@ def s3_down(context):
     wait_quiet(old, new)
     assert [b["type"] for b in backup.report(cluster.wait_leader())["backups"]] == ["full"]
     restores_every_row(context)
-    return words
+    return within("write gap of the switchover", gap, 2.0)
 
 
 @case("backup-standby-catches-up")
 def standby_catches_up(context):
     """A standby whose WAL the primary has removed fetches it from the repository, and then stops using that."""
-    cluster = context.make(ttl=10, shared=True, edit=small_wal,
-                           dcs={"postgresql": {"use_slots": False, "parameters": {"wal_keep_size": "16MB"}}})
+    parameters = {"wal_keep_size": "16MB", "max_slot_wal_keep_size": "48MB"}
+    cluster = context.make(ttl=10, shared=True, edit=small_wal, dcs={"postgresql": {"parameters": parameters}})
     primary, standby = begin(context, VOLUME)
     backup.wait_backups(primary, ["full"])
     usual, data_id = standby.sql("show restore_command"), cluster.key(f"pgvigil/data/{standby}")
