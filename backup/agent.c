@@ -68,7 +68,8 @@ static enum err_code refresh(struct agent *agent, struct err *err)
 
 static bool refresh_is_due(const struct agent *agent)
 {
-    bool failing = agent_value(agent->status, "repository_error") != NULL;
+    bool failing = agent_value(agent->status, "repository_error") != NULL ||
+                   json_is_true(agent_value(agent->orders, "archive_stuck"));
     int64_t period_s = failing ? READ_RETRY_S : READ_PRIMARY_S;
     return is_older(agent_number(agent->status, "read"),
                     is_primary(agent) ? period_s : READ_STANDBY_S);

@@ -11,8 +11,8 @@
 #include "json/json.h"
 
 enum { READ_MS = 120000, VERDICT_MS = 2000, INFO_MAX = 1 << 26 };
-/* pgBackRest retries an unreachable server for this long. */
-#define IO_TIMEOUT "--io-timeout=10"
+/* pgBackRest retries an unreachable server for about nine times as long. */
+#define IO_TIMEOUT "--io-timeout=5"
 
 /* The repository has no lock, so a former primary must stop before its successor begins. */
 static bool proceed(void *arg)

@@ -28,8 +28,7 @@ int output_percent(const char *line)
 static bool ends_cause(const char *line)
 {
     return line[0] == '\0' || text_starts_with(line, "***") || text_starts_with(line, "HINT:") ||
-           text_starts_with(line, "P0") || text_starts_with(line, "[RETRY") ||
-           text_starts_with(line, "---");
+           text_starts_with(line, "P0") || line[0] == '[' || text_starts_with(line, "---");
 }
 
 enum err_code output_error(const char *output, struct err *err)

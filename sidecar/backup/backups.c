@@ -12,6 +12,8 @@
 #include "sidecar/postgres/context.h"
 #include "json/json.h"
 
+enum { STUCK_S = 10 }; /* archive lag from which pgvigil-backup checks the repository more often */
+
 struct backups {
     struct loop *loop;
     struct postgres *pg;
@@ -163,13 +165,14 @@ static void send_orders(struct backups *backups)
     const struct place *place = &backups->pg->place;
     if (backups->role == NULL)
         return;
-    mailbox_set_orders(backups->mailbox,
-                       json_pack("{s:O,s:I,s:s,s:s,s:i,s:s,s:s,s:O*}", "role", backups->role,
-                                 "archived_since", (json_int_t)backups->archived_since, "data_dir",
-                                 place->data, "host", place->local_host, "port", place->port,
-                                 "pgpass", place->pgpass, "user",
-                                 backups->pg->parts.config->postgresql.superuser.username,
-                                 "request", backups->request));
+    mailbox_set_orders(
+        backups->mailbox,
+        json_pack("{s:b,s:O,s:I,s:s,s:s,s:i,s:s,s:s,s:O*}", "archive_stuck",
+                  archiver_lag_s(backups->pg->archiver) >= STUCK_S, "role", backups->role,
+                  "archived_since", (json_int_t)backups->archived_since, "data_dir", place->data,
+                  "host", place->local_host, "port", place->port, "pgpass", place->pgpass, "user",
+                  backups->pg->parts.config->postgresql.superuser.username, "request",
+                  backups->request));
 }
 
 static void on_polled(void *arg)

@@ -309,13 +309,16 @@ def status_page(context):
     label = backup.wait_backups(primary, ["full"])["last"]["label"]
     browser.emulate(1100, 920, "light")
     browser.open(f"http://{cluster.witness.ip}:{cluster.witness.rest_port}/ui")
+
+    def tiles():
+        return browser.evaluate("[...document.querySelectorAll('#backup dd')].map(tile => tile.innerText)")
+
     for ok, level, word in ((False, "critical", "Failed"), (True, "ok", "Passed")):
         result = {"time": int(time.time()), "ok": ok, "backup": label, "duration_seconds": 7, "message": "<b>"}
         backup.pgbackrest(primary, "repo-put", "--raw", "demo.verify.json", stdin=json.dumps(result))
         backup.take(cluster)
         wait_page(browser, f"the level {level}", lambda page, wanted=level: page["level"] == wanted)
-        tiles = browser.evaluate("[...document.querySelectorAll('#backup dd')].map(tile => tile.innerText)")
-        assert "(incr)" in tiles[0] and tiles[3].startswith(word), tiles
+        wait_for(f"the tiles with {word}", lambda w=word: "(incr)" in tiles()[0] and tiles()[3].startswith(w), 20, 0.3)
         shot(context, browser, level)
     assert not browser.errors()
     context.settle()
