@@ -2,7 +2,7 @@
 #
 #   make              the programs, built with what this machine has
 #   make install      PREFIX=/usr/local DESTDIR=
-#   make demo         a three-member cluster and two failovers; make demo-down removes it
+#   make demo         a three-member cluster, a switchover and two failovers; make demo-down removes it
 #   make check        lint, unit tests, simulation, chart rendering and the main failover cases
 #   make check-kube   the short Kubernetes run; make check-all: every stage. STAGES="a b" selects stages.
 #   make unit         what answers in seconds; ALL=1: all of it

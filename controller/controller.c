@@ -426,7 +426,9 @@ static enum err_code build_status(struct controller *controller, struct err *err
                                              .port = controller->options->listen_port,
                                              .fn = controller_status,
                                              .arg = controller };
-    return status_server_new(&spec, &controller->status, err);
+    if (status_server_new(&spec, &controller->status, err) != ERR_OK)
+        return err_wrap(err, "PGVIGIL_RESTAPI_LISTEN");
+    return ERR_OK;
 }
 
 static void on_end(void *arg)

@@ -11,8 +11,8 @@
 #include "controller/rest.h"
 #include "controller/roles.h"
 #include "controller/secrets.h"
-#include "controller/status/status.h"
 #include "controller/store/store.h"
+#include "status/status.h"
 
 struct fleet;
 struct values;

@@ -294,3 +294,21 @@ groups:
           summary: "Cluster {{ $labels.scope }} is paused"
           description: "Automatic failover is disabled. Run pgvigilctl resume when the maintenance is finished."
           runbook_url: "docs/runbook.md#pgvigilpaused"
+      - alert: PgvigilPoolerNotReady
+        expr: pgvigil_pooler_ready == 0 or pgvigil_pooler_registered == 0 or pgvigil_pooler_config_rejected == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The pooler {{ $labels.name }} ({{ $labels.scope }}) needs attention"
+          description: "It is not ready, is not registered with the primary, or has rejected its configuration."
+          runbook_url: "docs/runbook.md#pgvigilpoolernotready"
+      - alert: PgvigilPoolerClientsWaiting
+        expr: pgvigil_pooler_longest_wait_seconds > 5
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Clients of the pooler {{ $labels.name }} ({{ $labels.scope }}) wait for server connections"
+          description: "Its pool is exhausted, or it cannot connect to the primary."
+          runbook_url: "docs/runbook.md#pgvigilpoolerclientswaiting"

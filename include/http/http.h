@@ -70,6 +70,7 @@ struct http_result {
     const char *body; /* 0-terminated; borrowed during the callback, even if that frees the call */
     size_t body_len;
     const char *content_type; /* "" when none was given */
+    const char *address;      /* the IP address that responded; "" when none did */
     int64_t retry_after_ms;   /* Retry-After (seconds or a date), at most one hour; 0: none */
 };
 

@@ -58,6 +58,14 @@ static const char *content_type(const struct http_call *call)
     return type == NULL ? "" : type;
 }
 
+static const char *peer_address(const struct http_call *call)
+{
+    char *address = NULL;
+    if (call->easy != NULL && !call->failed)
+        curl_easy_getinfo(call->easy, CURLINFO_PRIMARY_IP, &address);
+    return address == NULL ? "" : address;
+}
+
 static int64_t retry_after_ms(const struct http_call *call)
 {
     curl_off_t seconds = 0;
@@ -95,7 +103,8 @@ static void deliver_result(struct http_call *call)
 {
     struct err failure = call->failure;
     struct text response = call->response;
-    char type[CONTENT_TYPE_MAX];
+    char type[CONTENT_TYPE_MAX], address[INET6_ADDRSTRLEN];
+    (void)text_copy(address, sizeof(address), peer_address(call));
     (void)text_copy(type, sizeof(type), content_type(call));
     call->response = text_new(response.max);
     call->delivered = true;
@@ -106,6 +115,7 @@ static void deliver_result(struct http_call *call)
         .body = text_str(&response),
         .body_len = response.len,
         .content_type = type,
+        .address = address,
         .retry_after_ms = retry_after_ms(call),
     };
     call->done(call->arg, &result);

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""The demo: forms a cluster, writes, kills the primary's postmaster, then a whole node, and shows the gap
-that the writer saw each time."""
+"""The demo: forms a cluster and writes to it. It switches over behind a pooler, kills the primary's postmaster,
+then a whole node, and shows what the clients saw each time."""
 import os
 import signal
 import sys
@@ -11,6 +11,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 from lab.cluster import Cluster, Timeout, wait_for  # noqa: E402
 from lab.docker import CommandFailed  # noqa: E402
+from lab.pooler import APP, APP_PASSWORD, Clients, accept_poolers, create_app, new_pooler  # noqa: E402
 from lab.processes import ProcessCluster  # noqa: E402
 from lab.writer import Writer  # noqa: E402
 
@@ -110,22 +111,46 @@ def broken(cluster, writer, title, act, heal):
     return gap
 
 
+def switchover(cluster, pooler):
+    """Returns whether no client noticed."""
+    head("Switchover: planned maintenance behind the pooler")
+    old = cluster.wait_leader()
+    with Clients(pooler, 8) as clients:
+        line("8 clients run transactions through PgBouncer.")
+        with Progress("pause the pooler, switch over and resume", lambda: doing(cluster)):
+            old.rest("/switchover", "POST", {"leader": old.name}, timeout=60)
+            new = cluster.wait_leader(60, other_than=old)
+            clients.wait_writes()
+    errors, missing = len(clients.errors), len(clients.missing(new))
+    line(f"The new primary is {paint(new.name, '1;32')}. Clients waited for {paint(f'{clients.gap():.2f} s', '1;33')}.")
+    line(f"Transactions: {len(clients.acks)}, errors: {paint(str(errors), '1;31' if errors else '1;32')}, "
+         f"missing: {missing}")
+    with Progress(f"rejoin {old} as the synchronous standby", lambda: doing(cluster)):
+        cluster.wait_sync(120, standby=old)
+    return not errors and not missing
+
+
 def kill_postmaster(node):
     line(f"Sending SIGKILL to the postmaster of {node}.")
     os.kill(node.postmaster(), signal.SIGKILL)
 
 
-def up(cluster):
-    head("Starting two PostgreSQL members and a witness")
+def up(cluster, pooler):
+    head("Starting two PostgreSQL members, a witness and a pooler")
     with Progress(f"start the members as processes in {cluster.directory}" if NATIVE else "start the containers"):
         cluster.make()
         cluster.start()
+        pooler.create()
+        pooler.start()
     with Progress("bootstrap etcd and the primary", lambda: doing(cluster)):
         cluster.wait_leader(180)
     with Progress("clone the synchronous standby", lambda: doing(cluster)):
         cluster.wait_sync(180)
     with Progress("wait for three voting etcd members"):
         wait_for("three voting etcd members", lambda: len(cluster.voters_started()) == 3, 120, 0.3)
+    with Progress("wait for the pooler"):
+        create_app(cluster.wait_leader())
+        pooler.wait_ready()
     table(cluster)
 
 
@@ -133,28 +158,30 @@ def log_command(node):
     return f"tail -f {node.log_path}" if NATIVE else f"docker logs -f {node.container}"
 
 
-def farewell(cluster):
+def farewell(cluster, pooler):
     leader, first = cluster.wait_leader(), cluster.data[0]
     ctl = f"{first.bin}/pgvigilctl" if NATIVE else f"docker exec -it {first.container} pgvigilctl"
     ctl += f" -c {first.config_path}"
-    psql = "PGPASSWORD=demo-superuser psql" if NATIVE else \
-        f"docker exec -it -e PGPASSWORD=demo-superuser {first.container} psql"
+    psql = "PGPASSWORD={} psql" if NATIVE else f"docker exec -it -e PGPASSWORD={{}} {first.container} psql"
     hosts = f"host={','.join(n.ip for n in cluster.data)} port={','.join(str(n.pg_port) for n in cluster.data)}"
     head("The cluster is still running")
     for what, how in (("Status page", f"http://{first.ip}:{first.rest_port}/ui"),
                       ("List members", f"{ctl} list"),
                       ("Health check", f"{ctl} doctor"),
                       ("Switch over", f"{ctl} switchover"),
-                      ("Connect", f"{psql} '{hosts} user=postgres target_session_attrs=read-write'"),
+                      ("Connect", f"{psql.format(APP_PASSWORD)} -h {pooler.ip} -p {pooler.pg_port} postgres {APP}"),
+                      ("As superuser", (f"{psql.format('demo-superuser')} "
+                                        f"'{hosts} user=postgres target_session_attrs=read-write'")),
                       ("Follow a log", log_command(leader)),
                       ("Remove it", "make demo-down")):
         line(f"{what:13} {how}")
 
 
-def play(cluster):
-    up(cluster)
+def play(cluster, pooler):
+    up(cluster, pooler)
     with Writer(cluster) as writer:
         writer.wait_writes(30)
+        unnoticed = switchover(cluster, pooler)
         broken(cluster, writer, "Failover 1: PostgreSQL crashes on the primary", kill_postmaster, lambda node: None)
 
         def kill_node(node):
@@ -166,16 +193,18 @@ def play(cluster):
     missing = writer.missing(leader)
     head("Checking the data on the new primary")
     line(f"Acknowledged commits: {len(writer.acks)}, missing: {paint(str(len(missing)), '1;31' if missing else '1;32')}")
-    if missing:
+    if missing or not unnoticed:
         return 1
-    farewell(cluster)
+    farewell(cluster, pooler)
     return 0
 
 
 def main():
-    cluster = (ProcessCluster if NATIVE else Cluster)(NAME, LANE, ttl=int(os.environ.get("DEMO_TTL", "10")))
+    cluster = (ProcessCluster if NATIVE else Cluster)(NAME, LANE, ttl=int(os.environ.get("DEMO_TTL", "10")),
+                                                      edit=accept_poolers)
+    pooler = new_pooler(cluster)
     try:
-        return cluster.destroy() if sys.argv[1:] == ["down"] else play(cluster)
+        return cluster.destroy() if sys.argv[1:] == ["down"] else play(cluster, pooler)
     except (Timeout, TimeoutError, CommandFailed) as error:
         print(f"\nThe demo failed: {error}\nRead a member's log with: {log_command(cluster.data[0])}\n"
               "Remove the cluster with: make demo-down", file=sys.stderr)

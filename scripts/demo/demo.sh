@@ -1,5 +1,5 @@
 #!/bin/sh
-# demo.sh       starts a cluster, causes two failovers and leaves the cluster running
+# demo.sh       starts a cluster, causes a switchover and two failovers, and leaves the cluster running
 # demo.sh down  removes the cluster, whether its members are containers or processes; installs nothing
 set -eu
 cd "$(dirname -- "$0")/../.."

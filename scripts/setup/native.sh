@@ -10,8 +10,8 @@ shift
 
 debian=$(debian_version)
 case $debian in
-12) pg=15 ;;
-13) pg=17 ;;
+12) pg=15 pooler="libevent-2.1-7 libc-ares2" ;;
+13) pg=17 pooler="libevent-2.1-7t64 libcares2" ;;
 *) fail "running without containers requires Debian 12 or 13. On other systems, install and start Docker." ;;
 esac
 
@@ -20,7 +20,7 @@ clang=19
 
 packages="gcc make pkg-config musl-tools libc6-dev libuv1-dev libcurl4-openssl-dev libwebsockets-dev
 	libwebsockets-evlib-uv libjansson-dev libpq-dev libyaml-dev libssl-dev ca-certificates
-	postgresql-$pg python3 python3-psycopg2 python3-yaml"
+	postgresql-$pg $pooler python3 python3-psycopg2 python3-yaml"
 if [ "$target" != demo ]; then
 	packages="$packages check clang-$clang clang-format-$clang clang-tidy-$clang libclang-rt-$clang-dev ccache
 		gdb shellcheck mypy python3-pip systemd haproxy patroni python3-etcd curl file openssl procps git tini
@@ -51,7 +51,7 @@ unpack() {
 	cd "$scratch"
 	apt-get download -o Acquire::Retries=3 "$1" || { as_root apt-get update && apt-get download "$1"; }
 	dpkg-deb -x ./*.deb .
-	mv "$(find . -type f -path "*/bin/$2")" "$bin/"
+	mv "$(find . -type f -path "*bin/$2")" "$bin/"
 }
 
 # Another python3 on PATH (pyenv, a virtual environment) would not find Debian's modules.
@@ -64,6 +64,8 @@ if [ "$target" != demo ]; then
 	[ -x "$bin/busybox" ] || step busybox "unpacking busybox" unpack busybox-static busybox
 	[ "$debian" != 12 ] || [ -x "$bin/promtool" ] || step promtool "unpacking promtool" unpack prometheus promtool
 fi
+# Installed, it would start at the next boot.
+[ -x "$bin/pgbouncer" ] || step pgbouncer "unpacking PgBouncer" unpack pgbouncer pgbouncer
 etcd=$("$repo/scripts/setup/etcd.sh" "${ETCD:-3.5}")
 
 # Separate from the dev container's cache, whose files belong to root.

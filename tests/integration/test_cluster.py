@@ -24,10 +24,10 @@ SANITIZED = ("postmaster-killed", "switchover", "node-killed-ttl3", "both-data-l
 # What `make check` runs.
 CHECK = ("upgrade-from-release", "partition-primary-from-all", "node-killed-ttl3", "postmaster-killed", "switchover",
          "container-stop", "standby-killed", "sidecar-restarted-ttl3", "diverged-old-primary", "node-crashed",
-         "all-killed", "doctor-degraded")
+         "all-killed", "doctor-degraded", "pooler-switchover")
 # These use nothing that lab/processes.py lacks: no images, volumes or packet filters.
 WITHOUT_CONTAINERS = ("node-crashed", "postmaster-killed", "switchover", "standby-killed", "standby-stopped",
-                      "sidecar-restarted-ttl3", "all-killed", "demo-processes")
+                      "sidecar-restarted-ttl3", "all-killed", "demo-processes", "pooler-switchover")
 
 MARKED = {"main": CHECK, "processes": WITHOUT_CONTAINERS, "sanitized": SANITIZED, "other_postgres": MAIN,
           "other_etcd": MAIN_ETCD}

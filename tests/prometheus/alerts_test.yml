@@ -162,3 +162,27 @@ tests:
         eval_time: 70m
         exp_samples:
           - {labels: '{}', value: 2}
+
+  - name: poolers
+    interval: 1m
+    input_series:
+      - series: 'pgvigil_pooler_ready{scope="demo", name="p1"}'
+        values: '0x10'
+      - series: 'pgvigil_pooler_registered{scope="demo", name="p1"}'
+        values: '0x10'
+      - series: 'pgvigil_pooler_registered{scope="demo", name="p2"}'
+        values: '0x10'
+      - series: 'pgvigil_pooler_config_rejected{scope="demo", name="p3"}'
+        values: '1x10'
+      - series: 'pgvigil_pooler_longest_wait_seconds{scope="demo", name="p3"}'
+        values: '8x10'
+      - series: 'pgvigil_pooler_registered{scope="demo", name="in-a-failover"}'
+        values: '1 1 1 1 1 0 0 1'
+      - series: 'pgvigil_pooler_longest_wait_seconds{scope="demo", name="in-a-failover"}'
+        values: '0 0 0 0 0 0 9 0'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing", alertname=~"PgvigilPooler.*"})
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="PgvigilPoolerNotReady"}', value: 3}
+          - {labels: '{alertname="PgvigilPoolerClientsWaiting"}', value: 1}

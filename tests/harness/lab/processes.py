@@ -20,7 +20,7 @@ from .cluster import BIN, Cluster, Node, wait_for
 from .docker import CommandFailed, run
 
 REPOSITORY = Path(__file__).resolve().parents[3]
-PROGRAMS = ("pgvigil-guard", "pgvigil-sidecar", "pgvigilctl")
+PROGRAMS = ("pgvigil-guard", "pgvigil-sidecar", "pgvigil-pooler", "pgvigilctl")
 # 40 ports for each of 256 lanes end below the range of ephemeral ports.
 FIRST_PORT = 20000
 PR_SET_CHILD_SUBREAPER = 36
@@ -60,7 +60,11 @@ def _account() -> pwd.struct_passwd:
 
 class ProcessNode(Node):
     def __init__(self, cluster: "ProcessCluster", name: str, witness: bool, first_port: int) -> None:
-        super().__init__(cluster, name, 0, witness)
+        Node.__init__(self, cluster, name, 0, witness)
+        self.place(cluster, first_port)
+
+    def place(self, cluster: "ProcessCluster", first_port: int) -> None:
+        name = self.name
         self.ip = "127.0.0.1"
         self.ports = range(first_port, first_port + 4)
         self.pg_port, self.rest_port, self.etcd_port, self.peer_port = self.ports
@@ -78,7 +82,13 @@ class ProcessNode(Node):
                 raise CommandFailed(f"could not use port {port} for {self}: {error.strerror}") from None
         self.directory.mkdir(mode=0o700)
         os.chown(self.directory, _account().pw_uid, -1)
-        self.configure(self.cluster.config_of(self))
+        self.configure(self.first_config())
+
+    def first_config(self) -> Any:
+        return self.cluster.config_of(self)
+
+    def command(self) -> list[str]:
+        return [f"{self.bin}/pgvigil-sidecar", *(["--witness"] if self.witness else []), self.config_path]
 
     def configure(self, config: dict[str, Any]) -> None:
         with open(os.open(self.config_path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w") as file:
@@ -88,8 +98,7 @@ class ProcessNode(Node):
     def start(self) -> None:
         account = _account()
         other = account.pw_uid != os.getuid()
-        argv = [f"{self.bin}/pgvigil-guard", "--supervise", "--", f"{self.bin}/pgvigil-sidecar",
-                *(["--witness"] if self.witness else []), self.config_path]
+        argv = [f"{self.bin}/pgvigil-guard", "--supervise", "--", *self.command()]
         environment = {"PATH": f"{self.bin}:{BIN}:/usr/bin:/bin", "HOME": str(self.directory), "LANG": "C.UTF-8"}
         with open(self.log_path, "ab") as log:
             self.supervisor = subprocess.Popen(
@@ -140,7 +149,7 @@ class ProcessNode(Node):
 
     def processes(self) -> list[tuple[int, str]]:
         """The servers that were started on this member's files, and their descendants."""
-        server = re.compile(r"\S*/(pgvigil-guard|pgvigil-sidecar|etcd|postgres) ")
+        server = re.compile(r"\S*/(pgvigil-guard|pgvigil-sidecar|pgvigil-pooler|pgbouncer|etcd|postgres) ")
         live = _live_processes()
         found = {p.pid for p in live if server.match(p.command)
                  and (self.config_path in p.command or f"{self.directory}/" in p.command)}
@@ -189,7 +198,7 @@ class ProcessCluster(Cluster):
             directory.mkdir()
             directory.chmod(0o755)
         build = REPOSITORY / (os.environ.get("BUILD") or "build")
-        for name in (*PROGRAMS, "etcd", "etcdctl"):
+        for name in (*PROGRAMS, "etcd", "etcdctl", "pgbouncer"):
             source = shutil.which(name, path=str(build) if name in PROGRAMS else None)
             if source is None:
                 raise CommandFailed(f"could not find {name}; start this through make, which builds it")

@@ -43,6 +43,7 @@ class Context:
         self.cluster = None
         self.writer = None
         self.more = []
+        self.others = []  # nodes beside the cluster's, whose logs count too
 
     def make(self, **options):
         """A cluster, not started."""
@@ -84,7 +85,7 @@ class Context:
 
     def check_logs(self):
         """No sanitizer has anything to say in the log of a node."""
-        for node in self.cluster.nodes if self.cluster else []:
+        for node in self.cluster.nodes + self.others if self.cluster else []:
             report = REPORT.search(node.logs())
             assert not report, f"{node}: {report.group(0)[:200]}"
 
@@ -93,7 +94,7 @@ class Context:
         if error is not None:
             with open(os.path.join(folder, "error.txt"), "w") as f:
                 f.write(error)
-        for node in self.cluster.nodes if self.cluster else []:
+        for node in self.cluster.nodes + self.others if self.cluster else []:
             with open(os.path.join(folder, f"{node.name}.log"), "w") as f:
                 f.write(node.logs())
 

@@ -1,4 +1,4 @@
-#include "controller/status/status.h"
+#include "status/status.h"
 
 #include <check.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 #pragma once
-/* What the kubelet and Prometheus ask the controller: GET over plain HTTP, one answer for a
+/* What the kubelet and Prometheus ask a program: GET over plain HTTP, one answer for a
  * connection. It takes no orders, so it needs neither TLS nor keep-alive nor bodies. */
 #include "base/err.h"
 #include "base/text.h"

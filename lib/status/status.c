@@ -1,4 +1,4 @@
-#include "controller/status/status.h"
+#include "status/status.h"
 
 #include <errno.h>
 #include <netdb.h>
@@ -164,12 +164,12 @@ static enum err_code listen_on(const struct status_server_spec *spec, const char
     struct addrinfo *list = NULL;
     int rc = getaddrinfo(host, port, &hints, &list);
     if (rc != 0)
-        return err_set(err, ERR_INVALID, "PGVIGIL_RESTAPI_LISTEN: %s: %s", host, gai_strerror(rc));
+        return err_set(err, ERR_INVALID, "%s: %s", host, gai_strerror(rc));
     int fd = open_socket(list);
     int failure = errno;
     freeaddrinfo(list);
     if (fd < 0)
-        return err_errno(err, failure, "PGVIGIL_RESTAPI_LISTEN: %s:%s", host, port);
+        return err_errno(err, failure, "%s:%s", host, port);
     *ret_fd = fd;
     return ERR_OK;
 }

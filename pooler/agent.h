@@ -1,0 +1,16 @@
+#pragma once
+/* Connects the members' reports to PgBouncer, reloads the configuration and shuts down in order. */
+#include "loop/loop.h"
+#include "pooler/config.h"
+
+struct agent;
+
+/* Takes `config`, also on failure. `path` is borrowed. `version` is PgBouncer's (pooler/files.h). */
+enum err_code agent_new(struct loop *loop, const char *path, struct pooler_config *config,
+                        int version, struct agent **ret_agent, struct err *err);
+void agent_free(struct agent *agent);
+
+/* Applies changed files now. This also happens every few seconds. */
+void agent_reload(struct agent *agent);
+/* Stops the loop once PgBouncer has exited. A second call skips the rest of stop_delay. */
+void agent_stop(struct agent *agent);

@@ -1,0 +1,400 @@
+#include "pooler/bouncer.h"
+
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "pooler/child.h"
+#include "pooler/console.h"
+#include "pooler/core/drive.h"
+#include "pooler/files.h"
+
+enum {
+    RECONNECT_MS = 10,
+    RESTART_MS = 1000,       /* between two starts */
+    UNRESPONSIVE_MS = 10000, /* then PgBouncer is killed */
+    EVICT_MAX = 4096,        /* clients of one pass */
+};
+
+/* What the command connection is doing. */
+enum task { TASK_POOLS, TASK_TOTALS, TASK_CLIENTS, TASK_KILL, TASK_RELOAD, TASK_RESUME };
+
+struct bouncer {
+    struct bouncer_spec spec;
+    struct child *child;
+    struct console *commands, *pauses;
+    struct drive drive;
+    enum task task;
+    struct pool_counts counting;
+    size_t n_victims;
+    int64_t victims[EVICT_MAX];
+    struct bouncer_status status;
+    bool stopping;
+    struct mono start_at, connect_at, totals_at;
+    struct source *timer;   /* advance */
+    struct source *killer;  /* PgBouncer hangs, or stop_timeout has passed */
+    struct source *changed; /* tells the owner */
+};
+
+static void advance(void *arg);
+
+static const struct pooler_config *config_of(const struct bouncer *bouncer)
+{
+    return *bouncer->spec.config;
+}
+
+static struct mono now_of(const struct bouncer *bouncer)
+{
+    return loop_now(bouncer->spec.loop);
+}
+
+/* --- responses --- */
+
+static int64_t number(const PGresult *row, const char *column)
+{
+    return strtoll(console_value(row, column), NULL, 10);
+}
+
+static void count_pool(struct pool_counts *counts, const PGresult *row)
+{
+    int64_t wait_us = number(row, "maxwait") * 1000000 + number(row, "maxwait_us");
+    counts->clients_active += number(row, "cl_active");
+    counts->clients_waiting += number(row, "cl_waiting");
+    counts->servers_active += number(row, "sv_active");
+    counts->servers_idle += number(row, "sv_idle") + number(row, "sv_used");
+    counts->servers_login += number(row, "sv_login");
+    if (wait_us > counts->longest_wait_us)
+        counts->longest_wait_us = wait_us;
+}
+
+static void read_total(struct bouncer_status *status, const PGresult *row)
+{
+    const char *name = console_value(row, "name");
+    if (strcmp(name, "total_xact_count") == 0)
+        status->transactions = number(row, "value");
+    if (strcmp(name, "total_query_count") == 0)
+        status->queries = number(row, "value");
+    if (strcmp(name, "total_wait_time") == 0)
+        status->wait_us = number(row, "value");
+}
+
+static void on_row(void *arg, const PGresult *row)
+{
+    struct bouncer *bouncer = arg;
+    if (strcmp(console_value(row, "database"), "pgbouncer") == 0)
+        return;
+    if (bouncer->task == TASK_POOLS)
+        count_pool(&bouncer->counting, row);
+    if (bouncer->task == TASK_TOTALS)
+        read_total(&bouncer->status, row);
+    if (bouncer->task != TASK_CLIENTS || console_value(row, "link")[0] == '\0' ||
+        bouncer->spec.version < PGBOUNCER_SUPPORTED)
+        return;
+    if (bouncer->n_victims < EVICT_MAX)
+        bouncer->victims[bouncer->n_victims++] = number(row, "id");
+    else
+        bouncer->drive.evict = true;
+}
+
+static void finish_task(struct bouncer *bouncer, bool succeeded, const char *error)
+{
+    const struct pool_counts *counts = &bouncer->counting;
+    if (bouncer->task == TASK_POOLS && succeeded) {
+        bouncer->status.pools = *counts;
+        drive_counted(&bouncer->drive, counts->servers_active, counts->servers_login,
+                      now_of(bouncer));
+    }
+    if (bouncer->task == TASK_CLIENTS && bouncer->n_victims > 0)
+        log_warn("pgbouncer: disconnecting %zu clients whose transactions were running on the "
+                 "former primary",
+                 bouncer->n_victims);
+    if (bouncer->task == TASK_KILL && succeeded)
+        bouncer->status.evicted++;
+    /* The client may have left, and after an adoption PgBouncer may not have been paused. */
+    if (!succeeded && bouncer->task != TASK_KILL && bouncer->task != TASK_RESUME)
+        log_warn("pgbouncer: a console command failed: %s", error);
+}
+
+static void disconnect(struct bouncer *bouncer)
+{
+    if (bouncer->status.responding)
+        drive_forget(&bouncer->drive);
+    bouncer->commands = console_free(bouncer->commands);
+    bouncer->pauses = console_free(bouncer->pauses);
+    bouncer->drive.evict |= bouncer->n_victims > 0;
+    bouncer->n_victims = 0;
+    bouncer->status.responding = false;
+    bouncer->connect_at = mono_add(now_of(bouncer), RECONNECT_MS);
+}
+
+static void on_command_event(void *arg, enum console_event event, const char *error)
+{
+    struct bouncer *bouncer = arg;
+    if (event == CONSOLE_LOST) {
+        log_debug("pgbouncer: no console connection: %s", error);
+        disconnect(bouncer);
+    } else {
+        bouncer->status.responding = true;
+        source_disarm(bouncer->killer);
+    }
+    if (event == CONSOLE_DONE || event == CONSOLE_REFUSED)
+        finish_task(bouncer, event == CONSOLE_DONE, error);
+    advance(bouncer);
+}
+
+static void on_pause_event(void *arg, enum console_event event, const char *error)
+{
+    struct bouncer *bouncer = arg;
+    (void)error;
+    if (event == CONSOLE_LOST)
+        disconnect(bouncer);
+    else if (event != CONSOLE_CONNECTED)
+        drive_paused(&bouncer->drive, event == CONSOLE_DONE);
+    bouncer->drive.pause_is_out = false;
+    advance(bouncer);
+}
+
+/* --- commands --- */
+
+static struct console *connect_console(struct bouncer *bouncer,
+                                       void (*event)(void *, enum console_event, const char *))
+{
+    return console_new(&(struct console_spec){ .loop = bouncer->spec.loop,
+                                               .dir = config_of(bouncer)->run_dir,
+                                               .port = config_of(bouncer)->clients.port,
+                                               .row = on_row,
+                                               .event = event,
+                                               .arg = bouncer });
+}
+
+static void send_task(struct bouncer *bouncer, enum task task, const char *command)
+{
+    bouncer->task = task;
+    source_arm_in(bouncer->killer, UNRESPONSIVE_MS);
+    console_send(bouncer->commands, command);
+}
+
+static bool write_files(const struct bouncer *bouncer)
+{
+    struct err err;
+    if (files_write(config_of(bouncer), &bouncer->spec.follow->target, bouncer->spec.version,
+                    &err) == ERR_OK)
+        return true;
+    log_error("pgbouncer: %s; retrying", err.text);
+    return false;
+}
+
+static void send_reload(struct bouncer *bouncer)
+{
+    if (write_files(bouncer)) {
+        send_task(bouncer, TASK_RELOAD, "RELOAD");
+        return;
+    }
+    /* The pause has an end even so (P2). */
+    if (bouncer->drive.intent != INTENT_HOLD)
+        child_signal(bouncer->child, SIGUSR2);
+    disconnect(bouncer);
+    bouncer->connect_at = mono_add(now_of(bouncer), RESTART_MS);
+    source_arm_at(bouncer->timer, bouncer->connect_at);
+}
+
+static void send_resume(struct bouncer *bouncer)
+{
+    send_task(bouncer, TASK_RESUME, "RESUME");
+    if (!bouncer->drive.pause_is_out)
+        return;
+    /* A PAUSE that was overtaken would return with the next one. */
+    bouncer->drive.pause_is_out = false;
+    console_free(bouncer->pauses);
+    bouncer->pauses = connect_console(bouncer, on_pause_event);
+}
+
+static void rest_until(struct bouncer *bouncer, struct mono at)
+{
+    source_arm_at(bouncer->timer, at);
+    if (bouncer->drive.intent != INTENT_SERVE || mono_before(now_of(bouncer), bouncer->totals_at))
+        return;
+    bouncer->totals_at = mono_add(now_of(bouncer), DRIVE_CALM_MS);
+    send_task(bouncer, TASK_TOTALS, "SHOW TOTALS");
+}
+
+/* False: the command connection is still free for another one. */
+static bool send_next(struct bouncer *bouncer)
+{
+    struct mono again_at;
+    switch (drive_next(&bouncer->drive, now_of(bouncer), &again_at)) {
+    case COMMAND_NONE:
+        rest_until(bouncer, again_at);
+        break;
+    case COMMAND_COUNT:
+        bouncer->counting = (struct pool_counts){ 0 };
+        send_task(bouncer, TASK_POOLS, "SHOW POOLS");
+        break;
+    case COMMAND_PAUSE:
+        bouncer->drive.pause_is_out = true;
+        console_send(bouncer->pauses, "PAUSE");
+        return false;
+    case COMMAND_EVICT:
+        send_task(bouncer, TASK_CLIENTS, "SHOW CLIENTS");
+        break;
+    case COMMAND_RELOAD:
+        send_reload(bouncer);
+        break;
+    case COMMAND_RESUME:
+        send_resume(bouncer);
+        break;
+    }
+    return true;
+}
+
+static void command(struct bouncer *bouncer)
+{
+    if (!console_idle(bouncer->commands) ||
+        !(console_idle(bouncer->pauses) || bouncer->drive.pause_is_out))
+        return;
+    if (bouncer->n_victims > 0) {
+        char text[LIMIT_NAME];
+        (void)snprintf(text, sizeof(text), "KILL_CLIENT %" PRId64,
+                       bouncer->victims[--bouncer->n_victims]);
+        send_task(bouncer, TASK_KILL, text);
+    } else if (!send_next(bouncer)) {
+        (void)send_next(bouncer);
+    }
+}
+
+/* --- the process --- */
+
+static void on_exited(void *arg)
+{
+    struct bouncer *bouncer = arg;
+    if (!bouncer->stopping)
+        log_error("pgbouncer: exited, which disconnects its clients; its own log lines give the "
+                  "cause; starting it again");
+    disconnect(bouncer);
+    source_disarm(bouncer->killer);
+    bouncer->child = child_free(bouncer->child);
+    bouncer->status.pools = (struct pool_counts){ 0 };
+    source_trigger(bouncer->changed);
+    advance(bouncer);
+}
+
+static void on_overdue(void *arg)
+{
+    struct bouncer *bouncer = arg;
+    if (bouncer->stopping)
+        log_warn("pgbouncer: transactions are still running after stop_timeout; killing it");
+    else
+        log_error("pgbouncer: its console has not responded for %d s; killing it",
+                  UNRESPONSIVE_MS / 1000);
+    child_signal(bouncer->child, SIGKILL);
+}
+
+static bool adopt(struct bouncer *bouncer)
+{
+    bouncer->child = child_adopt(bouncer->spec.loop, config_of(bouncer), on_exited, bouncer);
+    if (bouncer->child == NULL)
+        return false;
+    log_info("pgbouncer: adopted the running process %d", child_pid(bouncer->child));
+    drive_forget(&bouncer->drive);
+    return true;
+}
+
+static void start(struct bouncer *bouncer)
+{
+    struct err err;
+    if (bouncer->spec.follow->confirmed_at.ms == 0)
+        return;
+    if (!mono_before(now_of(bouncer), bouncer->start_at)) {
+        bouncer->start_at = mono_add(now_of(bouncer), RESTART_MS);
+        if (!adopt(bouncer) && write_files(bouncer)) {
+            bouncer->drive = (struct drive){ .pause = PAUSE_OFF };
+            bouncer->status.starts++;
+            if (child_start(bouncer->spec.loop, config_of(bouncer), on_exited, bouncer,
+                            &bouncer->child, &err) != ERR_OK)
+                log_error("pgbouncer: %s; retrying", err.text);
+        }
+    }
+    source_arm_at(bouncer->timer, bouncer->start_at);
+}
+
+static void advance(void *arg)
+{
+    struct bouncer *bouncer = arg;
+    if (bouncer->stopping)
+        return;
+    if (bouncer->child == NULL)
+        start(bouncer);
+    if (bouncer->child == NULL)
+        return;
+    bouncer->drive.intent = bouncer->spec.follow->intent;
+    bouncer->drive.planned = follow_pause(bouncer->spec.follow) != 0;
+    if (bouncer->commands != NULL) {
+        command(bouncer);
+    } else if (mono_before(now_of(bouncer), bouncer->connect_at)) {
+        source_arm_at(bouncer->timer, bouncer->connect_at);
+    } else {
+        if (!source_armed(bouncer->killer))
+            source_arm_in(bouncer->killer, UNRESPONSIVE_MS);
+        bouncer->drive.pause_is_out = false;
+        bouncer->commands = connect_console(bouncer, on_command_event);
+        bouncer->pauses = connect_console(bouncer, on_pause_event);
+    }
+    bool drained = bouncer->drive.pause == PAUSE_DRAINED;
+    if (drained != bouncer->status.drained)
+        source_trigger(bouncer->changed);
+    bouncer->status.drained = drained;
+}
+
+struct bouncer *bouncer_new(const struct bouncer_spec *spec)
+{
+    struct bouncer *bouncer = mem_struct(struct bouncer);
+    bouncer->spec = *spec;
+    bouncer->timer = loop_timer(spec->loop, advance, bouncer);
+    bouncer->killer = loop_timer(spec->loop, on_overdue, bouncer);
+    bouncer->changed = loop_defer(spec->loop, spec->changed, spec->arg);
+    (void)adopt(bouncer);
+    source_arm_in(bouncer->timer, 0);
+    return bouncer;
+}
+
+void bouncer_free(struct bouncer *bouncer)
+{
+    if (bouncer == NULL)
+        return;
+    disconnect(bouncer);
+    child_free(bouncer->child);
+    source_free(bouncer->timer);
+    source_free(bouncer->killer);
+    source_free(bouncer->changed);
+    free(bouncer);
+}
+
+void bouncer_update(struct bouncer *bouncer, enum target_change change)
+{
+    bouncer->drive.reload |= change != TARGET_SAME;
+    bouncer->drive.evict |= change == TARGET_REPLACED;
+    advance(bouncer);
+}
+
+/* SIGTERM would wait for clients to disconnect, and PgBouncer refuses RESUME meanwhile. */
+void bouncer_stop(struct bouncer *bouncer)
+{
+    bouncer->stopping = true;
+    disconnect(bouncer);
+    source_trigger(bouncer->changed);
+    if (bouncer->child == NULL)
+        return;
+    child_signal(bouncer->child, SIGINT);
+    source_arm_in(bouncer->killer, config_of(bouncer)->stop_timeout_s * 1000);
+}
+
+struct bouncer_status bouncer_status(const struct bouncer *bouncer)
+{
+    struct bouncer_status status = bouncer->status;
+    status.running = bouncer->child != NULL;
+    status.drained |= !status.running;
+    return status;
+}

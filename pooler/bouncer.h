@@ -1,0 +1,44 @@
+#pragma once
+/* Keeps one PgBouncer running and brings it to the state that pooler/core/follow.h asks for. It is first
+ * started when a primary is known. */
+#include "loop/loop.h"
+#include "pooler/config.h"
+#include "pooler/core/follow.h"
+
+struct bouncer;
+
+/* Sums over all pools, at most DRIVE_CALM_MS old. */
+struct pool_counts {
+    int64_t clients_active, clients_waiting;
+    int64_t servers_active, servers_idle, servers_login;
+    int64_t longest_wait_us;
+};
+
+struct bouncer_status {
+    bool running;
+    bool responding; /* on its console */
+    bool drained;    /* no transaction is running, and none can begin */
+    struct pool_counts pools;
+    int64_t transactions, queries, wait_us; /* since PgBouncer started */
+    uint64_t starts, evicted;
+};
+
+struct bouncer_spec {
+    struct loop *loop;
+    struct pooler_config *const *config; /* read at each use: a reload replaces it */
+    const struct follow *follow;
+    int version;      /* as in pooler/files.h */
+    loop_fn *changed; /* running or drained; from the loop */
+    void *arg;
+};
+
+/* Adopts a PgBouncer that is running already. */
+struct bouncer *bouncer_new(const struct bouncer_spec *spec);
+/* PgBouncer is left running. NULL is fine. */
+void bouncer_free(struct bouncer *bouncer);
+
+/* After follow_update, and with TARGET_READDRESSED after a change of the configuration. */
+void bouncer_update(struct bouncer *bouncer, enum target_change change);
+/* Refuses new transactions, and lets running ones finish for stop_timeout. */
+void bouncer_stop(struct bouncer *bouncer);
+struct bouncer_status bouncer_status(const struct bouncer *bouncer);

@@ -1,0 +1,21 @@
+#pragma once
+/* The PgBouncer process. Under `pgvigil-guard --supervise` it outlives a crashed agent, so that clients
+ * keep their connections, and the next agent adopts it. That is why loop/process.h, whose children write
+ * to their parent's pipe, is not used. */
+#include "base/err.h"
+#include "loop/loop.h"
+#include "pooler/config.h"
+
+struct child;
+
+/* `exited` is called once, from the loop; the owner still frees the child. */
+enum err_code child_start(struct loop *loop, const struct pooler_config *config, loop_fn *exited,
+                          void *arg, struct child **ret_child, struct err *err);
+/* The PgBouncer that listens in run_dir; NULL if none does. */
+struct child *child_adopt(struct loop *loop, const struct pooler_config *config, loop_fn *exited,
+                          void *arg);
+/* The process is left running. NULL is fine; returns NULL. */
+struct child *child_free(struct child *child);
+
+int child_pid(const struct child *child);
+void child_signal(const struct child *child, int signum);

@@ -1,0 +1,159 @@
+#include "pooler/files.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+
+#include "base/clean.h"
+#include "base/file.h"
+#include "json/json.h"
+
+#define FILES_USERS "users.txt"
+#define FILES_HBA "pg_hba.conf"
+#define TARGET_FORMAT "{s:s,s:I,s:s,s:i,s:s}"
+
+/* pgbouncer.settings overrides these. */
+static const struct {
+    const char *name, *value;
+    int since, before; /* versions; 0: no limit */
+} defaults[] = {
+    { "auth_query", "SELECT username, verifier FROM " POOLER_LOOKUP "($1)" },
+    { "max_client_conn", "1000" },
+    { "default_pool_size", "20" },
+    { "max_prepared_statements", "200", .since = 121 },
+    { "ignore_startup_parameters", "extra_float_digits" },
+    { "listen_backlog", "1024" },
+    /* Logins that the former primary refused must not delay those on its successor. */
+    { "server_login_retry", "0.02" },
+    { "dns_max_ttl", "5" },
+    { "dns_nxdomain_ttl", "1" },
+    { "tcp_keepidle", "10" },
+    { "tcp_keepintvl", "5" },
+    { "tcp_keepcnt", "4" },
+    /* Without KILL_CLIENT, only TCP ends a transaction on a lost node. */
+    { "tcp_user_timeout", "10000", .before = PGBOUNCER_SUPPORTED },
+    { "log_connections", "0" },
+    { "log_disconnections", "0" },
+    { "log_stats", "0" },
+};
+
+enum err_code files_lock(const struct pooler_config *config, int *ret_fd, struct err *err)
+{
+    if (mkdir(config->run_dir, 0700) != 0 && errno != EEXIST)
+        return err_errno(err, errno, "could not create run_dir %s", config->run_dir);
+    auto_close int fd = open(config->run_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0 || faccessat(fd, ".", W_OK, 0) != 0)
+        return err_errno(err, errno, "could not use run_dir %s", config->run_dir);
+    if (flock(fd, LOCK_EX | LOCK_NB) != 0)
+        return err_set(err, ERR_CONFLICT,
+                       "another pgvigil-pooler uses run_dir %s; give each pooler its own",
+                       config->run_dir);
+    *ret_fd = take_fd(&fd);
+    return ERR_OK;
+}
+
+static void add_managed(const struct pooler_config *config, const struct target *target,
+                        int version, struct text *to)
+{
+    text_addf(to,
+              "listen_addr = %s\nlisten_port = %d\nunix_socket_dir = %s\nunix_socket_mode = 0700\n"
+              "pool_mode = transaction\nauth_user = " POOLER_ROLE "\nauth_file = %s/" FILES_USERS
+              "\n",
+              config->clients.host, config->clients.port, config->run_dir, config->run_dir);
+    if (version >= 120)
+        text_addf(to, "auth_dbname = %s\n", target->database);
+    if (config->hba.n > 0)
+        text_addf(to, "auth_type = hba\nauth_hba_file = %s/" FILES_HBA "\n", config->run_dir);
+    else
+        text_add(to, "auth_type = scram-sha-256\n");
+}
+
+/* The user's settings come last: PgBouncer stops reading at an invalid one, and must have seen the
+ * primary's address by then. */
+void files_render_ini(const struct pooler_config *config, const struct target *target, int version,
+                      struct text *to)
+{
+    auto_json json_t *record =
+        json_pack(TARGET_FORMAT, "member", target->member, "revision", (json_int_t)target->revision,
+                  "host", target->host, "port", target->port, "database", target->database);
+    text_add(to, ";");
+    json_write(to, record);
+    text_addf(to, "\n; pgvigil-pooler overwrites this file.\n[databases]\n* = host=%s port=%d\n",
+              target->host, target->port);
+    /* KILL_CLIENT does not find a client whose auth_query hangs on a lost node. */
+    text_addf(to, "[users]\n" POOLER_ROLE " = %s\n[pgbouncer]\n",
+              version >= PGBOUNCER_SUPPORTED ? "pool_size=4 query_timeout=2"
+                                             : "max_user_connections=4");
+    add_managed(config, target, version, to);
+    for (size_t i = 0; i < sizeof(defaults) / sizeof(defaults[0]); i++)
+        if (version >= defaults[i].since &&
+            (defaults[i].before == 0 || version < defaults[i].before) &&
+            pooler_config_setting(config, defaults[i].name) == NULL)
+            text_addf(to, "%s = %s\n", defaults[i].name, defaults[i].value);
+    const char *name;
+    json_t *value;
+    json_object_foreach (config->settings, name, value)
+        text_addf(to, "%s = %s\n", name, json_string_value(value));
+}
+
+/* PgBouncer rereads the password file by itself, so it must never see half of one. */
+static enum err_code replace(const char *dir, const char *name, const struct text *content,
+                             struct err *err)
+{
+    char path[LIMIT_PATH], fresh[LIMIT_PATH];
+    (void)snprintf(path, sizeof(path), "%s/%s", dir, name);
+    (void)snprintf(fresh, sizeof(fresh), "%s/%s.new", dir, name);
+    if (content->overflow)
+        return err_set(err, ERR_LIMIT, "%s would exceed %zu bytes", path, content->max);
+    errno = ENOSPC; /* for a short write */
+    auto_close int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (fd < 0 || write(fd, text_str(content), content->len) != (ssize_t)content->len ||
+        rename(fresh, path) != 0)
+        return err_errno(err, errno, "could not write %s", path);
+    return ERR_OK;
+}
+
+enum err_code files_write(const struct pooler_config *config, const struct target *target,
+                          int version, struct err *err)
+{
+    auto_text struct text users = text_new(LIMIT_FILE);
+    auto_text struct text hba = text_new(LIMIT_FILE);
+    auto_text struct text ini = text_new(LIMIT_FILE);
+    text_add(&users, "\"" POOLER_ROLE "\" \"");
+    for (const char *at = config->password; *at != '\0'; at++)
+        text_addf(&users, "%c%s", *at, *at == '"' ? "\"" : "");
+    text_add(&users, "\"\n");
+    for (size_t i = 0; i < config->hba.n; i++)
+        text_addf(&hba, "%s\n", config->hba.item[i]);
+    files_render_ini(config, target, version, &ini);
+    enum err_code code = replace(config->run_dir, FILES_USERS, &users, err);
+    if (code == ERR_OK && config->hba.n > 0)
+        code = replace(config->run_dir, FILES_HBA, &hba, err);
+    return code == ERR_OK ? replace(config->run_dir, FILES_INI, &ini, err) : code;
+}
+
+struct target files_read_target(const struct pooler_config *config)
+{
+    struct target target = { .port = 0 };
+    char path[LIMIT_PATH];
+    auto_text struct text ini = text_new(LIMIT_FILE);
+    auto_json json_t *record = NULL;
+    const char *member, *host, *database;
+    json_int_t revision;
+    int port;
+    (void)snprintf(path, sizeof(path), "%s/" FILES_INI, config->run_dir);
+    if (file_read(path, &ini, NULL) != ERR_OK || text_str(&ini)[0] != ';' ||
+        json_parse(ini.data + 1, strcspn(ini.data + 1, "\n"), path, &record, NULL) != ERR_OK ||
+        json_unpack(record, TARGET_FORMAT, "member", &member, "revision", &revision, "host", &host,
+                    "port", &port, "database", &database) != 0)
+        return target;
+    (void)text_copy(target.member, sizeof(target.member), member);
+    (void)text_copy(target.host, sizeof(target.host), host);
+    (void)text_copy(target.database, sizeof(target.database), database);
+    target.revision = revision;
+    target.port = port;
+    return target;
+}

@@ -1,0 +1,19 @@
+#pragma once
+/* PgBouncer's configuration files in run_dir. Writing them blocks, so run_dir should be in memory. */
+#include "pooler/config.h"
+#include "pooler/core/follow.h"
+
+#define FILES_INI "pgbouncer.ini"
+
+/* PgBouncer versions are major * 100 + minor. This one has everything that the agent uses. */
+enum { PGBOUNCER_SUPPORTED = 124 };
+
+/* Creates run_dir if needed and locks it. The lock lasts until the descriptor is closed. */
+enum err_code files_lock(const struct pooler_config *config, int *ret_fd, struct err *err);
+
+void files_render_ini(const struct pooler_config *config, const struct target *target, int version,
+                      struct text *to);
+enum err_code files_write(const struct pooler_config *config, const struct target *target,
+                          int version, struct err *err);
+/* The target of the last files_write; an empty one if there was none. */
+struct target files_read_target(const struct pooler_config *config);

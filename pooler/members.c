@@ -1,0 +1,365 @@
+#include "pooler/members.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/mem.h"
+#include "base/url.h"
+#include "cluster/pooler_json.h"
+#include "cluster/rest.h"
+#include "http/http.h"
+
+enum {
+    CONNECT_MS = 1000,
+    DEAD_PEER_MS = 3000,
+    RETRY_MS = 100, /* doubles up to RETRY_MAX_MS */
+    RETRY_MAX_MS = 1000,
+    UNREGISTERED_MS = 250, /* between polls that a member does not keep open */
+    LEAVE_MS = 500,
+};
+
+struct link {
+    struct members *members; /* NULL: the slot is free */
+    struct sighting *sighting;
+    char url[LIMIT_URL]; /* with REST_POOLER */
+    char host[LIMIT_URL];
+    bool configured;
+    char name[LIMIT_NAME];
+    char address[LIMIT_NAME]; /* the last one that worked, or that the primary reported */
+    char reported[LIMIT_NAME];
+    bool by_dns; /* the next request does not use `address` */
+    char tag[LIMIT_NAME];
+    int64_t paused;
+    int status; /* of the last response; 0: there was none; -1: nothing was tried yet */
+    int64_t retry_ms;
+    struct http_call *call;
+    struct source *timer;
+};
+
+struct members {
+    struct members_spec spec;
+    struct http *http;
+    struct http_tls *tls;
+    bool login_ready;
+    bool leaving;
+    char bracketed[LIMIT_NAME + 2];
+    struct link links[MEMBERS_MAX];
+    struct sighting sightings[MEMBERS_MAX];
+};
+
+static void on_response(void *arg, const struct http_result *result);
+
+/* --- requests --- */
+
+static const char *address_of(void *arg, const char *host)
+{
+    struct members *members = arg;
+    for (const struct link *link = members->links; link < members->links + MEMBERS_MAX; link++) {
+        if (link->by_dns || link->address[0] == '\0' || strcmp(link->host, host) != 0)
+            continue;
+        (void)snprintf(members->bracketed, sizeof(members->bracketed), "[%s]", link->address);
+        return strchr(link->address, ':') != NULL ? members->bracketed : link->address;
+    }
+    return NULL;
+}
+
+static void send_poll(void *arg)
+{
+    struct link *link = arg;
+    const struct members *members = link->members;
+    const struct pooler_config *config = *members->spec.config;
+    char authorization[POOLER_AUTHORIZATION_MAX];
+    auto_text struct text header = text_new(LIMIT_URL);
+    auto_text struct text url = text_new(LIMIT_PATH);
+    pooler_authorization(config->password, authorization);
+    text_addf(&header, "Authorization: %s", authorization);
+    text_addf(&url, "%s?name=%s&tag=%s&paused=%" PRId64 "%s", link->url, config->name, link->tag,
+              link->paused, members->leaving ? "&leaving=1" : "");
+    const char *const headers[] = { text_str(&header), NULL };
+    const struct http_request request = {
+        .url = text_str(&url),
+        .headers = headers,
+        .timeout_ms = members->leaving ? LEAVE_MS : POOLER_FRESH_MS,
+        .connect_timeout_ms = CONNECT_MS,
+        .tls = members->tls,
+    };
+    source_disarm(link->timer);
+    http_call_release(link->call); /* its connection serves the next acknowledgement */
+    link->call = http_start(members->http, &request, on_response, link);
+}
+
+/* --- the set of links --- */
+
+static bool poll_url(const char *api_url, char ret_url[LIMIT_URL])
+{
+    auto_text struct text url = text_new(LIMIT_URL - 1);
+    return url_with_path(&url, api_url, REST_POOLER) &&
+           text_copy(ret_url, LIMIT_URL, text_str(&url));
+}
+
+/* The link with that URL or member name, or a new one. NULL: the URL is invalid, or no slot is free. */
+static struct link *link_for(struct members *members, const char *api_url, const char *name)
+{
+    char url[LIMIT_URL];
+    struct url parts;
+    size_t vacant = MEMBERS_MAX;
+    if (!url_parse(api_url, &parts) || !poll_url(api_url, url))
+        return NULL;
+    for (size_t i = 0; i < MEMBERS_MAX; i++) {
+        struct link *link = &members->links[i];
+        bool same_member = link->status > 0 && text_equal(link->name, name);
+        if (link->members == NULL)
+            vacant = i;
+        else if (strcmp(link->url, url) == 0 || same_member)
+            return link;
+    }
+    if (vacant == MEMBERS_MAX)
+        return NULL;
+    struct link *link = &members->links[vacant];
+    *link = (struct link){ members, &members->sightings[vacant], .status = -1 };
+    (void)text_copy(link->url, sizeof(link->url), url);
+    (void)text_copy(link->host, sizeof(link->host), parts.host);
+    link->timer = loop_timer(members->spec.loop, send_poll, link);
+    source_arm_in(link->timer, 0);
+    return link;
+}
+
+static void drop(struct link *link)
+{
+    if (link->members == NULL)
+        return;
+    http_call_free(link->call);
+    source_free(link->timer);
+    link->sighting->at = (struct mono){ 0 };
+    *link = (struct link){ .members = NULL };
+}
+
+/* A member that streams from a new address has been recreated, and DNS may lag behind. */
+static void note_address(struct link *link, const char *address)
+{
+    if (!text_is_address(address) || strcmp(link->reported, address) == 0)
+        return;
+    (void)text_copy(link->reported, sizeof(link->reported), address);
+    if (link->status > 0)
+        return;
+    (void)text_copy(link->address, sizeof(link->address), address);
+    link->by_dns = false;
+    link->retry_ms = 0;
+    link->call = http_call_free(link->call);
+    source_arm_in(link->timer, 0);
+}
+
+static void discover(struct members *members, const struct pooler_answer *answer)
+{
+    bool listed[MEMBERS_MAX] = { false };
+    for (size_t i = 0; i < answer->n_members; i++) {
+        const struct pooler_member *member = &answer->members[i];
+        struct link *link = link_for(members, member->api_url, member->name);
+        if (link == NULL)
+            continue;
+        listed[link - members->links] = true;
+        note_address(link, member->address);
+    }
+    for (size_t i = 0; i < MEMBERS_MAX && answer->report.server == POOLER_SERVER_PRIMARY; i++)
+        if (!listed[i] && !members->links[i].configured && members->links[i].status == 0)
+            drop(&members->links[i]);
+}
+
+/* --- responses --- */
+
+/* PgBouncer gets the address that has just worked, unless it has to verify the host name. */
+static enum err_code read_server(const struct link *link, const struct pooler_answer *answer,
+                                 const char *address, struct target *ret_server, struct err *err)
+{
+    const char *sslmode = pooler_config_setting(*link->members->spec.config, "server_tls_sslmode");
+    char origin[LIMIT_URL];
+    struct url parts;
+    (void)text_copy(origin, sizeof(origin), answer->conn_url);
+    char *host = strstr(origin, "://");
+    if (host != NULL)
+        *strchrnul(host + 3, '/') = '\0';
+    if (!url_parse(origin, &parts) || !pooler_name_is_valid(parts.host))
+        return err_set(err, ERR_PROTOCOL, "its postgresql.connect_address is not host:port");
+    bool by_address = strcmp(parts.host, link->host) == 0 && text_is_address(address) &&
+                      !text_equal(sslmode, "verify-full");
+    *ret_server = (struct target){ .port = parts.port != 0 ? parts.port : 5432 };
+    (void)text_copy(ret_server->member, sizeof(ret_server->member), answer->name);
+    (void)text_copy(ret_server->host, sizeof(ret_server->host), by_address ? address : parts.host);
+    (void)text_copy(ret_server->database, sizeof(ret_server->database), answer->database);
+    text_make_printable(ret_server->database);
+    return ERR_OK;
+}
+
+/* An address can pass to a member of another cluster, even one with the same scope. That member does
+ * not know the password, and has another URL. */
+static enum err_code read_answer(const struct link *link, const struct http_result *result,
+                                 struct pooler_answer *ret_answer, struct err *err)
+{
+    const char *scope = (*link->members->spec.config)->scope;
+    auto_json json_t *json = NULL;
+    char url[LIMIT_URL];
+    if (result->code != ERR_OK)
+        return err_set(err, result->code, "%s", result->error);
+    if (json_parse(result->body, result->body_len, "response", &json, NULL) != ERR_OK ||
+        pooler_answer_from_json(json, ret_answer, NULL) != ERR_OK ||
+        !pooler_name_is_valid(ret_answer->tag))
+        return err_set(err, ERR_PROTOCOL,
+                       "status %d; it is not a data member, or its version has no pooler support",
+                       result->status);
+    if (strcmp(ret_answer->scope, scope) != 0)
+        return err_set(err, ERR_REFUSED, "its scope is \"%s\", not \"%s\"", ret_answer->scope,
+                       scope);
+    if (result->status == 401 &&
+        !(poll_url(ret_answer->api_url, url) && text_equal(url, link->url)))
+        return err_set(err, ERR_REFUSED,
+                       "it rejects the password; set the same one as its pooler.password");
+    return ERR_OK;
+}
+
+static void note_failure(struct link *link, const char *error)
+{
+    if (link->status != 0)
+        log_warn("member: cannot follow %s: %s; retrying", link->url, error);
+    link->status = 0;
+    link->tag[0] = '\0';
+    link->sighting->at = (struct mono){ 0 };
+    link->by_dns = !link->by_dns;
+    if (link->reported[0] != '\0')
+        (void)text_copy(link->address, sizeof(link->address), link->reported);
+    link->retry_ms = link->retry_ms == 0 ? RETRY_MS : link->retry_ms * 2;
+    if (link->retry_ms > RETRY_MAX_MS)
+        link->retry_ms = RETRY_MAX_MS;
+    source_arm_in(link->timer, link->retry_ms);
+}
+
+static void log_status(const struct link *link, int status)
+{
+    if (status == link->status)
+        return;
+    if (status == 200)
+        log_info("member: registered with %s", link->name);
+    else
+        log_warn("member: %s %s; it will not wait for this pooler before a planned stop",
+                 link->name,
+                 status == 401 ? "rejects the password, so set the same one as its pooler.password"
+                               : "has too many poolers");
+}
+
+static void note_answer(struct link *link, const struct http_result *result,
+                        const struct pooler_answer *answer)
+{
+    struct members *members = link->members;
+    link->sighting->at = loop_now(members->spec.loop);
+    link->sighting->report = answer->report;
+    (void)text_copy(link->name, sizeof(link->name), answer->name);
+    (void)text_copy(link->tag, sizeof(link->tag), answer->tag);
+    (void)text_copy(link->address, sizeof(link->address), result->address);
+    log_status(link, result->status);
+    link->status = result->status;
+    link->by_dns = false;
+    link->retry_ms = 0;
+    members->login_ready |= result->status == 200 && answer->login_ready;
+    source_arm_in(link->timer, result->status == 200 ? 0 : UNREGISTERED_MS);
+    discover(members, answer);
+}
+
+static void on_response(void *arg, const struct http_result *result)
+{
+    struct link *link = arg;
+    struct members *members = link->members;
+    struct pooler_answer answer = { .n_members = 0 };
+    struct err err;
+    link->call = http_call_free(link->call);
+    if (members->leaving)
+        drop(link);
+    else if (read_answer(link, result, &answer, &err) == ERR_OK &&
+             read_server(link, &answer, result->address, &link->sighting->server, &err) == ERR_OK)
+        note_answer(link, result, &answer);
+    else
+        note_failure(link, err.text);
+    members->spec.changed(members->spec.arg);
+}
+
+/* --- the owner's calls --- */
+
+struct members *members_new(const struct members_spec *spec)
+{
+    struct members *members = mem_struct(struct members);
+    members->spec = *spec;
+    members->http = http_new(spec->loop, DEAD_PEER_MS);
+    http_set_hosts(members->http, address_of, members);
+    return members;
+}
+
+void members_free(struct members *members)
+{
+    if (members == NULL)
+        return;
+    for (size_t i = 0; i < MEMBERS_MAX; i++)
+        drop(&members->links[i]);
+    http_free(members->http);
+    http_tls_free(members->tls);
+    free(members);
+}
+
+enum err_code members_configure(struct members *members, struct err *err)
+{
+    const struct pooler_config *config = *members->spec.config;
+    const struct http_tls_files files = { config->cacert, config->certfile, config->keyfile };
+    struct http_tls *tls = NULL;
+    if ((files.ca != NULL || files.cert != NULL) && http_tls_load(&files, &tls, err) != ERR_OK)
+        return err_wrap(err, "rest");
+    http_tls_free(members->tls);
+    members->tls = tls;
+    for (size_t i = 0; i < MEMBERS_MAX; i++)
+        members->links[i].configured = false;
+    for (size_t i = 0; i < config->members.n; i++) {
+        struct link *link = link_for(members, config->members.item[i], NULL);
+        if (link != NULL)
+            link->configured = true;
+    }
+    return ERR_OK;
+}
+
+const struct sighting *members_sightings(const struct members *members)
+{
+    return members->sightings;
+}
+
+struct members_status members_status(const struct members *members)
+{
+    struct members_status status = { .login_ready = members->login_ready };
+    for (size_t i = 0; i < MEMBERS_MAX; i++)
+        status.responding += members->links[i].status > 0;
+    return status;
+}
+
+bool members_registered_with(const struct members *members, const char *member)
+{
+    for (size_t i = 0; i < MEMBERS_MAX; i++)
+        if (members->links[i].status == 200 && strcmp(members->links[i].name, member) == 0)
+            return true;
+    return false;
+}
+
+void members_acknowledge(struct members *members, const char *member, int64_t pause)
+{
+    for (struct link *link = members->links; link < members->links + MEMBERS_MAX; link++) {
+        if (link->status != 200 || link->paused == pause || strcmp(link->name, member) != 0)
+            continue;
+        link->paused = pause;
+        send_poll(link);
+    }
+}
+
+void members_leave(struct members *members)
+{
+    members->leaving = true;
+    for (struct link *link = members->links; link < members->links + MEMBERS_MAX; link++)
+        if (link->status == 200)
+            send_poll(link);
+        else
+            drop(link);
+}

@@ -1,0 +1,100 @@
+#include "pooler/status.h"
+
+#include <string.h>
+
+#include "base/clean.h"
+
+/* A pooler stays ready while it holds transactions or finds no primary: clients that connect then are
+ * better off waiting than refused. NULL: it is ready. */
+static const char *why_not_ready(const struct pooler_status *status)
+{
+    if (status->stopping)
+        return "shutting down";
+    if (status->follow->confirmed_at.ms == 0)
+        return "no member has reported being the primary";
+    if (!status->members.login_ready)
+        return "the primary has not accepted the password or has not set up the role " POOLER_ROLE;
+    return status->bouncer.responding ? NULL : "PgBouncer is not running";
+}
+
+static void add_labels(const struct pooler_config *config, struct text *to)
+{
+    text_add(to, "scope=\"");
+    for (const char *at = config->scope; *at != '\0'; at++)
+        text_addf(to, "%s%c", strchr("\"\\\n", *at) != NULL ? "\\" : "", *at == '\n' ? 'n' : *at);
+    text_addf(to, "\",name=\"%s\"", config->name);
+}
+
+static void add_metrics(const struct pooler_status *status, struct text *to)
+{
+    const struct bouncer_status *bouncer = &status->bouncer;
+    const struct pool_counts *pools = &bouncer->pools;
+    const struct {
+        const char *name, *help;
+        double value;
+    } rows[] = {
+        { "pgvigil_pooler_ready", "Value is 1 if the pooler accepts clients.",
+          why_not_ready(status) == NULL },
+        { "pgvigil_pooler_registered",
+          "Value is 1 if the primary would wait for this pooler before a planned stop.",
+          status->registered },
+        { "pgvigil_pooler_holding", "Value is 1 while new transactions are held.",
+          status->follow->intent == INTENT_HOLD },
+        { "pgvigil_pooler_config_rejected",
+          "Value is 1 if the configuration file cannot be applied.", status->config_rejected },
+        { "pgvigil_pooler_members", "Data members that respond.", status->members.responding },
+        { "pgvigil_pooler_clients_active", "Client connections that are idle or in a transaction.",
+          (double)pools->clients_active },
+        { "pgvigil_pooler_clients_waiting", "Clients that wait for a server connection.",
+          (double)pools->clients_waiting },
+        { "pgvigil_pooler_servers_active", "Server connections in use.",
+          (double)pools->servers_active },
+        { "pgvigil_pooler_servers_idle", "Server connections not in use.",
+          (double)pools->servers_idle },
+        { "pgvigil_pooler_longest_wait_seconds", "How long the oldest waiting client has waited.",
+          (double)pools->longest_wait_us / 1e6 },
+        { "pgvigil_pooler_transactions_total", "Transactions that PgBouncer has pooled.",
+          (double)bouncer->transactions },
+        { "pgvigil_pooler_queries_total", "Statements that PgBouncer has pooled.",
+          (double)bouncer->queries },
+        { "pgvigil_pooler_wait_seconds_total",
+          "Time that clients have waited for a server connection.",
+          (double)bouncer->wait_us / 1e6 },
+        { "pgvigil_pooler_holds_total", "Times that new transactions were held.",
+          (double)status->holds.count },
+        { "pgvigil_pooler_hold_seconds_total", "Duration of the holds that have ended.",
+          (double)status->holds.ms / 1e3 },
+        { "pgvigil_pooler_hold_timeouts_total", "Holds that ended without a primary.",
+          (double)status->holds.timeouts },
+        { "pgvigil_pooler_evicted_clients_total",
+          "Clients disconnected because their transaction ran on a former primary.",
+          (double)bouncer->evicted },
+        { "pgvigil_pooler_pgbouncer_starts_total", "Times that this agent started PgBouncer.",
+          (double)bouncer->starts },
+    };
+    auto_text struct text labels = text_new(LIMIT_LOG_LINE);
+    add_labels(status->config, &labels);
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        const char *name = rows[i].name;
+        text_addf(to, "# HELP %s %s\n# TYPE %s %s\n%s{%s} %.15g\n", name, rows[i].help, name,
+                  strcmp(strrchr(name, '_'), "_total") == 0 ? "counter" : "gauge", name,
+                  text_str(&labels), rows[i].value);
+    }
+}
+
+int status_answer(const struct pooler_status *status, const char *path, struct text *to)
+{
+    if (strcmp(path, "/metrics") == 0) {
+        add_metrics(status, to);
+        return 200;
+    }
+    if (strcmp(path, "/readiness") == 0) {
+        const char *why = why_not_ready(status);
+        if (why != NULL)
+            text_addf(to, "not ready: %s\n", why);
+        else
+            text_addf(to, "ready: the primary is %s\n", status->follow->target.member);
+        return why != NULL ? 503 : 200;
+    }
+    return strcmp(path, "/liveness") == 0 ? 200 : 404;
+}

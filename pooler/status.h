@@ -1,0 +1,24 @@
+#pragma once
+/* What /readiness and /metrics show. */
+#include "base/text.h"
+#include "pooler/bouncer.h"
+#include "pooler/members.h"
+
+struct hold_totals {
+    uint64_t count, timeouts;
+    int64_t ms;
+};
+
+struct pooler_status {
+    const struct pooler_config *config;
+    const struct follow *follow;
+    struct bouncer_status bouncer;
+    struct members_status members;
+    struct hold_totals holds;
+    bool registered; /* with the primary */
+    bool config_rejected;
+    bool stopping;
+};
+
+/* Writes the body and returns the HTTP status. */
+int status_answer(const struct pooler_status *status, const char *path, struct text *to);

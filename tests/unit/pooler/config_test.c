@@ -1,0 +1,127 @@
+/* The agent's configuration, and the files that PgBouncer gets from it. */
+#include <check.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/file.h"
+#include "pooler/files.h"
+#include "tests/unit/support/suite.h"
+
+#define BASE "scope: db\nmembers: [http://a:8008]\n"
+#define VALID BASE "password: 'se\"cret'\n"
+
+static const struct target target = { "a b", 12, "10.0.0.1", 5433, "postgres" };
+static char dir[LIMIT_NAME], path[LIMIT_PATH];
+static struct pooler_config *config;
+static struct err err;
+
+static void set_up(void)
+{
+    (void)text_copy(dir, sizeof(dir), "/tmp/pooler-config-XXXXXX");
+    ck_assert_ptr_nonnull(mkdtemp(dir));
+    (void)snprintf(path, sizeof(path), "%s/pooler.yml", dir);
+}
+
+static void tear_down(void)
+{
+    config = pooler_config_free(config);
+    ck_assert_int_eq(file_remove_tree(dir, NULL), ERR_OK);
+}
+
+static enum err_code load(const char *yaml)
+{
+    FILE *file = fopen(path, "w");
+    ck_assert_ptr_nonnull(file);
+    fprintf(file, "run_dir: %s\n%s", dir, yaml);
+    fclose(file);
+    config = pooler_config_free(config);
+    return pooler_config_load(path, &config, &err);
+}
+
+static const struct {
+    const char *yaml, *key;
+} mistakes[] = {
+    { "members: [http://a:8008]\npassword: x\n", "scope" },
+    { "scope: db\nmembers: []\npassword: x\n", "members" },
+    { "scope: db\nmembers: ['a:8008']\npassword: x\n", "members" },
+    { BASE, "password" },
+    { VALID "password_file: /nonexistent\n", "password_file" },
+    { BASE "password_file: /nonexistent\n", "password_file" },
+    { VALID "hold_timout: 5\n", "hold_timout" },
+    { VALID "hold_timeout: 0\n", "hold_timeout" },
+    { VALID "listen: localhost\n", "listen" },
+    { VALID "name: a b\n", "name" },
+    { VALID "log: {level: loud}\n", "log.level" },
+    { VALID "pgbouncer: {settings: {pool_mode: session}}\n", "pool_mode" },
+    { VALID "pgbouncer: {settings: {'a = 1': 2}}\n", "a = 1" },
+    { VALID "pgbouncer: {settings: {auth_query: \"a\\n[databases]\"}}\n", "auth_query" },
+    { VALID "pgbouncer: {settings: {client_tls_key_file: /nonexistent}}\n", "client_tls_key_file" },
+};
+
+START_TEST(a_mistake_names_its_key)
+{
+    ck_assert_int_ne(load(mistakes[_i].yaml), ERR_OK);
+    ck_assert_msg(strstr(err.text, mistakes[_i].key) != NULL, "%s", err.text);
+    ck_assert_ptr_null(strstr(err.text, "cret"));
+}
+END_TEST
+
+static bool ini_has(int version, const char *text)
+{
+    auto_text struct text ini = text_new(LIMIT_FILE);
+    files_render_ini(config, &target, version, &ini);
+    return strstr(text_str(&ini), text) != NULL;
+}
+
+START_TEST(settings_replace_defaults)
+{
+    ck_assert_int_eq(load(VALID "pgbouncer: {settings: {default_pool_size: 7, log_stats: true, "
+                                "query_wait_timeout: 1.5}}\n"), ERR_OK);
+    ck_assert(ini_has(124, "\n* = host=10.0.0.1 port=5433\n"));
+    ck_assert(ini_has(124, "\ndefault_pool_size = 7\nlog_stats = 1\nquery_wait_timeout = 1.5\n"));
+    ck_assert(!ini_has(124, "default_pool_size = 20"));
+    ck_assert(ini_has(124, "max_prepared_statements") && !ini_has(118, "max_prepared_statements"));
+    ck_assert(ini_has(124, "auth_dbname") && !ini_has(118, "auth_dbname"));
+}
+END_TEST
+
+START_TEST(the_next_agent_reads_the_target)
+{
+    auto_text struct text users = text_new(LIMIT_FILE);
+    ck_assert_int_eq(load(VALID), ERR_OK);
+    ck_assert_str_eq(files_read_target(config).member, "");
+    ck_assert_int_eq(files_write(config, &target, 124, &err), ERR_OK);
+    const struct target read = files_read_target(config);
+    ck_assert_str_eq(read.member, target.member);
+    ck_assert_str_eq(read.host, target.host);
+    ck_assert_int_eq(read.port, target.port);
+    ck_assert_int_eq(read.revision, target.revision);
+    (void)snprintf(path, sizeof(path), "%s/users.txt", dir);
+    ck_assert_int_eq(file_read(path, &users, &err), ERR_OK);
+    ck_assert_str_eq(text_str(&users), "\"pgvigil_pooler\" \"se\"\"cret\"\n");
+}
+END_TEST
+
+START_TEST(one_agent_per_run_dir)
+{
+    auto_close int first = -1;
+    int second = -1;
+    ck_assert_int_eq(load(VALID), ERR_OK);
+    ck_assert_int_eq(files_lock(config, &first, &err), ERR_OK);
+    ck_assert_int_eq(files_lock(config, &second, &err), ERR_CONFLICT);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("pooler/config");
+    TCase *tests = tcase_create("config");
+    tcase_add_checked_fixture(tests, set_up, tear_down);
+    tcase_add_loop_test(tests, a_mistake_names_its_key, 0, sizeof(mistakes) / sizeof(mistakes[0]));
+    tcase_add_test(tests, settings_replace_defaults);
+    tcase_add_test(tests, the_next_agent_reads_the_target);
+    tcase_add_test(tests, one_agent_per_run_dir);
+    suite_add_tcase(suite, tests);
+    return suite_run(suite);
+}
