@@ -7,7 +7,8 @@
 #   etcd        etcd and etcdctl, nothing of ours
 #   runtime     the shared libraries of our programs
 #   pgbackrest  Debian's pgBackRest as a directory that runs in any image
-#   tools       runtime and that directory
+#   pgbouncer   Debian's PgBouncer, unpacked
+#   tools       runtime, that directory and PgBouncer
 #   node-base   one node of demo and tests without our programs: PostgreSQL (17; PG=15: Debian 12's) and etcd
 #   demo        gcc, Python and the Docker client: what `make demo` needs instead of dev
 #   build       compiles the tree
@@ -127,9 +128,21 @@ RUN apt-get update \
 COPY deploy/pgbackrest /src/deploy/pgbackrest
 RUN /src/deploy/pgbackrest/bundle.sh /opt/pgbackrest
 
+# Not installed, because this package depends on Perl too.
+FROM base AS pgbouncer
+RUN apt-get update \
+    && cd /tmp && apt-get download pgbouncer && dpkg-deb -x pgbouncer_*.deb /unpacked \
+    && rm -rf /var/lib/apt/lists/*
+
 FROM runtime AS tools
 COPY --from=pgbackrest /opt/pgbackrest /opt/pgbackrest
 ENV PATH=$PATH:/opt/pgbackrest/bin
+RUN apt-get update \
+    && apt-get install -y libcares2 libevent-2.1-7t64 libpam0g libsystemd0 \
+    && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
+COPY --from=pgbouncer /unpacked/usr/sbin/pgbouncer /usr/sbin/
+COPY --from=pgbouncer /unpacked/usr/share/doc/pgbouncer/copyright /usr/share/doc/pgbouncer/
+RUN pgbouncer --version
 
 FROM runtime AS node-base
 ARG PG=17
@@ -174,7 +187,7 @@ RUN make -j"$(nproc)" all && make install DESTDIR=/install PREFIX=/usr/local
 FROM tools AS sidecar
 COPY --from=build /install/usr/local/bin/pgvigil-guard /install/usr/local/bin/pgvigil-sidecar \
      /install/usr/local/bin/pgvigilctl /install/usr/local/bin/pgvigil-backup \
-     /install/usr/local/bin/pgvigil-restore /usr/local/bin/
+     /install/usr/local/bin/pgvigil-restore /install/usr/local/bin/pgvigil-pooler /usr/local/bin/
 USER postgres
 EXPOSE 8008
 ENTRYPOINT ["pgvigil-sidecar"]

@@ -71,6 +71,25 @@ static void follow_password(json_t *news, const char *key, const char *uri, cons
                             json_sprintf("%.*s%s%s", (int)(at - uri), uri, password, at + len));
 }
 
+/* Percent-encoded. */
+struct login {
+    const char *port, *user, *password, *database;
+};
+
+static void settle_uris(json_t *news, const json_t *data, const char *uri_key, const char *jdbc_key,
+                        const char *host, const struct login *login)
+{
+    const char *uri = settle(news, data, uri_key,
+                             json_sprintf("postgresql://%s:%s@%s:%s/%s", login->user,
+                                          login->password, host, login->port, login->database));
+    const char *jdbc =
+        settle(news, data, jdbc_key,
+               json_sprintf("jdbc:postgresql://%s:%s/%s?user=%s&password=%s", host, login->port,
+                            login->database, login->user, login->password));
+    follow_password(news, uri_key, uri, login->user, login->password);
+    follow_password(news, jdbc_key, jdbc, login->user, login->password);
+}
+
 json_t *login_secret_news(const json_t *data, const struct login_defaults *defaults)
 {
     json_t *news = json_object();
@@ -91,14 +110,12 @@ json_t *login_secret_news(const json_t *data, const struct login_defaults *defau
         return news; /* the role keeps its password, so the URIs do too */
     auto_text struct text password = text_new(ENCODED_MAX);
     kube_add_query(&password, clean);
-    const char *uri = settle(news, data, "uri",
-                             json_sprintf("postgresql://%s:%s@%s:%s/%s", text_str(&user),
-                                          text_str(&password), host, port, text_str(&database)));
-    const char *jdbc =
-        settle(news, data, "jdbc-uri",
-               json_sprintf("jdbc:postgresql://%s:%s/%s?user=%s&password=%s", host, port,
-                            text_str(&database), text_str(&user), text_str(&password)));
-    follow_password(news, "uri", uri, text_str(&user), text_str(&password));
-    follow_password(news, "jdbc-uri", jdbc, text_str(&user), text_str(&password));
+    const struct login login = { port, text_str(&user), text_str(&password), text_str(&database) };
+    settle_uris(news, data, "uri", "jdbc-uri", host, &login);
+    if (!defaults->pooler)
+        return news;
+    host = settle(news, data, "pooler-host",
+                  json_sprintf("%s-pooler.%s.svc", defaults->release, defaults->ns));
+    settle_uris(news, data, "pooler-uri", "pooler-jdbc-uri", host, &login);
     return news;
 }

@@ -8,6 +8,7 @@ struct login_defaults {
     int port;
     const char *user, *dbname;
     const char *password; /* replaces the Secret's; NULL: keep it, or generate one */
+    bool pooler;          /* adds pooler-host, pooler-uri and pooler-jdbc-uri */
 };
 
 /* New reference: 32 random letters and digits. */

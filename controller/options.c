@@ -223,6 +223,8 @@ static enum err_code read_modes(struct options *options, struct err *err)
     if (code == ERR_OK)
         code = read_bool("PGVIGIL_WATCH_NODES", &options->watch_nodes, err);
     if (code == ERR_OK)
+        code = read_bool("PGVIGIL_POOLER", &options->pooler, err);
+    if (code == ERR_OK)
         code = read_bool("PGVIGIL_ROLES", &options->roles, err);
     if (code == ERR_OK)
         code = read_port("PGVIGIL_POSTGRES_PORT", variable("PGVIGIL_POSTGRES_PORT", "5432"),

@@ -35,6 +35,7 @@ struct options {
     char *app_user;
     char *existing_secret; /* "": none */
     bool watch_nodes;
+    bool pooler;
     bool roles; /* there is a ConfigMap <release>-roles */
     bool manages_secrets, manages_settings, manages_events, manages_roll, manages_scale;
     enum log_level log_level;

@@ -122,6 +122,7 @@ static json_t *reference_news(void *arg, const json_t *data)
     const struct login_defaults defaults = { .release = roles->spec.options->release,
                                              .ns = roles->spec.ns,
                                              .port = roles->spec.options->postgres_port,
+                                             .pooler = roles->spec.options->pooler,
                                              .user = text_at(reference, "user"),
                                              .dbname = text_at(reference, "dbname") };
     if (defaults.user == NULL || defaults.dbname == NULL)

@@ -30,6 +30,8 @@ enum kind {
     KIND_CA,
     KIND_SERVER,
     KIND_CLIENT,
+    KIND_POOLER,
+    KIND_POOLER_TLS,
     KIND_MAX
 };
 
@@ -64,6 +66,8 @@ static const struct {
     [KIND_CA] = { "ca", "kubernetes.io/tls" },
     [KIND_SERVER] = { "server", "kubernetes.io/tls" },
     [KIND_CLIENT] = { "client", "kubernetes.io/tls" },
+    [KIND_POOLER] = { "pooler", "Opaque" },
+    [KIND_POOLER_TLS] = { "pooler-tls", "kubernetes.io/tls" },
 };
 
 static void next(struct secrets *secrets);
@@ -173,6 +177,7 @@ static json_t *missing_app(const struct secrets *secrets, const json_t *data)
     return login_secret_news(data, &(struct login_defaults){ .release = options->release,
                                                              .ns = secrets->spec.ns,
                                                              .port = options->postgres_port,
+                                                             .pooler = options->pooler,
                                                              .user = options->app_user,
                                                              .dbname = options->app_database,
                                                              .password = password });
@@ -299,6 +304,16 @@ static void add_service(const struct secrets *secrets, struct text *to, const ch
               secrets->spec.options->cluster_domain);
 }
 
+static void add_given_names(const struct secrets *secrets, struct text *to)
+{
+    auto_free char *more = mem_strdup(secrets->spec.options->certificate_names);
+    char *rest = more;
+    char *name;
+    while ((name = strsep(&rest, ", ")) != NULL)
+        if (name[0] != '\0')
+            text_addf(to, text_is_address(name) ? ",IP:%s" : ",DNS:%s", name);
+}
+
 static void server_names(const struct secrets *secrets, struct text *to)
 {
     const char *release = secrets->spec.options->release;
@@ -313,12 +328,16 @@ static void server_names(const struct secrets *secrets, struct text *to)
     auto_text struct text pods = text_new(LIMIT_PATH);
     text_addf(&pods, "*.%s", release);
     add_service(secrets, to, text_str(&pods));
-    auto_free char *more = mem_strdup(secrets->spec.options->certificate_names);
-    char *rest = more;
-    char *name;
-    while ((name = strsep(&rest, ", ")) != NULL)
-        if (name[0] != '\0')
-            text_addf(to, text_is_address(name) ? ",IP:%s" : ",DNS:%s", name);
+    add_given_names(secrets, to);
+}
+
+static void pooler_names(const struct secrets *secrets, struct text *to)
+{
+    auto_text struct text host = text_new(LIMIT_PATH);
+    text_addf(&host, "%s-pooler", secrets->spec.options->release);
+    text_addf(to, "DNS:%s", text_str(&host));
+    add_service(secrets, to, text_str(&host));
+    add_given_names(secrets, to);
 }
 
 static json_t *make_leaf(const char *ca, const char *ca_key, const struct pki_leaf *leaf)
@@ -336,19 +355,23 @@ static json_t *make_leaf(const char *ca, const char *ca_key, const struct pki_le
 
 static json_t *missing_leaf(const struct secrets *secrets, const json_t *data)
 {
-    bool server = secrets->kind == KIND_SERVER;
+    bool pooler = secrets->kind == KIND_POOLER_TLS;
+    bool server = secrets->kind == KIND_SERVER || pooler;
     const char *ca = value(secrets->data[KIND_CA], "tls.crt");
     const char *ca_key = value(secrets->data[KIND_CA], "tls.key");
     if (ca == NULL || ca_key == NULL)
         return json_object();
     auto_text struct text names = text_new(LIMIT_HTTP_HEADER);
     auto_text struct text name = text_new(LIMIT_PATH);
-    if (server)
+    if (pooler)
+        pooler_names(secrets, &names);
+    else if (server)
         server_names(secrets, &names);
-    text_addf(&name, "%s-%s", secrets->spec.options->release, server ? "server" : "client");
+    text_addf(&name, "%s-%s", secrets->spec.options->release, kinds[secrets->kind].suffix);
     const struct pki_leaf leaf = { .common_name = text_str(&name),
                                    .names = server ? text_str(&names) : NULL,
-                                   .server = server };
+                                   .server = server,
+                                   .server_only = pooler };
     const char *cert = value(data, "tls.crt");
     bool due = cert == NULL || value(data, "tls.key") == NULL ||
                pki_leaf_is_due(cert, ca, &leaf, clock_wall());
@@ -380,6 +403,11 @@ static json_t *on_missing(void *arg, const json_t *data)
     case KIND_CA:
         news = missing_ca(secrets, data);
         break;
+    case KIND_POOLER:
+        if (value(data, "password") == NULL)
+            news = json_pack("{s:o}", "password", login_secret_password());
+        break;
+    case KIND_POOLER_TLS:
     case KIND_SERVER:
     case KIND_CLIENT:
         if (secrets->spec.options->certificates == CERTIFICATES_MAKE)
@@ -471,6 +499,10 @@ static bool is_wanted(const struct secrets *secrets, enum kind kind)
         return makes && options->certificates == CERTIFICATES_MAKE;
     case KIND_CLIENT:
         return options->certificates != CERTIFICATES_OFF;
+    case KIND_POOLER:
+        return makes && options->pooler;
+    case KIND_POOLER_TLS:
+        return makes && options->pooler && options->certificates == CERTIFICATES_MAKE;
     case KIND_MAX:
         break;
     }

@@ -258,6 +258,8 @@ static void note_answer(struct link *link, const struct http_result *result,
     (void)text_copy(link->address, sizeof(link->address), result->address);
     log_status(link, result->status);
     link->status = result->status;
+    if (link->paused != answer->report.pause)
+        link->paused = 0; /* a late poll with it would replace the next acknowledgement */
     link->by_dns = false;
     link->retry_ms = 0;
     members->login_ready |= result->status == 200 && answer->login_ready;

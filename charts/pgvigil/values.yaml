@@ -145,6 +145,40 @@ rolloutHook:
 # When an installed release changes from label to slice, new connections fail until the controllers have restarted.
 routing: label
 
+# PgBouncer behind the Service <release>-pooler. Its clients keep their connections, and no transaction fails, during
+# a switchover, restart, drain or upgrade of the primary. See docs/pooler.md. Also accepts nodeSelector, tolerations,
+# affinity and priorityClassName, like witness.
+pooler:
+  # A change replaces the data pods.
+  enabled: false
+  replicas: 2
+  # Seconds that a planned stop of the primary waits for running transactions, from 1 to 20. Longer ones are aborted.
+  pauseTimeout: 2
+  # Seconds after which a pooler stops holding transactions, even without a primary.
+  holdTimeout: 30
+  # A pooler pod that is told to stop serves for stopDelay seconds, then waits stopTimeout for running transactions.
+  stopDelay: 5
+  stopTimeout: 20
+  # PgBouncer settings, such as {default_pool_size: 10}. All poolers together must stay below max_connections.
+  parameters: {}
+  # pg_hba.conf lines for the pooler's clients. Empty: any user from any address, with a password.
+  hba: []
+  # Empty: sidecar.image. A change replaces the pooler pods, which disconnects their clients.
+  image: ""
+  logLevel: info
+  # No CPU limit: throttling would delay every transaction. Memory grows with max_client_conn.
+  resources:
+    requests: {cpu: 100m, memory: 32Mi}
+    limits: {memory: 256Mi}
+  # The port is service.port.
+  service:
+    type: ClusterIP
+    annotations: {}
+    # Empty: service.loadBalancerSourceRanges.
+    loadBalancerSourceRanges: []
+    # With None, a request to cancel a query may reach another pooler and have no effect.
+    sessionAffinity: ClientIP
+
 # The Service <release>-primary.
 service:
   type: ClusterIP

@@ -157,7 +157,9 @@ static bool add_leaf_extensions(X509 *cert, X509 *issuer, const struct pki_leaf 
     return add(cert, issuer, NID_basic_constraints, "critical,CA:FALSE") &&
            add(cert, issuer, NID_key_usage, "critical,digitalSignature") &&
            add(cert, issuer, NID_ext_key_usage,
-               leaf->server ? "serverAuth,clientAuth" : "clientAuth") &&
+               leaf->server_only ? "serverAuth"
+               : leaf->server    ? "serverAuth,clientAuth"
+                                 : "clientAuth") &&
            add(cert, issuer, NID_subject_key_identifier, "hash") &&
            add(cert, issuer, NID_authority_key_identifier, "keyid") &&
            (leaf->names == NULL || add(cert, issuer, NID_subject_alt_name, leaf->names));

@@ -16,6 +16,7 @@ struct pki_leaf {
     const char *common_name;
     const char *names; /* "DNS:a.b,IP:127.0.0.1": subjectAltName; NULL: none */
     bool server; /* for servers and clients (members of etcd are both); else for clients only */
+    bool server_only; /* with `server`: neither etcd nor the REST API accepts it from a client */
 };
 
 /* Ten years, and one. Errors: ERR_SYSTEM, ERR_INVALID (the CA or a name cannot be used). */

@@ -128,6 +128,7 @@ struct config {
     struct config_bootstrap bootstrap;
     struct config_backup backup;
     char *pooler_password; /* NULL: poolers cannot register */
+    char *pooler_password_file;
     json_t *tags;          /* object, or NULL; cluster/tags_json.h reads it */
     char *postgres_socket; /* pgvigil.guard.postgres_socket; NULL: the sidecar starts a guard */
     char *etcd_socket;     /* pgvigil.guard.etcd_socket */

@@ -37,6 +37,7 @@ enum err_code config_read_passwords(struct config *config, bool postgresql, stru
           &pg->replication.password, postgresql },
         { "postgresql.authentication.rewind", pg->rewind.password_file, &pg->rewind.password,
           postgresql },
+        { "pooler", config->pooler_password_file, &config->pooler_password, postgresql },
     };
     enum err_code code = ERR_OK;
     for (size_t i = 0; code == ERR_OK && i < sizeof(files) / sizeof(files[0]); i++)

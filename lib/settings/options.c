@@ -265,6 +265,8 @@ static const struct option rows[] = {
     ENV_ROW("pooler.password", OPTION_SECRET, pooler_password, "POOLER_PASSWORD",
             .help = "password shared with pgvigil-pooler; lets poolers register, and makes the "
                     "primary set up the role pgvigil_pooler"),
+    ENV_ROW("pooler.password_file", OPTION_TEXT, pooler_password_file, "POOLER_PASSWORD_FILE",
+            .help = "a file with that password; changes apply without a reload"),
     FILE_ROW("tags", OPTION_TREE, tags, .shape = OPTION_OBJECT,
              .help =
                  "nofailover, failover_priority, nosync, sync_priority, clonefrom, "

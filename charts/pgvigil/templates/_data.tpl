@@ -100,6 +100,9 @@ spec:
         - {name: PGVIGIL_RESTAPI_CONNECT_ADDRESS, value: "$(PGVIGIL_NAME).{{ include "pgvigil.domain" . }}:8008"}
         - {name: PGVIGIL_POSTGRESQL_CONNECT_ADDRESS, value: "$(PGVIGIL_NAME).{{ include "pgvigil.domain" . }}:5432"}
         {{- include "pgvigil.passwordEnv" (dict "root" . "roles" (list "superuser" "replication" "rewind" "restapi")) | trim | nindent 8 }}
+        {{- if include "pgvigil.pooler" . }}
+        - {name: PGVIGIL_POOLER_PASSWORD_FILE, value: /etc/pgvigil/pooler-password/password}
+        {{- end }}
         {{- include "pgvigil.externalEnv" . | nindent 8 }}
       ports:
         - {name: rest, containerPort: 8008}
@@ -122,6 +125,9 @@ spec:
         {{- include "pgvigil.tlsMount" . | nindent 8 }}
         {{- include "pgvigil.externalMount" . | nindent 8 }}
         {{- include "pgvigil.passwordMount" . | nindent 8 }}
+        {{- if include "pgvigil.pooler" . }}
+        {{- include "pgvigil.poolerPasswordMount" . | nindent 8 }}
+        {{- end }}
   containers:
     - name: postgres
       image: {{ include "pgvigil.image" (dict "root" . "image" .Values.postgres.image) }}
@@ -183,6 +189,9 @@ spec:
     - name: shm
       emptyDir: {medium: Memory, sizeLimit: {{ .Values.postgres.shm }}}
     {{- include "pgvigil.passwordVolume" (dict "root" .) | nindent 4 }}
+    {{- if include "pgvigil.pooler" . }}
+    {{- include "pgvigil.poolerPasswordVolume" . | nindent 4 }}
+    {{- end }}
     - name: config
       configMap: {name: {{ include "pgvigil.fullname" . }}-config}
     - name: roles

@@ -105,6 +105,7 @@ service/{{ .Release.Namespace }}
 {{- if not (include "pgvigil.ownSuperuserRule" .) -}}
 {{- $hba = append $hba (printf "%s all postgres all scram-sha-256" $all) -}}
 {{- end -}}
+{{- if include "pgvigil.pooler" . }}{{ $hba = append $hba (printf "%s postgres pgvigil_pooler all scram-sha-256" $all) }}{{ end -}}
 {{- $hba = concat $hba (default (list (printf "%s all all all scram-sha-256" $all)) .Values.postgresql.hba) -}}
 {{- $parameters := deepCopy .Values.postgresql.parameters -}}
 {{- if include "pgvigil.tls" . -}}
@@ -113,6 +114,7 @@ service/{{ .Release.Namespace }}
 {{- end -}}
 {{- $own := dict "ttl" (include "pgvigil.ttl" . | int) "synchronous_mode" $mode
     "postgresql" (dict "use_pg_rewind" true "use_slots" true "parameters" $parameters "pg_hba" $hba) -}}
+{{- if include "pgvigil.pooler" . }}{{ $_ := set $own "pooler_pause_timeout" (.Values.pooler.pauseTimeout | default 2 | int) }}{{ end -}}
 {{- $settings := mergeOverwrite $own (deepCopy .Values.settings) -}}
 {{- /* Other modes omit synchronous_mode_strict; the controller then removes it from /config if the chart had set it. */}}
 {{- if eq (toString .Values.synchronousMode) "strict" -}}

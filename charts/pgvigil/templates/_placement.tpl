@@ -1,4 +1,4 @@
-{{/* The scheduling values of `part` (data, witness, controller or job). A key under witness or controller replaces the
+{{/* The scheduling values of `part` (data, witness, controller, pooler or job). A key under that part replaces the
      shared one, even if it is empty. */}}
 {{- define "pgvigil.scheduling" -}}
 {{- $values := pick .root.Values "nodeSelector" "tolerations" "affinity" "priorityClassName" }}
@@ -25,7 +25,8 @@ affinity: {{ toYaml (dict "nodeAffinity" .) | nindent 2 }}
 
 {{/* The chart's rules plus the user's, so that a node affinity does not drop the rule that separates the voters. */}}
 {{- define "pgvigil.affinity" -}}
-{{- $own := include "pgvigil.ownAffinity" . }}
+{{- $own := .own }}
+{{- if not (hasKey . "own") }}{{ $own = include "pgvigil.ownAffinity" . }}{{ end }}
 {{- with (include "pgvigil.scheduling" . | fromYaml).affinity }}
 {{- $affinity := . }}
 {{- $spec := fromYaml $own }}

@@ -101,7 +101,7 @@
 {{- define "pgvigil.refuseRoles" -}}
 {{- $own := list "postgres" "replicator" "rewinder" -}}
 {{- $secrets := dict -}}
-{{- range list "credentials" "app" "ca" "server" "client" "roles" -}}
+{{- range list "credentials" "app" "ca" "server" "client" "roles" "pooler" "pooler-tls" -}}
 {{- $_ := set $secrets (printf "%s-%s" (include "pgvigil.fullname" $) .) true -}}
 {{- end -}}
 {{- include "pgvigil.refuseDeclaredNames" (dict "path" "roles" "list" .Values.roles) -}}

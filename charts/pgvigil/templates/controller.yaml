@@ -99,6 +99,9 @@ spec:
             {{- with .Values.existingSecret }}
             - {name: PGVIGIL_EXISTING_SECRET, value: {{ quote . }}}
             {{- end }}
+            {{- if include "pgvigil.pooler" . }}
+            - {name: PGVIGIL_POOLER, value: "true"}
+            {{- end }}
             - {name: PGVIGIL_WATCH_NODES, value: {{ .Values.controller.watchNodes | quote }}}
             - {name: PGVIGIL_LOG_LEVEL, value: {{ .Values.controller.logLevel }}}
           ports:

@@ -51,6 +51,12 @@ rules:
     resources: [secrets]
     resourceNames: [{{ range $i, $secret := list "credentials" "app" "ca" "server" "client" }}{{ if $i }}, {{ end }}{{ include "pgvigil.fullname" $ }}-{{ $secret }}{{ end }}]
     verbs: [get, patch]
+  {{- if include "pgvigil.pooler" . }}
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: [{{ include "pgvigil.fullname" . }}-pooler, {{ include "pgvigil.fullname" . }}-pooler-tls]
+    verbs: [get, patch]
+  {{- end }}
   {{- include "pgvigil.rolesRules" . | nindent 2 }}
   - apiGroups: [""]
     resources: [secrets]

@@ -95,6 +95,7 @@ def maintain(context, switchovers):
     assert not connecting.errors, connecting.errors
     assert works(idle)
     assert pooler.metric("pgvigil_pooler_holds_total") == switchovers + 2
+    assert not [node for node in cluster.data if "step: pause poolers failed" in node.logs()]
     primary = context.settle()
     assert history_rows(primary) == bench.result.transactions
     assert not connecting.missing(primary)

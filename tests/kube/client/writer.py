@@ -1,6 +1,8 @@
 """Writes through a Service and notes every commit that was acknowledged, until /tmp/stop is there.
 
-    writer.py HOST LANES
+    writer.py HOST LANES [plain]
+
+plain: without timeouts or TCP settings.
 
 /tmp/acks gets one line each: A time lane number (acknowledged) · W time lane number (with a warning: not
 acknowledged by a standby) · C time lane address (connected to) · E time lane message. Times are the clock's. The
@@ -14,6 +16,8 @@ import time
 import psycopg2
 
 HOST, LANES = sys.argv[1], int(sys.argv[2])
+TIMEOUTS = {} if sys.argv[3:] else {"connect_timeout": 2, "tcp_user_timeout": 2000, "keepalives_idle": 1,
+                                    "keepalives_interval": 1, "keepalives_count": 2}
 PAUSE, AGAIN = 0.01, 0.02  # seconds: between two commits, between two connections
 log = open("/tmp/acks", "a", buffering=1, encoding="utf-8")
 
@@ -33,8 +37,8 @@ def note(kind, lane, what):
 
 def connect():
     connection = psycopg2.connect(
-        host=HOST, hostaddr=ADDRESS, dbname=os.environ.get("PGDATABASE", "postgres"), connect_timeout=2, tcp_user_timeout=2000,
-        keepalives_idle=1, keepalives_interval=1, keepalives_count=2, target_session_attrs="read-write")
+        host=HOST, hostaddr=ADDRESS, dbname=os.environ.get("PGDATABASE", "postgres"), target_session_attrs="read-write",
+        **TIMEOUTS)
     connection.autocommit = True
     return connection
 

@@ -77,7 +77,8 @@ static bool ini_has(int version, const char *text)
 START_TEST(settings_replace_defaults)
 {
     ck_assert_int_eq(load(VALID "pgbouncer: {settings: {default_pool_size: 7, log_stats: true, "
-                                "query_wait_timeout: 1.5}}\n"), ERR_OK);
+                                "query_wait_timeout: 1.5}}\n"),
+                     ERR_OK);
     ck_assert(ini_has(124, "\n* = host=10.0.0.1 port=5433\n"));
     ck_assert(ini_has(124, "\ndefault_pool_size = 7\nlog_stats = 1\nquery_wait_timeout = 1.5\n"));
     ck_assert(!ini_has(124, "default_pool_size = 20"));

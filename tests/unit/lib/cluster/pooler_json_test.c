@@ -15,7 +15,8 @@ static const struct pooler_answer answer = {
     .login_ready = true,
     .report = { POOLER_SERVER_PRIMARY, 1234567890123, 42 },
     .n_members = 2,
-    .members = { { "b", "http://b:8008/patroni", "10.0.0.2" }, { "c", "http://c:8008/patroni", "" } },
+    .members = { { "b", "http://b:8008/patroni", "10.0.0.2" },
+                 { "c", "http://c:8008/patroni", "" } },
 };
 static struct pooler_answer copy;
 
@@ -62,7 +63,8 @@ START_TEST(authorization)
 {
     char value[POOLER_AUTHORIZATION_MAX];
     pooler_authorization("secret", value);
-    ck_assert_str_eq(value, "Bearer 78e71c99528f4a93e8eb4a50b91ccf019af07713d2ab220eb4234b126e977cad");
+    ck_assert_str_eq(value,
+                     "Bearer 78e71c99528f4a93e8eb4a50b91ccf019af07713d2ab220eb4234b126e977cad");
 }
 END_TEST
 

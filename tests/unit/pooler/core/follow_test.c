@@ -18,7 +18,8 @@ static enum target_change pass(int64_t ms)
     return follow_update(&follow, seen, MEMBERS, now, HOLD_MS);
 }
 
-static enum target_change report(int member, enum pooler_server server, int64_t revision, int64_t pause)
+static enum target_change report(int member, enum pooler_server server, int64_t revision,
+                                 int64_t pause)
 {
     seen[member].at = now;
     seen[member].report = (struct pooler_report){ server, pause, revision };

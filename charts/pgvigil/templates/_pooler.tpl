@@ -1,0 +1,81 @@
+{{/* The connection pooler (docs/pooler.md). Every value may be absent, as after `helm upgrade --reuse-values`. */}}
+
+{{- define "pgvigil.pooler" -}}
+{{ if (.Values.pooler).enabled }}true{{ end }}
+{{- end }}
+
+{{/* PgBouncer's settings. With tls.mode auto, a cluster may not have TLS yet; the agent then verifies the primary once
+     that reports its certificate in use. */}}
+{{- define "pgvigil.poolerSettings" -}}
+{{- $settings := dict }}
+{{- if include "pgvigil.tls" . }}
+{{- $settings = dict "client_tls_sslmode" (ternary "prefer" "require" (empty (include "pgvigil.tls" .)))
+    "client_tls_cert_file" "/etc/pgvigil/tls/tls.crt" "client_tls_key_file" "/etc/pgvigil/tls/tls.key"
+    "server_tls_ca_file" "/etc/pgvigil/tls/ca.crt" }}
+{{- end }}
+{{- if include "pgvigil.tls" . }}{{ $_ := set $settings "server_tls_sslmode" "verify-ca" }}{{ end }}
+{{- range $name, $value := .Values.pooler.parameters }}
+{{- if regexMatch "^(auth_(dbname|file|hba_file|user)|conffile|listen_(addr|port)|pidfile|pool_mode|unix_socket_(dir|mode)|user)$" $name }}
+{{- fail (printf "pooler.parameters.%s: this setting is managed by pgvigil; remove it" $name) }}
+{{- end }}
+{{- if not (kindIs "invalid" $value) }}{{ $_ := set $settings $name $value }}{{ end }}
+{{- end }}
+{{- toJson $settings }}
+{{- end }}
+
+{{- define "pgvigil.poolerStopDelay" -}}
+{{ if kindIs "invalid" .Values.pooler.stopDelay }}5{{ else }}{{ int .Values.pooler.stopDelay }}{{ end }}
+{{- end }}
+
+{{/* The agent rereads this file, so a change replaces no pod. */}}
+{{- define "pgvigil.poolerConfig" -}}
+scope: {{ include "pgvigil.fullname" . | quote }}
+members:
+{{- range $ordinal := until (min 2 (int .Values.replicas) | int) }}
+  - {{ include "pgvigil.scheme" $ }}://{{ include "pgvigil.fullname" $ }}-{{ $ordinal }}.{{ include "pgvigil.domain" $ }}:8008
+{{- end }}
+password_file: /etc/pgvigil/pooler-password/password
+hold_timeout: {{ .Values.pooler.holdTimeout | default 30 | int }}
+stop_delay: {{ include "pgvigil.poolerStopDelay" . }}
+stop_timeout: {{ .Values.pooler.stopTimeout | default 20 | int }}
+{{- if include "pgvigil.tls" . }}
+rest: {cacert: /etc/pgvigil/tls/ca.crt}
+{{- end }}
+pgbouncer:
+  settings: {{ include "pgvigil.poolerSettings" . }}
+  hba: {{ .Values.pooler.hba | default list | toJson }}
+log: {level: {{ .Values.pooler.logLevel | default "info" }}, type: json}
+{{- end }}
+
+{{/* A drain of a data pod's node must not evict a pooler, so avoiding data pods outweighs avoiding each other. */}}
+{{- define "pgvigil.poolerAffinity" -}}
+{{- $data := include "pgvigil.components" (dict "root" . "components" (list "data")) }}
+{{- if ne (toString .Values.antiAffinity) "none" }}
+affinity:
+  podAntiAffinity:
+    preferredDuringSchedulingIgnoredDuringExecution:
+      - weight: 100
+        podAffinityTerm:
+          topologyKey: kubernetes.io/hostname
+          labelSelector: {{ $data | nindent 12 }}
+      - weight: 30
+        podAffinityTerm:
+          topologyKey: kubernetes.io/hostname
+          labelSelector: {{ include "pgvigil.components" (dict "root" . "components" (list "pooler")) | nindent 12 }}
+  # At installation, this delays the poolers until the data pods are placed.
+  podAffinity:
+    requiredDuringSchedulingIgnoredDuringExecution:
+      - topologyKey: kubernetes.io/os
+        labelSelector: {{ $data | nindent 10 }}
+{{- end }}
+{{- end }}
+
+{{/* For the poolers and the data pods' sidecars. */}}
+{{- define "pgvigil.poolerPasswordMount" -}}
+- {name: pgvigil-pooler-password, mountPath: /etc/pgvigil/pooler-password, readOnly: true}
+{{- end }}
+
+{{- define "pgvigil.poolerPasswordVolume" -}}
+- name: pgvigil-pooler-password
+  secret: {secretName: {{ include "pgvigil.fullname" . }}-pooler, defaultMode: 0444}
+{{- end }}

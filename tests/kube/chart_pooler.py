@@ -1,0 +1,71 @@
+"""Checks of the rendered objects for the pooler. tests/kube/render runs them."""
+
+import yaml
+
+from chart_values import EVERYTHING, NODES, PREFERRED, chart_copy, check, one, pods, refused, render, settings
+
+ON = {"pooler": {"enabled": True}}
+
+
+def agent_config(objects):
+    return yaml.safe_load(one(objects, "ConfigMap", "shop-pooler")["data"]["pooler.yml"])
+
+
+@check
+def pooler_objects(release):
+    assert not [o for o in render(release, EVERYTHING) if "pooler" in o["metadata"]["name"]]
+    objects = render(release, {**EVERYTHING, **ON})
+    kinds = {o["kind"] for o in objects if o["metadata"]["name"] == "shop-pooler"}
+    assert kinds == {"ConfigMap", "Service", "Deployment", "PodDisruptionBudget", "NetworkPolicy", "PodMonitor"}, kinds
+    assert settings(objects)["pooler_pause_timeout"] == 2
+    assert agent_config(objects)["pgbouncer"]["settings"]["client_tls_sslmode"] == "require"
+
+
+@check
+def pooler_has_no_cluster_credentials(release):
+    spec = pods(render(release, {**EVERYTHING, **ON}))["pooler"]["spec"]
+    assert spec["automountServiceAccountToken"] is False and "env" not in spec["containers"][0]
+    sources = [source["secret"] for volume in spec["volumes"]
+               for source in volume.get("projected", {}).get("sources", [volume]) if "secret" in source]
+    mounted = {s.get("name") or s["secretName"]: [item["key"] for item in s.get("items", [])] for s in sources}
+    assert mounted == {"shop-pooler": [], "shop-pooler-tls": ["tls.crt", "tls.key"], "shop-server": ["ca.crt"]}, mounted
+
+
+@check
+def pooler_pods_outlast_changes(release):
+    before = render(release, ON)
+    after = render(release, {
+        "postgres": {"image": "postgres:17.99-trixie"}, "postgresql": {"parameters": {"max_connections": 300}},
+        "replicas": 3, "pooler": {"enabled": True, "pauseTimeout": 9, "holdTimeout": 60, "hba": ["host all all all md5"],
+                                  "parameters": {"default_pool_size": 1000000, "auth_query": "select 'a: #b'"}}})
+    assert pods(before)["pooler"] == pods(after)["pooler"]
+    assert agent_config(after)["pgbouncer"]["settings"]["auth_query"] == "select 'a: #b'"
+    assert agent_config(after)["pgbouncer"]["settings"]["default_pool_size"] == 1000000
+
+
+@check
+def pooler_placement(release):
+    affinity = pods(render(release, {"pooler": {"enabled": True, "affinity": NODES}}))["pooler"]["spec"]["affinity"]
+    assert affinity["nodeAffinity"] == NODES["nodeAffinity"]
+    strongest = max(affinity["podAntiAffinity"][PREFERRED], key=lambda term: term["weight"])
+    assert strongest["podAffinityTerm"]["labelSelector"]["matchExpressions"][0]["values"] == ["data"]
+    assert "affinity" not in pods(render(release, {**ON, "antiAffinity": "none"}))["pooler"]["spec"]
+
+
+@check
+def pooler_with_reused_values(release):
+    with chart_copy() as chart:
+        values = yaml.safe_load((chart / "values.yaml").read_text())
+        del values["pooler"]
+        (chart / "values.yaml").write_text(yaml.safe_dump(values))
+        assert "pooler" not in pods(render(release, {}, chart))
+        objects = render(release, ON, chart)
+    assert agent_config(objects) == agent_config(render(release, ON))
+    assert one(objects, "Deployment", "shop-pooler")["spec"]["replicas"] == 2
+
+
+@check
+def pooler_mistakes(release):
+    refused(release, {"pooler": {"enabled": True, "parameters": {"pool_mode": "session"}}}, "pool_mode")
+    refused(release, {"pooler": {"enabled": True, "parameters": {"verbose": "1\n[users]"}}}, "verbose")
+    refused(release, {"pooler": {"enabled": True, "pauseTimeout": 0}}, "pauseTimeout")
