@@ -24,7 +24,9 @@ def roll(context, **values):
     release = context.release
     context.begin_watch()
     began = context.load().now()
+    before = {pod["metadata"]["uid"] for pod in release.pods("data")}
     release.upgrade(**values)
+    wait_for("new data pods", lambda: not release.uids() & before, 240, 1)
     wait_rolled_out(release)
     context.settle(began, timeout=240)
     return release.primary()
