@@ -73,12 +73,13 @@ static void write_labels(struct controller *controller, const struct cluster_vie
     }
 }
 
-static void manage(struct controller *controller, const struct cluster_view *cluster)
+static void manage(struct controller *controller, const struct cluster_view *cluster,
+                   const struct tls_gate *tls)
 {
-    if (controller->values != NULL && cluster->known)
+    if (controller->values != NULL && cluster->known && !tls->holds_settings)
         values_step(controller->values, cluster);
     if (controller->fleet != NULL)
-        fleet_step(controller->fleet, cluster);
+        fleet_step(controller->fleet, cluster, tls);
 }
 
 /* Of those with a certificate of their own; 0: none is there, or one does not say. */
@@ -121,6 +122,7 @@ static void on_cycle(void *arg)
     if (writes != controller->writes)
         slices_forget(controller->slices);
     controller->writes = writes;
+    const struct tls_gate tls = controller_tls_step(controller, writes);
     secrets_set_oldest_pod(controller->secrets, oldest_pod(controller));
     if (kube_watch_current(controller->pods_watch))
         secrets_see_pods(controller->secrets);
@@ -134,7 +136,7 @@ static void on_cycle(void *arg)
         else if (cluster->known)
             slices_set(controller->slices, primary);
         write_labels(controller, cluster);
-        manage(controller, cluster);
+        manage(controller, cluster, &tls);
     }
     controller_tell(controller, cluster, writes);
     free(cluster);
@@ -239,6 +241,7 @@ static void build_store(struct controller *controller, struct http_tls *tls)
     etcd_free(controller->etcd);
     http_tls_free(controller->etcd_tls);
     controller->etcd_tls = tls;
+    http_tls_allow_plaintext(tls, options->etcd_negotiates && !controller->tls.seen.any_on);
     const struct etcd_config config = {
         .endpoints = (const char *const *)options->etcd_urls,
         .tls = tls,
@@ -279,7 +282,9 @@ static enum err_code build_etcd(struct controller *controller, struct err *err)
     text_addf(&controller->domain, ".%s.%s.svc.%s", options->release, controller->ns,
               options->cluster_domain);
     http_set_hosts(controller->etcd_http, member_address, controller);
-    if (options->etcd_ca == NULL && options->certificates != CERTIFICATES_OFF)
+    bool needs_certificate =
+        !options->etcd_negotiates && text_starts_with(options->etcd_urls[0], "https:");
+    if (options->etcd_ca == NULL && options->certificates != CERTIFICATES_OFF && needs_certificate)
         return ERR_OK;
     struct http_tls *tls;
     enum err_code code = http_tls_load(&files, &tls, err);
@@ -292,6 +297,7 @@ static void on_own_secrets(void *arg, const struct secrets_own *own)
 {
     struct controller *controller = arg;
     rest_set_password(controller->rest, own->rest_password);
+    controller_tls_check(controller, own);
     if (own->cert == NULL)
         return;
     const struct http_tls_pem pem = { .ca = own->ca, .cert = own->cert, .key = own->key };

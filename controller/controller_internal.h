@@ -2,6 +2,7 @@
 /* What the files of the top folder share. */
 #include "controller/controller.h"
 #include "controller/core/changes.h"
+#include "controller/core/tls_gate.h"
 #include "controller/kube/events.h"
 #include "controller/kube/kube.h"
 #include "controller/kube/labeller.h"
@@ -17,7 +18,15 @@
 struct fleet;
 struct values;
 
+struct controller_tls {
+    char problem[LIMIT_REASON]; /* with the given certificates; "": none */
+    struct tls_survey seen;     /* at any time */
+    char said[LIMIT_REASON];    /* in the last Event */
+    struct mono said_at;
+};
+
 struct controller {
+    struct controller_tls tls;
     struct loop *loop;
     const struct options *options;
     const char *ns; /* Kubernetes' */
@@ -64,3 +73,8 @@ void controller_say(void *arg, const char *reason, bool warning, const char *tex
 /* controller_events.c: Events of what has changed; `writes`: this controller may. */
 void controller_tell(struct controller *controller, const struct cluster_view *cluster,
                      bool writes);
+
+/* controller_tls.c */
+void controller_tls_check(struct controller *controller, const struct secrets_own *own);
+/* In each cycle; `writes`: this controller may write Events. */
+struct tls_gate controller_tls_step(struct controller *controller, bool writes);

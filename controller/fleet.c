@@ -193,7 +193,8 @@ static struct roll_view roll_view(struct fleet *fleet, const struct cluster_view
 }
 
 /* True: something was done. */
-static bool roll(struct fleet *fleet, const struct cluster_view *cluster)
+static bool roll(struct fleet *fleet, const struct cluster_view *cluster,
+                 const struct tls_gate *tls)
 {
     struct roll_view view = roll_view(fleet, cluster);
     struct roll_decision decision = roll_decide(&view);
@@ -202,6 +203,10 @@ static bool roll(struct fleet *fleet, const struct cluster_view *cluster)
         unapplied = roles_obstacle(fleet->spec.roles, fleet->stamp, fleet->store, cluster->leader);
     if (unapplied != NULL)
         decision = (struct roll_decision){ .move = ROLL_WAIT, .reason = unapplied };
+    if (tls->refusal != NULL)
+        decision = (struct roll_decision){ .move = ROLL_WAIT, .reason = tls->refusal };
+    else if (decision.move == ROLL_DONE && tls->pending != NULL)
+        decision = (struct roll_decision){ .move = ROLL_WAIT, .reason = tls->pending };
     write_rollout(fleet, &decision);
     switch (decision.move) {
     case ROLL_DONE:
@@ -339,11 +344,11 @@ static bool remove_scaled_in(struct fleet *fleet, const struct cluster_view *clu
 
 /* ---- life ------------------------------------------------------------------------------------- */
 
-void fleet_step(struct fleet *fleet, const struct cluster_view *cluster)
+void fleet_step(struct fleet *fleet, const struct cluster_view *cluster, const struct tls_gate *tls)
 {
     const struct options *options = fleet->spec.options;
     if (fleet->call != NULL || source_armed(fleet->pause) ||
-        (options->manages_roll && begin_anew(fleet, cluster)))
+        (options->manages_roll && tls->refusal == NULL && begin_anew(fleet, cluster)))
         return;
     if (!cluster->known)
         return;
@@ -355,7 +360,7 @@ void fleet_step(struct fleet *fleet, const struct cluster_view *cluster)
     if (has_leader && options->manages_scale && remove_scaled_in(fleet, cluster))
         return;
     if (options->manages_roll)
-        (void)roll(fleet, cluster);
+        (void)roll(fleet, cluster, tls);
 }
 
 static void on_look(void *arg)

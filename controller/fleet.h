@@ -2,6 +2,7 @@
 /* The pods as a whole: the roll (core/roll.h), the switchover away from a cordoned node, and what is
  * left of members that were scaled in. Reads StatefulSet, Deployment and the primary's node at its
  * own pace; does one thing at a time. */
+#include "controller/core/tls_gate.h"
 #include "controller/core/view.h"
 #include "controller/kube/events.h"
 #include "controller/options.h"
@@ -34,4 +35,5 @@ void fleet_set_store(struct fleet *fleet, const struct store *store);
 /* Whether this controller holds the Lease; only then does the fleet read anything. */
 void fleet_set_active(struct fleet *fleet, bool active);
 /* Called by the active controller in each cycle. */
-void fleet_step(struct fleet *fleet, const struct cluster_view *cluster);
+void fleet_step(struct fleet *fleet, const struct cluster_view *cluster,
+                const struct tls_gate *tls);

@@ -33,6 +33,7 @@ static bool reports_failure(const json_t *status)
         const char *code = json_string_value(json_object_get(alarm, "code"));
         if (text_equal(code, alarm_name(ALARM_VERSION_MISMATCH)) ||
             text_equal(code, alarm_name(ALARM_START_FAILED)) ||
+            text_equal(code, alarm_name(ALARM_TLS_REFUSED)) ||
             text_equal(code, alarm_name(ALARM_CONFIG_REJECTED)))
             return true;
     }

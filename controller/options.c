@@ -144,6 +144,9 @@ static enum err_code read_etcd(struct options *options, struct err *err)
     options->etcd_key = mem_strdup(variable("PGVIGIL_ETCD3_KEY", NULL));
     bool tls = options->etcd_ca != NULL || options->certificates != CERTIFICATES_OFF;
     const char *protocol = variable("PGVIGIL_ETCD3_PROTOCOL", tls ? "https" : "http");
+    options->etcd_negotiates = strcmp(protocol, "auto") == 0;
+    if (options->etcd_negotiates)
+        protocol = "https";
     size_t n = 0;
     char *rest = hosts;
     char *host;
@@ -208,12 +211,13 @@ static enum err_code read_manage(struct options *options, struct err *err)
 
 static enum err_code read_modes(struct options *options, struct err *err)
 {
-    static const char *const certificates[] = { "off", "given", "make", NULL };
+    static const char *const certificates[] = { "off", "given", "make", "auto", NULL };
     static const char *const routings[] = { "label", "slice", NULL };
     static const char *const types[] = { "plain", "json", NULL };
     int index = 0;
     enum err_code code = read_word("PGVIGIL_CERTIFICATES", "off", certificates, &index, err);
-    options->certificates = (enum certificates)index;
+    options->keeps_foreign = index > CERTIFICATES_MAKE;
+    options->certificates = options->keeps_foreign ? CERTIFICATES_MAKE : (enum certificates)index;
     if (code == ERR_OK)
         code = read_word("PGVIGIL_ROUTING", "label", routings, &index, err);
     options->slice = index == 1;

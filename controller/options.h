@@ -20,12 +20,14 @@ struct options {
     bool slice; /* routing */
     int postgres_port;
     char *etcd_urls[LIMIT_MEMBERS]; /* NULL-terminated */
+    bool etcd_negotiates; /* PGVIGIL_ETCD3_PROTOCOL=auto: https, or http until TLS is on */
     char *etcd_user;
     char *etcd_password;
     char *etcd_ca;
     char *etcd_cert;
     char *etcd_key;
     enum certificates certificates;
+    bool keeps_foreign; /* "auto": MAKE, but certificates from another CA are not replaced */
     char *certificate_names;
     char *cluster_domain;
     char *listen_host; /* "*" */

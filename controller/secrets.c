@@ -41,6 +41,7 @@ struct secrets {
     enum kind kind;         /* of the current one */
     bool missing;           /* in this round */
     json_t *data[KIND_MAX]; /* as last read */
+    bool read[KIND_MAX];
     char complaint[ERR_TEXT_MAX];
     bool throttled; /* the timer is waiting out a Retry-After */
     struct wall oldest_pod;
@@ -334,12 +335,24 @@ static json_t *make_leaf(const char *ca, const char *ca_key, const struct pki_le
     return json;
 }
 
+/* A release that had no certificates may have a Secret of this name for a purpose of its own. */
+static bool is_foreign(const struct secrets *secrets, const json_t *data)
+{
+    struct pki_facts leaf, ca;
+    const char *cert = value(data, "tls.crt"), *ca_cert = value(secrets->data[KIND_CA], "tls.crt");
+    auto_text struct text name = text_new(LIMIT_PATH);
+    own_name(secrets, &name);
+    return secrets->spec.options->keeps_foreign && cert != NULL && ca_cert != NULL &&
+           pki_read_facts(cert, &leaf) && pki_read_facts(ca_cert, &ca) &&
+           strcmp(leaf.issuer, ca.common_name) != 0 && strcmp(leaf.issuer, text_str(&name)) != 0;
+}
+
 static json_t *missing_leaf(const struct secrets *secrets, const json_t *data)
 {
     bool server = secrets->kind == KIND_SERVER;
     const char *ca = value(secrets->data[KIND_CA], "tls.crt");
     const char *ca_key = value(secrets->data[KIND_CA], "tls.key");
-    if (ca == NULL || ca_key == NULL)
+    if (ca == NULL || ca_key == NULL || is_foreign(secrets, data))
         return json_object();
     auto_text struct text names = text_new(LIMIT_HTTP_HEADER);
     auto_text struct text name = text_new(LIMIT_PATH);
@@ -401,7 +414,14 @@ static json_t *on_missing(void *arg, const json_t *data)
 static void tell_own(const struct secrets *secrets)
 {
     const json_t *client = secrets->data[KIND_CLIENT];
+    const json_t *server = secrets->data[KIND_SERVER];
     const struct secrets_own own = {
+        .server = { .ca = value(server, "ca.crt"),
+                    .cert = value(server, "tls.crt"),
+                    .key = value(server, "tls.key") },
+        .given = secrets->read[KIND_SERVER] && secrets->read[KIND_CLIENT] &&
+                 (secrets->spec.options->certificates == CERTIFICATES_GIVEN ||
+                  is_foreign(secrets, server) || is_foreign(secrets, client)),
         .ca = value(client, "ca.crt"),
         .cert = value(client, "tls.crt"),
         .key = value(client, "tls.key"),
@@ -415,8 +435,15 @@ static void take_data(struct secrets *secrets, enum kind kind, const json_t *dat
     auto_json json_t *before = secrets->data[kind];
     bool news = !json_equal(data, before) && data != before;
     secrets->data[kind] = json_incref((json_t *)(uintptr_t)data);
-    secrets->missing |= data == NULL && kind != KIND_EXISTING;
-    if (news && (kind == KIND_CREDENTIALS || kind == KIND_CLIENT))
+    const struct options *options = secrets->spec.options;
+    bool optional =
+        kind == KIND_EXISTING || (kind == KIND_CLIENT && options->certificates == CERTIFICATES_OFF);
+    bool checked = (options->certificates == CERTIFICATES_GIVEN || options->keeps_foreign) &&
+                   (kind == KIND_SERVER || kind == KIND_CLIENT);
+    bool first = !secrets->read[kind];
+    secrets->read[kind] = true;
+    secrets->missing |= data == NULL && !optional;
+    if (checked ? news || first : news && (kind == KIND_CREDENTIALS || kind == KIND_CLIENT))
         tell_own(secrets);
     if (!secrets->active || !secrets->spec.options->manages_secrets)
         return;
@@ -467,10 +494,12 @@ static bool is_wanted(const struct secrets *secrets, enum kind kind)
     case KIND_APP:
         return makes && options->app_database[0] != '\0';
     case KIND_CA:
-    case KIND_SERVER:
         return makes && options->certificates == CERTIFICATES_MAKE;
-    case KIND_CLIENT:
-        return options->certificates != CERTIFICATES_OFF;
+    case KIND_SERVER:
+        return (makes && options->certificates == CERTIFICATES_MAKE) ||
+               options->certificates == CERTIFICATES_GIVEN;
+    case KIND_CLIENT: /* with "off" too: routing must go on if the cluster turns out to use TLS */
+        return options->certificates != CERTIFICATES_OFF || options->etcd_negotiates;
     case KIND_MAX:
         break;
     }

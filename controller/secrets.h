@@ -5,6 +5,7 @@
 #include "base/instant.h"
 #include "controller/core/view.h"
 #include "controller/options.h"
+#include "http/http.h"
 #include "loop/loop.h"
 
 struct secrets;
@@ -13,6 +14,8 @@ struct kube;
 /* What the controller itself uses; NULL: not known yet, or not there. Borrowed during the call. */
 struct secrets_own {
     const char *ca, *cert, *key; /* of <release>-client */
+    struct http_tls_pem server;  /* <release>-server */
+    bool given; /* both were looked for, and one of them is the user's to provide */
     const char *rest_password;
 };
 /* Something that a person should hear of; the text is borrowed. */

@@ -37,6 +37,7 @@ struct values {
     char revision[LIMIT_LABEL]; /* of the ConfigMap; "": it does not say */
     struct mono since;          /* when `now` was seen to be in force; 0: it is not */
     struct wall modified;
+    enum tls_mode tls_mode;
     unsigned failures; /* consecutive failed patches */
 };
 
@@ -95,12 +96,24 @@ bool values_asked_for(const json_t *noted, const json_t *reason)
 
 /* ---- the ConfigMap ---------------------------------------------------------------------------- */
 
+static enum tls_mode tls_mode_of(const json_t *object)
+{
+    const json_t *annotations = json_object_get(json_object_get(object, "metadata"), "annotations");
+    return tls_mode_from_name(json_string_value(json_object_get(annotations, "pgvigil/tls")));
+}
+
 static void take_revision(struct values *values, const json_t *object)
 {
     const json_t *metadata = json_object_get(object, "metadata");
     const json_t *annotations = json_object_get(metadata, "annotations");
     const char *revision = json_string_value(json_object_get(annotations, "pgvigil/revision"));
     (void)text_copy(values->revision, sizeof(values->revision), revision != NULL ? revision : "");
+    values->tls_mode = tls_mode_of(object);
+}
+
+enum tls_mode values_tls_mode(const struct values *values)
+{
+    return values->tls_mode;
 }
 
 static struct wall modification_time(const json_t *object)
@@ -131,15 +144,16 @@ static void drop_map(struct values *values)
 
 static void take_map(struct values *values, const json_t *object)
 {
-    const json_t *text = json_object_get(json_object_get(object, "data"), "config.yml");
+    /* Settings that need TLS have a key that older controllers, which apply them at once, do not read. */
+    const char *key = tls_mode_of(object) == TLS_MODE_HTTPS ? "config-tls.yml" : "config.yml";
+    const json_t *text = json_object_get(json_object_get(object, "data"), key);
     const char *yaml = json_string_value(text);
     json_t *tree = NULL;
     struct err err;
-    if (yaml == NULL || yaml_parse(yaml, strlen(yaml), "config.yml", &tree, &err) != ERR_OK ||
+    if (yaml == NULL || yaml_parse(yaml, strlen(yaml), key, &tree, &err) != ERR_OK ||
         !json_is_object(tree)) {
-        log_warn(
-            "settings: could not parse config.yml in the ConfigMap: %s; keeping the current settings",
-            yaml == NULL || tree != NULL ? "expected a mapping" : err.text);
+        log_warn("settings: could not parse %s in the ConfigMap: %s; keeping the current settings",
+                 key, yaml == NULL || tree != NULL ? "expected a mapping" : err.text);
         json_decref(tree);
         return;
     }

@@ -5,6 +5,7 @@
 #include <jansson.h>
 
 #include "base/instant.h"
+#include "controller/core/tls_gate.h"
 #include "controller/core/view.h"
 #include "controller/kube/events.h"
 #include "controller/rest.h"
@@ -30,6 +31,7 @@ struct values *values_free(struct values *values);
 void values_set_store(struct values *values, const struct store *store);
 /* One step of the way, if one is due; called by the active controller in each cycle. */
 void values_step(struct values *values, const struct cluster_view *cluster);
+enum tls_mode values_tls_mode(const struct values *values);
 /* When the ConfigMap was last modified, by the API server's clock; 0: unknown. */
 struct wall values_modified(const struct values *values);
 

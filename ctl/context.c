@@ -31,6 +31,12 @@ static enum err_code read_config(struct ctl *ctl, struct err *err)
     return config_load_ctl(path, &ctl->config, err);
 }
 
+/* With pgvigil.tls, managed etcd may not have turned TLS on yet. */
+static bool negotiates(const struct config *config)
+{
+    return config != NULL && config->tls.mode != CONFIG_TLS_OFF && !config->etcd.external;
+}
+
 static enum err_code load_tls(struct ctl *ctl, struct err *err)
 {
     struct http_tls_files rest = { .insecure = ctl->args.insecure };
@@ -45,9 +51,13 @@ static enum err_code load_tls(struct ctl *ctl, struct err *err)
         store.ca = config->etcd.cacert;
         store.cert = config->etcd.cert;
         store.key = config->etcd.key;
+        store.may_be_missing = negotiates(config) && config->tls.mode == CONFIG_TLS_AUTO;
     }
     enum err_code code = http_tls_load(&rest, &ctl->tls, err);
-    return code != ERR_OK ? code : http_tls_load(&store, &ctl->etcd_tls, err);
+    if (code == ERR_OK)
+        code = http_tls_load(&store, &ctl->etcd_tls, err);
+    http_tls_allow_plaintext(ctl->etcd_tls, negotiates(config));
+    return code;
 }
 
 static void split(char *list, const char **items, size_t max)

@@ -9,6 +9,7 @@
 #include "cluster/tags_json.h"
 #include "http/http.h"
 #include "sidecar/act/history_key.h"
+#include "sidecar/config/tls_files.h"
 #include "sidecar/etcd_member/etcd_argv.h"
 #include "sidecar/sidecar_internal.h"
 
@@ -52,12 +53,15 @@ static void warn_about_rest_tls(const struct config *config, const char *ca)
 static enum err_code build_tls(struct sidecar *sidecar, struct err *err)
 {
     const struct config *config = sidecar->config;
+    if (config->tls.mode == CONFIG_TLS_OFF && tls_record_check_off(config, err) != ERR_OK)
+        return ERR_CONFLICT;
     const struct http_tls_files etcd_files = {
         .ca = config->etcd.cacert,
         .cert = config->etcd.cert,
         .key = config->etcd.key,
         .remedy = "etcd's certificate must be issued by the configured CA (etcd3.cacert or "
                   "pgvigil.etcd.ca) and have that host in subjectAltName.",
+        .may_be_missing = config->tls.mode == CONFIG_TLS_AUTO && !config->etcd.external,
     };
     if (etcd_files.ca != NULL || etcd_files.cert != NULL) {
         enum err_code code = http_tls_load(&etcd_files, &sidecar->etcd_tls, err);
@@ -327,6 +331,7 @@ enum err_code sidecar_new(struct loop *loop, const struct sidecar_options *optio
         sidecar_free(sidecar);
         return code;
     }
+    sidecar_tls_start(sidecar);
     sidecar_watch_certificates(sidecar);
     sidecar_take_passwords(sidecar, config);
     sidecar_urgent(sidecar);
@@ -340,6 +345,7 @@ struct sidecar *sidecar_free(struct sidecar *sidecar)
         return NULL;
     file_watch_free(sidecar->certificates);
     password_watch_free(sidecar->password_files);
+    sidecar_tls_free(sidecar);
     sidecar_rest_free(sidecar); /* runs the loop, which may ask for a cycle */
     etcd_health_free(sidecar->etcd_health);
     view_ring_free(sidecar->views);

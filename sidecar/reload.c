@@ -21,6 +21,7 @@ static void use_config(struct sidecar *sidecar, struct config *config)
     else
         log_error("reload: %s; keeping the previous tags", err.text);
     sidecar_take_passwords(sidecar, config);
+    sidecar_tls_reload(sidecar, config);
     sidecar->config = config;
     if (sidecar->postgres != NULL)
         postgres_config_changed(sidecar->postgres, config);
@@ -81,6 +82,7 @@ void sidecar_watch_certificates(struct sidecar *sidecar)
         config->restapi.certfile, config->restapi.keyfile, config->restapi.cafile,
         config->ctl.certfile,     config->ctl.keyfile,     config->ctl.cacert,
         config->etcd.cert,        config->etcd.key,        config->etcd.cacert,
+        config->tls.cert,         config->tls.key,         config->tls.ca,
     };
     const char *paths[sizeof(files) / sizeof(files[0]) + 1] = { NULL };
     size_t n = 0;

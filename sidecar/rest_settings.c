@@ -21,6 +21,7 @@ struct api_settings api_settings_of(const struct config *config, const struct li
         .verify_client = rest->verify_client == CONFIG_VERIFY_REQUIRED   ? API_VERIFY_REQUIRED
                          : rest->verify_client == CONFIG_VERIFY_OPTIONAL ? API_VERIFY_OPTIONAL
                                                                          : API_VERIFY_NONE,
+        .may_serve_plaintext = config->tls.mode != CONFIG_TLS_OFF,
         .username = rest->username,
         .password = rest->password,
         .previous_password = rest->previous_password,

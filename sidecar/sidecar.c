@@ -57,6 +57,7 @@ static void observe_cluster(struct sidecar *sidecar)
     (void)text_copy(view->self, LIMIT_NAME, sidecar->config->name);
     view->policy = live_settings_policy(sidecar->settings, sidecar->config);
     cluster_fill(sidecar->cluster, view->now, &view->store);
+    sidecar_tls_update(sidecar);
 }
 
 static void observe(struct sidecar *sidecar)

@@ -35,6 +35,7 @@ struct sidecar {
     struct live_settings *settings;
     struct file_watch *certificates;
     struct password_watch *password_files;
+    struct sidecar_tls *tls; /* NULL without pgvigil.tls */
 
     struct machine machine;
     struct view view;
@@ -82,6 +83,12 @@ void sidecar_watch_certificates(struct sidecar *sidecar);
 
 /* passwords.c: before `config` comes into use, and once for the first one. */
 void sidecar_take_passwords(struct sidecar *sidecar, struct config *config);
+
+/* tls.c */
+void sidecar_tls_start(struct sidecar *sidecar); /* once the parts are built */
+void sidecar_tls_update(struct sidecar *sidecar);
+void sidecar_tls_reload(struct sidecar *sidecar, struct config *config); /* before it is used */
+void sidecar_tls_free(struct sidecar *sidecar);
 
 /* rest.c */
 enum err_code sidecar_rest_new(struct sidecar *sidecar, struct err *err);

@@ -230,10 +230,14 @@ restore:
   target: {}
 
 tls:
-  # off    No TLS.
-  # make   The controller creates and renews the CA and the certificates.
-  # given  You provide the Secrets <release>-server and <release>-client.
-  mode: "off"
+  # auto     A new cluster has mutual TLS for etcd and verified TLS for replication, and offers TLS to clients. A
+  #          cluster that was installed without TLS keeps running without it, and raises the alarm "plaintext".
+  # require  Like auto, and turns TLS on online in such a cluster.
+  # make     Like require; in addition port 8008 uses HTTPS and clients must use TLS.
+  # given    Like make, with your own Secrets <release>-server and <release>-client. In the modes above the
+  #          controller creates and renews the certificates.
+  # off      No TLS. A cluster that uses TLS cannot go back to it.
+  mode: auto
   # Additional DNS names and IP addresses for the server certificate.
   names: []
 
@@ -244,7 +248,7 @@ existingSecret: ""
 restapi:
   # Require the REST password for GET /config, which shows settings such as archive_command and pg_hba.
   authenticateConfig: false
-  # With TLS: none, or optional to require a client certificate for requests that change state.
+  # With tls.mode make or given: none, or optional to require a client certificate for requests that change state.
   # `required` is rejected because Kubernetes probes send no certificate.
   verifyClient: none
 

@@ -202,6 +202,8 @@ bool pki_read_facts(const char *pem, struct pki_facts *ret_facts)
         return false;
     (void)X509_NAME_get_text_by_NID(X509_get_subject_name(cert), NID_commonName, facts.common_name,
                                     sizeof(facts.common_name));
+    (void)X509_NAME_get_text_by_NID(X509_get_issuer_name(cert), NID_commonName, facts.issuer,
+                                    sizeof(facts.issuer));
     *ret_facts = facts;
     return true;
 }

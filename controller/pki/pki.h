@@ -29,6 +29,7 @@ enum err_code pki_make_leaf(const char *ca_cert, const char *ca_key, const struc
 enum { PKI_BACKDATE_MS = 300000 };
 struct pki_facts {
     char common_name[256];
+    char issuer[256]; /* its common name */
     struct wall from, until;
 };
 bool pki_read_facts(const char *cert, struct pki_facts *ret_facts);

@@ -15,6 +15,8 @@ static const struct known_alarm {
     { "config-rejected", "alarms", LEVEL_WARNING,
       "Correct the setting with \"pgvigilctl edit-config\"" },
     { "hba-rejected", "alarms", LEVEL_WARNING, "Correct postgresql.pg_hba or postgresql.pg_ident" },
+    { "tls-refused", "alarms", LEVEL_WARNING, "Replace the certificate or the CA file" },
+    { "plaintext", "alarms", LEVEL_WARNING, "Turn TLS on for all members" },
     { "probe-failing", "alarms", LEVEL_CRITICAL, "Correct the cause in the PostgreSQL log" },
     { "bootstrap-failed", "alarms", LEVEL_WARNING, "Correct the post_bootstrap script" },
     { "reconcile-failed", "alarms", LEVEL_WARNING, "Correct the declared role or database" },

@@ -233,6 +233,11 @@ data:
         postgres_socket: /run/pgvigil/postgres.sock
         etcd_socket: /run/pgvigil/etcd.sock
       roles_file: /etc/pgvigil/roles/roles.json
+      tls: 
+        mode: auto
+        cert: /etc/pgvigil/tls/tls.crt
+        key: /etc/pgvigil/tls/tls.key
+        ca: /etc/pgvigil/tls/ca.crt
       cpu_limited: false
       etcd: 
         data_dir: /var/lib/etcd/data
@@ -277,6 +282,11 @@ data:
     pgvigil:
       guard:
         etcd_socket: /run/pgvigil/etcd.sock
+      tls: 
+        mode: auto
+        cert: /etc/pgvigil/tls/tls.crt
+        key: /etc/pgvigil/tls/tls.key
+        ca: /etc/pgvigil/tls/ca.crt
       state_dir: /var/lib/etcd/pgvigil
       etcd: 
         data_dir: /var/lib/etcd/data
@@ -357,8 +367,9 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     helm.sh/chart: pgvigil-0.2.0
   annotations:
-    pgvigil/revision: "e92e889d3e4a38ee"
-    pgvigil/bootstrap: "93b3f0432e2f4359"
+    pgvigil/revision: "d932f05bfa41c159"
+    pgvigil/tls: "auto"
+    pgvigil/bootstrap: "fe2fcd7f1bbc5463"
 data:
   config.yml: |
     maximum_lag_on_failover: 1048576
@@ -392,7 +403,7 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     helm.sh/chart: pgvigil-0.2.0
 data:
-  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"e92e889d3e4a38ee\",\"roles\":[]}"
+  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"d932f05bfa41c159\",\"roles\":[]}"
 
 ---
 # Source: pgvigil/templates/rbac.yaml
@@ -631,10 +642,11 @@ spec:
             - {name: PGVIGIL_LABEL_REPLICA, value: "replica"}
             - {name: PGVIGIL_ROUTING, value: label}
             - {name: PGVIGIL_POSTGRES_PORT, value: "5432"}
-            - {name: PGVIGIL_CERTIFICATES, value: "off"}
+            - {name: PGVIGIL_CERTIFICATES, value: "auto"}
             - {name: PGVIGIL_CLUSTER_DOMAIN, value: cluster.local}
             - name: PGVIGIL_ETCD3_HOSTS
               value: db-0.db.default.svc.cluster.local:2379,db-1.db.default.svc.cluster.local:2379,db-witness.db.default.svc.cluster.local:2379
+            - {name: PGVIGIL_ETCD3_PROTOCOL, value: auto}
             
             - {name: PGVIGIL_APP_DATABASE, value: "app"}
             - {name: PGVIGIL_APP_USER, value: "app"}
@@ -682,8 +694,8 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     helm.sh/chart: pgvigil-0.2.0
   annotations: 
-    pgvigil/revision: e92e889d3e4a38ee
-    pgvigil/template: 6c8d45825d1aad48
+    pgvigil/revision: d932f05bfa41c159
+    pgvigil/template: d10e93b0ce203cf3
 spec:
   replicas: 1
   revisionHistoryLimit: 2
@@ -708,7 +720,7 @@ spec:
       annotations:
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: run,tmp,etcd
         kubectl.kubernetes.io/default-container: sidecar
-        pgvigil/config: "d36b1a2a55bb5aca"
+        pgvigil/config: "3ba40ed5c7a83f1d"
     spec:
       hostname: db-witness
       subdomain: db
@@ -793,6 +805,7 @@ spec:
             - {name: run, mountPath: /etc/passwd, subPath: passwd, readOnly: true}
             - {name: run, mountPath: /etc/group, subPath: group, readOnly: true}
             
+            - {name: tls, mountPath: /etc/pgvigil/tls, readOnly: true}
       containers:
         - name: sidecar
           image: pgvigil/sidecar:0.2.0
@@ -836,6 +849,7 @@ spec:
             - {name: run, mountPath: /etc/passwd, subPath: passwd, readOnly: true}
             - {name: run, mountPath: /etc/group, subPath: group, readOnly: true}
             
+            - {name: tls, mountPath: /etc/pgvigil/tls, readOnly: true}
       volumes:
         - name: run
           emptyDir: {medium: Memory, sizeLimit: 16Mi}
@@ -851,6 +865,8 @@ spec:
         - name: config
           configMap: {name: db-config}
         
+        - name: tls
+          secret: {secretName: db-server, defaultMode: 0440}
 
 ---
 # Source: pgvigil/templates/statefulset.yaml
@@ -865,7 +881,7 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     helm.sh/chart: pgvigil-0.2.0
   annotations:
-    pgvigil/revision: "e92e889d3e4a38ee"
+    pgvigil/revision: "d932f05bfa41c159"
 spec:
   serviceName: db
   replicas: 2
@@ -891,7 +907,7 @@ spec:
       annotations:
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: run,tmp,socket,shm
         kubectl.kubernetes.io/default-container: postgres
-        pgvigil/config: "4cfbf8d88c763721"
+        pgvigil/config: "06e6336025f6a602"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -963,6 +979,7 @@ spec:
             - {name: run, mountPath: /etc/passwd, subPath: passwd, readOnly: true}
             - {name: run, mountPath: /etc/group, subPath: group, readOnly: true}
             
+            - {name: tls, mountPath: /etc/pgvigil/tls, readOnly: true}
         - name: sidecar
           image: pgvigil/sidecar:0.2.0
           imagePullPolicy: IfNotPresent
@@ -1020,6 +1037,7 @@ spec:
             - {name: run, mountPath: /etc/passwd, subPath: passwd, readOnly: true}
             - {name: run, mountPath: /etc/group, subPath: group, readOnly: true}
             
+            - {name: tls, mountPath: /etc/pgvigil/tls, readOnly: true}
             
             - {name: pgvigil-passwords, mountPath: /etc/pgvigil/passwords, readOnly: true}
       containers:
@@ -1048,6 +1066,7 @@ spec:
             - {name: run, mountPath: /etc/passwd, subPath: passwd, readOnly: true}
             - {name: run, mountPath: /etc/group, subPath: group, readOnly: true}
             
+            - {name: tls, mountPath: /etc/pgvigil/tls, readOnly: true}
       volumes:
         - name: run
           emptyDir: {medium: Memory, sizeLimit: 16Mi}
@@ -1068,6 +1087,8 @@ spec:
         - name: app
           secret: {secretName: db-app, defaultMode: 0440}
         
+        - name: tls
+          secret: {secretName: db-server, defaultMode: 0440}
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim

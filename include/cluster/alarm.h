@@ -10,6 +10,7 @@
     X(START_FAILED, "start-failed")                                                                \
     X(CONFIG_REJECTED, "config-rejected")                                                          \
     X(HBA_REJECTED, "hba-rejected")                                                                \
+    X(TLS_REFUSED, "tls-refused")                                                                  \
     X(PROBE_FAILING, "probe-failing")                                                              \
     X(BOOTSTRAP_FAILED, "bootstrap-failed")                                                        \
     X(OPERATION_FAILED, "operation-failed")                                                        \
@@ -21,7 +22,8 @@
     X(BACKUP_FAILING, "backup-failing")                                                            \
     X(BACKUP_VERIFY_FAILED, "backup-verify-failed")                                                \
     X(ARCHIVE_FAILING, "archive-failing")                                                          \
-    X(RECONCILE_FAILED, "reconcile-failed")
+    X(RECONCILE_FAILED, "reconcile-failed")                                                        \
+    X(PLAINTEXT, "plaintext")
 
 #define ALARM_ENUM(name, text) ALARM_##name,
 enum alarm_code { ALARM_CODES(ALARM_ENUM) ALARM_MAX };

@@ -39,6 +39,8 @@ struct http_tls_files {
     const char *key_password; /* NULL: none */
     bool insecure;            /* accept any certificate */
     const char *remedy;       /* static text, logged when verification fails; NULL: no log */
+    bool
+        may_be_missing; /* files that cannot be read at first are no error; a reload may find them */
 };
 /* Errors: of file_read; ERR_INVALID (empty file). Reads files: at start and reload only. */
 enum err_code http_tls_load(const struct http_tls_files *files, struct http_tls **ret_tls,
@@ -56,6 +58,10 @@ struct http_tls_pem {
 struct http_tls *http_tls_new(const struct http_tls_pem *pem);
 /* Calls under way keep what they need, here and at a reload. NULL is fine. */
 struct http_tls *http_tls_free(struct http_tls *tls);
+
+/* For servers that may not have turned TLS on yet: while this is allowed, a request to an https URL is sent
+ * as http if the handshake fails. Never one with basic authentication. NULL is fine. */
+void http_tls_allow_plaintext(struct http_tls *tls, bool allowed);
 
 /* True if the file holds a certificate that is not valid for the URL's host. Reads the file. */
 bool http_tls_name_mismatch(const char *cert_file, const char *url);
@@ -92,6 +98,7 @@ struct http_request {
     const char *previous_password; /* the request is sent again with it after a 401; NULL: none */
     http_line_fn *line;            /* NULL: the body is gathered, up to LIMIT_HTTP_BODY */
     bool fresh;                    /* a new connection, closed afterwards */
+    bool tls_only;                 /* whatever http_tls_allow_plaintext says */
 };
 
 /* Everything is copied. A request is sent at most once: curl's own repetition on a connection that

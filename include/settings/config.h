@@ -11,6 +11,7 @@
 #include "base/instant.h"
 #include "base/limits.h"
 #include "base/text.h"
+#include "cluster/tls.h"
 #include "settings/option.h"
 
 struct config_login {
@@ -77,6 +78,25 @@ struct config_managed_etcd {
     json_t *tree; /* pgvigil.etcd.members as written */
 };
 
+/* pgvigil.tls.mode */
+enum config_tls_mode { CONFIG_TLS_OFF, CONFIG_TLS_AUTO, CONFIG_TLS_REQUIRE };
+
+/* What the cluster's progress allows at the moment. */
+struct config_tls_use {
+    bool offer;   /* PostgreSQL has ssl on, with these files */
+    bool verify;  /* replication and rewind connect with verify-full */
+    bool enforce; /* pg_hba.conf requires TLS for replication */
+    bool http;    /* api_url is published as http although the REST API has a certificate */
+    struct tls_report report;
+};
+
+struct config_tls {
+    int mode; /* enum config_tls_mode; unless it is OFF, the managed members' etcd URLs are https */
+    char *cert, *key, *ca;
+    bool sets_replication, sets_rewind; /* the login has no sslmode of its own */
+    struct config_tls_use use;          /* the one part that changes, by config_use_tls */
+};
+
 struct config_postgresql {
     char *listen;          /* "host[,host]:port" */
     char *connect_address; /* "host:port"; never NULL on a data node once loaded */
@@ -124,6 +144,7 @@ struct config {
     struct config_ctl ctl;
     struct config_etcd etcd;
     struct config_managed_etcd managed;
+    struct config_tls tls;
     struct config_postgresql postgresql;
     struct config_bootstrap bootstrap;
     struct config_backup backup;
@@ -150,6 +171,11 @@ enum err_code config_load_ctl(const char *path, struct config **ret_config, stru
 /* For pgvigil-backup, which requires nothing but the section `backup`. */
 enum err_code config_load_backup(const char *path, struct config **ret_config, struct err *err);
 struct config *config_free(struct config *config);
+
+/* Sets tls.use and the logins that follow it. True if PostgreSQL's files must be written again. */
+bool config_use_tls(struct config *config, const struct config_tls_use *use);
+/* "https" or "http": how others are told to reach this member's REST API. */
+const char *config_rest_scheme(const struct config *config);
 
 /* Is something else in `config` that is built into the sidecar's parts at their start: what lies under
  * `pgvigil` and `etcd3`? */

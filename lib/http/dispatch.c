@@ -19,7 +19,7 @@ static long remaining_ms(const struct http_call *call, int64_t timeout_ms)
     return left > 0 ? (long)left : 1L;
 }
 
-static void transfer(struct http_call *call)
+void http_transfer(struct http_call *call)
 {
     curl_easy_setopt(call->easy, CURLOPT_TIMEOUT_MS, remaining_ms(call, call->timeout_ms));
     curl_easy_setopt(call->easy, CURLOPT_CONNECTTIMEOUT_MS,
@@ -37,7 +37,7 @@ void http_dispatch_previous_password(struct http_call *call)
     curl_easy_setopt(call->easy, CURLOPT_FRESH_CONNECT, 1L);
     text_clear(&call->response);
     call->body_sent = 0;
-    transfer(call);
+    http_transfer(call);
 }
 
 /* The URL keeps its host name, so the certificate is verified against the name. */
@@ -57,7 +57,7 @@ static void end_wait(void *arg)
     text_addf(&text, "+%s:%s:%s", target->host, target->port, found.addresses);
     call->addresses = curl_slist_append(NULL, text_str(&text));
     curl_easy_setopt(call->easy, CURLOPT_RESOLVE, call->addresses);
-    transfer(call);
+    http_transfer(call);
 }
 
 static int64_t dns_wait_ms(const struct http_call *call, bool known)
@@ -78,7 +78,7 @@ void http_dispatch(struct http_call *call, const struct http_request *request)
     call->connect_timeout_ms =
         request->connect_timeout_ms > 0 ? request->connect_timeout_ms : request->timeout_ms;
     if (!host_port_from_url(request->url, &call->target) || !host_needs_lookup(call->target.host)) {
-        transfer(call); /* libcurl reports a malformed URL */
+        http_transfer(call); /* libcurl reports a malformed URL */
         return;
     }
     resolver_refresh(http->resolver, &call->target);

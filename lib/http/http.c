@@ -197,6 +197,8 @@ static void fail_verification(struct http_call *call, enum err_code code)
 static void note_finished(struct http_call *call, CURLcode code)
 {
     long status = 0;
+    if (plaintext_retry(call, code, was_sent(call->easy)))
+        return;
     curl_easy_getinfo(call->easy, CURLINFO_RESPONSE_CODE, &status);
     if (code == CURLE_OK && status == 401 && call->previous_password != NULL && !call->released) {
         http_dispatch_previous_password(call);
@@ -209,6 +211,10 @@ static void note_finished(struct http_call *call, CURLcode code)
     enum err_code failure = classify(call, code);
     if (failure == ERR_UNREACHABLE)
         resolver_unreachable(call->http->resolver, &call->target);
+    if (call->tls_detail != NULL && status == 0) { /* plaintext did not help, so TLS is the cause */
+        code = call->tls_code;
+        (void)text_copy(call->detail, sizeof(call->detail), call->tls_detail);
+    }
     if (code == CURLE_PEER_FAILED_VERIFICATION) {
         fail_verification(call, failure);
         return;
@@ -492,7 +498,7 @@ struct http_call *http_start(struct http *http, const struct http_request *reque
     curl_easy_setopt(call->easy, CURLOPT_WRITEFUNCTION, on_body);
     curl_easy_setopt(call->easy, CURLOPT_WRITEDATA, call);
     curl_easy_setopt(call->easy, CURLOPT_PRIVATE, call);
-    if (curl_easy_setopt(call->easy, CURLOPT_URL, request->url) == CURLE_OK)
+    if (curl_easy_setopt(call->easy, CURLOPT_URL, plaintext_first_url(call, request)) == CURLE_OK)
         http_dispatch(call, request);
     else
         http_call_reject(call, ERR_INVALID, "could not set up the request");
@@ -513,6 +519,8 @@ struct http_call *http_call_free(struct http_call *call)
     source_free(call->dns_wait);
     free(call->body);
     free(call->previous_password);
+    free(call->plain_url);
+    free(call->tls_detail);
     text_done(&call->response);
     free(call);
     return NULL;

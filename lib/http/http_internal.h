@@ -8,7 +8,16 @@
 
 enum { SPARE_HANDLES = 4 }; /* easy handles kept for the next call */
 
+enum { PLAIN_SERVERS = 16 };
+
+/* A server that recently needed plaintext. */
+struct plain_server {
+    struct host_port address;
+    struct mono until;
+};
+
 struct http {
+    struct plain_server plain[PLAIN_SERVERS];
     struct loop *loop;
     CURLM *multi;
     struct resolver *resolver;
@@ -36,6 +45,10 @@ struct http_call {
     int64_t timeout_ms;
     int64_t connect_timeout_ms;
     const char *tls_remedy;
+    char *plain_url;   /* NULL: it must not fall back to plaintext */
+    bool plain;        /* it has */
+    CURLcode tls_code; /* why, if a handshake failed, */
+    char *tls_detail;  /* and its text */
     char detail[CURL_ERROR_SIZE];
     char *previous_password; /* NULL: none, or already tried */
     char *body;
@@ -70,3 +83,14 @@ void http_dispatch_resolved(void *arg);
 const char *http_tls_remedy(const struct http_tls *tls);
 /* Sets the certificates of a request; curl copies them. */
 void http_tls_apply(const struct http_tls *tls, CURL *easy);
+
+/* Hands a call whose address is known to libcurl. */
+void http_transfer(struct http_call *call);
+
+enum plaintext { PLAINTEXT_NEVER, PLAINTEXT_IF_NEEDED, PLAINTEXT_ALWAYS /* there is no CA */ };
+enum plaintext http_tls_plaintext(const struct http_tls *tls);
+
+/* plaintext.c. The URL to try first; borrowed from the call or the request. */
+const char *plaintext_first_url(struct http_call *call, const struct http_request *request);
+/* After each transfer. True: the call was started again without TLS. */
+bool plaintext_retry(struct http_call *call, CURLcode code, bool sent);

@@ -19,6 +19,7 @@ struct http_tls {
     char *key;
     char *key_password;
     bool insecure;
+    bool plaintext;
     const char *remedy;
 };
 
@@ -112,12 +113,25 @@ enum err_code http_tls_load(const struct http_tls_files *files, struct http_tls 
     tls->cert_file = mem_strdup(files->cert);
     tls->key_file = mem_strdup(files->key != NULL ? files->key : files->cert);
     enum err_code code = http_tls_reload(tls, err);
-    if (code != ERR_OK) {
+    if (code != ERR_OK && !files->may_be_missing) {
         http_tls_free(tls);
         return code;
     }
     *ret_tls = tls;
     return ERR_OK;
+}
+
+void http_tls_allow_plaintext(struct http_tls *tls, bool allowed)
+{
+    if (tls != NULL)
+        tls->plaintext = allowed;
+}
+
+enum plaintext http_tls_plaintext(const struct http_tls *tls)
+{
+    if (tls == NULL || !tls->plaintext)
+        return PLAINTEXT_NEVER;
+    return tls->ca != NULL || tls->insecure ? PLAINTEXT_IF_NEEDED : PLAINTEXT_ALWAYS;
 }
 
 static void set_blob(CURL *easy, CURLoption option, char *content)

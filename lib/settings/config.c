@@ -164,6 +164,8 @@ const char *config_other_identity(const struct config *former, const struct conf
         { "scope or namespace", former->prefix, config->prefix },
         { "postgresql.data_dir", former->postgresql.data_dir, config->postgresql.data_dir },
         { "pgvigil.state_dir", former->state_dir, config->state_dir },
+        { "pgvigil.tls.mode", former->tls.mode == CONFIG_TLS_OFF ? "off" : "",
+          config->tls.mode == CONFIG_TLS_OFF ? "off" : "" },
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
         if (!text_equal(rows[i].former, rows[i].now))

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/url.h"
 #include "config_etcd.h"
+#include "config_tls.h"
 
 /* ---- managed members ---------------------------------------------------------------- */
 
@@ -174,12 +175,15 @@ enum err_code config_complete_etcd(struct config *config, struct text *warnings,
                        "etcd3 and pgvigil.etcd: etcd cannot be both external and managed; "
                        "remove one of the two");
     if (external)
-        return read_external(&config->etcd, err);
+        return read_external(&config->etcd, err) == ERR_OK ? config_complete_tls(config, err)
+                                                           : ERR_INVALID;
     if (config->managed.tree == NULL)
         return err_set(err, ERR_INVALID,
                        "etcd is not configured; set etcd3.hosts (external etcd) or "
                        "pgvigil.etcd.members (managed)");
     enum err_code code = read_members(config, warnings, err);
+    if (code == ERR_OK)
+        code = config_complete_tls(config, err);
     if (code == ERR_OK)
         use_members(config);
     return code;

@@ -185,6 +185,16 @@ static const struct option rows[] = {
             .help = "private key for the certificate"),
     ENV_ROW("pgvigil.etcd.ca", OPTION_TEXT, managed.ca, "ETCD_CA",
             .help = "managed etcd: CA of all members"),
+    ENV_ROW("pgvigil.tls.mode", OPTION_CHOICE, tls.mode, "TLS_MODE", .choices = "off|auto|require",
+            .fallback = "off",
+            .help = "TLS for managed etcd and PostgreSQL: auto uses it in a new cluster; require "
+                    "also turns it on in a running one"),
+    ENV_ROW("pgvigil.tls.cert", OPTION_TEXT, tls.cert, "TLS_CERT",
+            .help = "this member's certificate, for server and client use"),
+    ENV_ROW("pgvigil.tls.key", OPTION_TEXT, tls.key, "TLS_KEY",
+            .help = "private key for the certificate"),
+    ENV_ROW("pgvigil.tls.ca", OPTION_TEXT, tls.ca, "TLS_CA",
+            .help = "CA of all members; every certificate that it issues has full access to etcd"),
 
     FILE_ROW("bootstrap.dcs", OPTION_TREE, bootstrap.dcs, .shape = OPTION_OBJECT,
              .help = "initial dynamic settings of a new cluster"),

@@ -34,9 +34,7 @@ static json_t *own_entry(const struct api_state *state, const struct config *con
     const char *rest = config->restapi.connect_address, *pg = config->postgresql.connect_address;
     if (rest != NULL)
         json_object_set_new(entry, "api_url",
-                            json_sprintf("%s://%s" REST_PATRONI,
-                                         config->restapi.certfile != NULL ? "https" : "http",
-                                         rest));
+                            json_sprintf("%s://%s" REST_PATRONI, config_rest_scheme(config), rest));
     if (state->witness) {
         json_object_set_new(entry, "witness", json_true());
     } else if (pg != NULL && config_split_address(pg, POSTGRES_PORT, host, &port)) {
@@ -140,6 +138,8 @@ static json_t *etcd_json(const struct details_input *input)
     bool tls = false;
     for (size_t i = 0; i < etcd->endpoints.n; i++)
         tls |= text_starts_with(etcd->endpoints.item[i], "https:");
+    if (input->config->tls.mode != CONFIG_TLS_OFF && !etcd->external)
+        tls = input->config->tls.use.report.stage == TLS_STAGE_ON;
     return json_pack("{s:b,s:b,s:b}", "reachable", view != NULL && view->store.reachable,
                      "external", etcd->external, "tls", tls);
 }

@@ -134,6 +134,9 @@ static void fill_tls(const struct api_settings *settings, struct lws_context_cre
     info->ssl_ca_filepath = settings->cafile;
     info->ssl_cipher_list = settings->ciphers;
     info->alpn = "http/1.1";
+    if (settings->may_serve_plaintext && settings->verify_client != API_VERIFY_REQUIRED)
+        info->options |= LWS_SERVER_OPTION_ALLOW_NON_SSL_ON_SSL_PORT |
+                         LWS_SERVER_OPTION_ALLOW_HTTP_ON_HTTPS_LISTENER;
     if (settings->verify_client != API_VERIFY_NONE)
         info->options |= LWS_SERVER_OPTION_REQUIRE_VALID_OPENSSL_CLIENT_CERT;
     if (settings->verify_client == API_VERIFY_OPTIONAL)
@@ -242,6 +245,11 @@ struct api_server *api_server_free(struct api_server *server)
     server_settings_done(&server->spec.settings);
     free(server);
     return NULL;
+}
+
+void api_server_set_plaintext(struct api_server *server, enum api_plaintext plaintext)
+{
+    server->plaintext = plaintext;
 }
 
 int api_server_port(const struct api_server *server)

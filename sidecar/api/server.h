@@ -24,7 +24,8 @@ struct api_settings {
     const char *cafile;
     const char *ciphers;
     enum api_verify verify_client;
-    const char *username; /* NULL: no basic authentication */
+    bool may_serve_plaintext; /* beside TLS, as far as api_server_set_plaintext allows */
+    const char *username;     /* NULL: no basic authentication */
     const char *password;
     const char *previous_password; /* also accepted, until previous_until; NULL: none */
     struct mono previous_until;
@@ -59,6 +60,10 @@ enum err_code api_server_new(const struct api_server_spec *spec, struct api_serv
  * the loop for some iterations (libwebsockets closes asynchronously), so free it last, before the
  * loop. NULL is fine; returns NULL. */
 struct api_server *api_server_free(struct api_server *server);
+
+/* Which requests without TLS a server with a certificate answers; at first none. */
+enum api_plaintext { API_PLAINTEXT_NONE, API_PLAINTEXT_READS, API_PLAINTEXT_ALL };
+void api_server_set_plaintext(struct api_server *server, enum api_plaintext plaintext);
 
 /* The port that it listens on. */
 int api_server_port(const struct api_server *server);

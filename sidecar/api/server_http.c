@@ -332,13 +332,21 @@ static bool expects_body(struct exchange *exchange)
     return exchange->body_missing > 0 && !chunked && !too_long;
 }
 
+static bool is_refused_plaintext(const struct api_server *server, struct lws *wsi, int method)
+{
+    if (server->spec.settings.certfile == NULL || lws_get_ssl(wsi) != NULL)
+        return false;
+    return server->plaintext == API_PLAINTEXT_NONE ||
+           (server->plaintext == API_PLAINTEXT_READS && method != LWSHUMETH_GET);
+}
+
 static int on_request(struct lws *wsi)
 {
     char *uri;
     int uri_len;
     int method = lws_http_get_uri_and_method(wsi, &uri, &uri_len);
     struct connection *connection = lws_get_opaque_user_data(wsi);
-    if (method < 0 || connection == NULL)
+    if (method < 0 || connection == NULL || is_refused_plaintext(connection->server, wsi, method))
         return -1;
     forget(wsi);
     struct exchange *exchange = mem_struct(struct exchange);

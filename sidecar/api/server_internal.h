@@ -13,6 +13,7 @@ struct api_server {
     struct lws_context *context;
     struct lws_vhost *vhost;
     SSL_CTX *tls; /* the vhost's; borrowed; NULL without TLS */
+    enum api_plaintext plaintext;
     struct source *listening;
     int fd;
     int port;

@@ -167,6 +167,11 @@ bool act_resign(struct membership *membership)
 
 /* --- starting etcd --- */
 
+static void start(struct membership *membership, enum etcd_begin begin, const char *initial_cluster)
+{
+    etcd_child_start(membership->child, begin, listens_choose(membership), initial_cluster);
+}
+
 /* Everybody that the cluster lists, as etcd compares it: by URL. Names must differ. */
 static void write_initial_cluster(const struct membership *membership, struct text *to)
 {
@@ -196,14 +201,14 @@ static void join(struct membership *membership)
         membership->tried_id = listed->id;
     }
     write_initial_cluster(membership, &cluster);
-    etcd_child_start(membership->child, ETCD_BEGIN_JOIN, text_str(&cluster));
+    start(membership, ETCD_BEGIN_JOIN, text_str(&cluster));
     text_done(&cluster);
 }
 
 /* A person's order ends with it; what came of it the mark tells once there is a quorum. */
 static void found(struct membership *membership, enum etcd_begin begin)
 {
-    etcd_child_start(membership->child, begin, NULL);
+    start(membership, begin, NULL);
     forget_list(membership);
     membership->recovery.order = MEMBER_ORDER_NONE;
 }
@@ -219,9 +224,9 @@ static void act_local(struct membership *membership, enum member_action action)
     else if (action == MEMBER_JOIN)
         join(membership);
     else if (action == MEMBER_START)
-        etcd_child_start(membership->child, ETCD_BEGIN_AGAIN, NULL);
+        start(membership, ETCD_BEGIN_AGAIN, NULL);
     else if (action == MEMBER_END)
-        etcd_child_end(membership->child);
+        etcd_child_end(membership->child, membership->decision.at_once);
     else if (action == MEMBER_SET_ASIDE)
         member_disk_run(membership->disk, MEMBER_DISK_SET_ASIDE, NULL);
     else if (action == MEMBER_FORGET)
@@ -256,10 +261,13 @@ static struct etcd_call *act_remote(struct membership *membership)
         return etcd_member_remove(etcd, decision->target, how, on_members, membership);
     if (decision->action == MEMBER_PROMOTE)
         return etcd_member_promote(etcd, decision->target, how, on_members, membership);
-    if (decision->action == MEMBER_UPDATE)
-        return etcd_member_update(
-            etcd, (struct etcd_member_change){ view->me.id, view->peers[view->self].peer_url }, how,
-            on_members, membership);
+    if (decision->action == MEMBER_UPDATE || decision->action == MEMBER_SECURE) {
+        const char *url = decision->action == MEMBER_UPDATE
+                              ? view->peers[view->self].peer_url
+                              : membership->spec.config->managed.members[view->self].peer_url;
+        return etcd_member_update(etcd, (struct etcd_member_change){ view->me.id, url }, how,
+                                  on_members, membership);
+    }
     if (decision->action == MEMBER_MOVE) {
         note_shrunk(membership, view->me.id);
         return look_at_heir(membership, decision->target);
@@ -281,8 +289,8 @@ static struct etcd_call *act_remote(struct membership *membership)
 static bool is_remote(enum member_action action)
 {
     return action == MEMBER_ADD || action == MEMBER_REMOVE || action == MEMBER_PROMOTE ||
-           action == MEMBER_UPDATE || action == MEMBER_MOVE || action == MEMBER_COMPACT ||
-           action == MEMBER_DEFRAG || action == MEMBER_DISARM;
+           action == MEMBER_UPDATE || action == MEMBER_SECURE || action == MEMBER_MOVE ||
+           action == MEMBER_COMPACT || action == MEMBER_DEFRAG || action == MEMBER_DISARM;
 }
 
 bool act_busy(const struct membership *membership)

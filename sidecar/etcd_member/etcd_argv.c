@@ -50,11 +50,17 @@ __attribute__((format(printf, 2, 3))) static void add(struct etcd_argv *argv, co
     argv->word[argv->n] = NULL;
 }
 
-static void add_urls(struct etcd_argv *argv, const struct config_member *self)
+static void add_urls(struct etcd_argv *argv, const struct config_member *self,
+                     enum member_listens listens)
 {
-    char listen[LIMIT_URL];
+    char listen[LIMIT_URL], secure[LIMIT_URL];
     etcd_listen_url(self->client_url, listen);
-    add(argv, "--listen-client-urls=%s", listen);
+    memcpy(secure, listen, sizeof(secure));
+    member_url_set_scheme(secure, true);
+    if (listens == MEMBER_LISTENS_BOTH) /* etcd tells the two apart on one port */
+        add(argv, "--listen-client-urls=%s,%s", listen, secure);
+    else
+        add(argv, "--listen-client-urls=%s", listen);
     add(argv, "--advertise-client-urls=%s", self->client_url);
     etcd_listen_url(self->peer_url, listen);
     add(argv, "--listen-peer-urls=%s", listen);
@@ -113,16 +119,27 @@ static void add_upkeep(struct etcd_argv *argv, const struct etcd_argv_spec *spec
 
 void etcd_argv_build(const struct etcd_argv_spec *spec, struct etcd_argv *ret_argv)
 {
-    const struct config_member *self = etcd_argv_self(spec->managed);
-    assert(self != NULL);
+    const struct config_member *configured = etcd_argv_self(spec->managed);
+    assert(configured != NULL);
+    char peer_url[LIMIT_URL], client_url[LIMIT_URL];
+    (void)text_copy(peer_url, sizeof(peer_url), configured->peer_url);
+    (void)text_copy(client_url, sizeof(client_url), configured->client_url);
+    if (spec->listens == MEMBER_LISTENS_PLAIN || spec->listens == MEMBER_LISTENS_BOTH) {
+        member_url_set_scheme(peer_url, false);
+        member_url_set_scheme(client_url, false);
+    }
+    const struct config_member *self = &(struct config_member){ .name = configured->name,
+                                                                .peer_url = peer_url,
+                                                                .client_url = client_url };
     *ret_argv = (struct etcd_argv){ 0 };
     add(ret_argv, "%s", spec->program);
     add(ret_argv, "--name=%s", self->name);
     add(ret_argv, "--data-dir=%s", spec->managed->data_dir);
-    add_urls(ret_argv, self);
+    add_urls(ret_argv, self, spec->listens);
     add_begin(ret_argv, spec, self);
     add_upkeep(ret_argv, spec);
-    add_tls(ret_argv, spec->managed);
+    if (spec->listens != MEMBER_LISTENS_PLAIN)
+        add_tls(ret_argv, spec->managed);
 }
 
 void etcd_argv_done(struct etcd_argv *argv)

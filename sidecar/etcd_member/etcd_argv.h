@@ -2,6 +2,7 @@
 /* The command line and environment of etcd (design part 7). Pure. */
 #include "base/limits.h"
 #include "settings/config.h"
+#include "sidecar/core/membership/member_core.h"
 
 enum etcd_begin {
     ETCD_BEGIN_AGAIN, /* with its data (E2) */
@@ -16,6 +17,7 @@ struct etcd_argv_spec {
     const char *program; /* absolute */
     const struct config_managed_etcd *managed;
     enum etcd_begin begin;
+    enum member_listens listens; /* PLAIN and BOTH override the configured https */
     int64_t ttl_ms;
     const char *token;           /* NEW: makes the cluster id unlike any other (S6) */
     const char *initial_cluster; /* JOIN */

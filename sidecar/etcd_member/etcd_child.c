@@ -413,7 +413,8 @@ static void make_token(const char *scope, char *to, size_t size)
     (void)snprintf(to, size, "%s-%016llx", scope, (unsigned long long)random);
 }
 
-void etcd_child_start(struct etcd_child *child, enum etcd_begin begin, const char *initial_cluster)
+void etcd_child_start(struct etcd_child *child, enum etcd_begin begin, enum member_listens listens,
+                      const char *initial_cluster)
 {
     char token[LIMIT_URL];
     make_token(child->spec.config->scope, token, sizeof(token));
@@ -421,6 +422,7 @@ void etcd_child_start(struct etcd_child *child, enum etcd_begin begin, const cha
         .program = child->places[child->place],
         .managed = &child->spec.config->managed,
         .begin = begin,
+        .listens = listens,
         .ttl_ms = child->spec.ttl_ms,
         .token = token,
         .initial_cluster = initial_cluster,
@@ -441,10 +443,10 @@ void etcd_child_start(struct etcd_child *child, enum etcd_begin begin, const cha
     etcd_argv_done(&argv);
 }
 
-void etcd_child_end(struct etcd_child *child)
+void etcd_child_end(struct etcd_child *child, bool at_once)
 {
     child->ending = true;
-    guard_signal(child->guard, SIGTERM, NULL, NULL);
+    guard_signal(child->guard, at_once ? SIGKILL : SIGTERM, NULL, NULL);
 }
 
 bool etcd_child_stop(struct etcd_child *child)

@@ -29,9 +29,10 @@ size_t etcd_child_max_learners(const struct etcd_child *child);
 uint64_t etcd_child_changes(const struct etcd_child *child);
 
 /* One start at a time; what came of it shows in the state. `initial_cluster` for JOIN only. */
-void etcd_child_start(struct etcd_child *child, enum etcd_begin begin, const char *initial_cluster);
+void etcd_child_start(struct etcd_child *child, enum etcd_begin begin, enum member_listens listens,
+                      const char *initial_cluster);
 /* Call again and again until it is down: its guard kills one that does not end in time. */
-void etcd_child_end(struct etcd_child *child);
+void etcd_child_end(struct etcd_child *child, bool at_once);
 /* It has answered: failures are forgotten after a while of that. */
 void etcd_child_answers(struct etcd_child *child);
 

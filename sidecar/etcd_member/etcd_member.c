@@ -41,6 +41,11 @@ void etcd_member_leader_is(struct etcd_member *member, const char *leader, bool 
     membership_leads_postgres(member->membership, ours && may_move);
 }
 
+void etcd_member_set_tls(struct etcd_member *member, struct etcd_member_tls tls)
+{
+    membership_set_tls(member->membership, tls);
+}
+
 bool etcd_member_stop(struct etcd_member *member)
 {
     return membership_stop(member->membership);

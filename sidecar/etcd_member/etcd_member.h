@@ -44,12 +44,22 @@ struct etcd_member_status {
     const char *unsaid;
     int voters; /* of the cluster, as last seen */
     int64_t db_bytes;
+    bool accepts_tls; /* our etcd has accepted our own certificate, or is started for TLS alone */
+    bool secure;      /* the whole etcd cluster refuses plaintext (E6) */
 };
 const struct etcd_member_status *etcd_member_status(const struct etcd_member *member);
 
 /* Leader placement (part 3): who leads the Postgres cluster, and whether this is a moment to move raft
  * leadership: a fresh lease and no plan under way. To be called in every cycle of the sidecar. */
 void etcd_member_leader_is(struct etcd_member *member, const char *leader, bool may_move);
+
+/* E6, as the sidecar's cycle has decided. */
+struct etcd_member_tls {
+    bool valid;      /* the certificates are fit for use */
+    bool may_switch; /* every member verifies the others */
+    bool settled;    /* never start without TLS */
+};
+void etcd_member_set_tls(struct etcd_member *member, struct etcd_member_tls tls);
 
 /* The node stops: moves raft leadership away (at most 1 s), ends etcd through its guard. Call again
  * and again; true when etcd is down. */

@@ -43,6 +43,8 @@ void formation_write(struct text *to, const char *name, const struct member_word
     add_flag(to, "witness", word->witness);
     if (word->founds)
         add_flag(to, "founds", true);
+    if (word->plaintext)
+        add_flag(to, "plaintext", true);
     add_heard(to, word);
     text_add(to, ", \"says\": ");
     json_write_string(to, says);
@@ -99,6 +101,8 @@ static enum err_code parse_flags(struct json_reader reader, struct member_word *
         code = json_opt_bool(reader, "witness", false, &word->witness, err);
     if (code == ERR_OK)
         code = json_opt_bool(reader, "founds", false, &word->founds, err);
+    if (code == ERR_OK)
+        code = json_opt_bool(reader, "plaintext", false, &word->plaintext, err);
     return code;
 }
 

@@ -15,6 +15,8 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "sidecar/etcd_member/etcd_argv.h"
+#include "sidecar/etcd_member/stored_scheme.h"
 #include "json/json.h"
 
 enum { MARK_BYTES = 512, PLACES = 2, PATH_ROOM = LIMIT_PATH - 64, KEPT_ASIDE = 2 };
@@ -23,7 +25,8 @@ static const char aside[] = "member.old-"; /* and the time in seconds */
 
 struct places {
     char etcd_data[LIMIT_PATH];
-    char pgdata[LIMIT_PATH]; /* "": no Postgres here */
+    char pgdata[LIMIT_PATH];  /* "": no Postgres here */
+    char peer_url[LIMIT_URL]; /* https; "" without pgvigil.tls */
     size_t n;
     char dir[PLACES][LIMIT_PATH]; /* of the marks */
 };
@@ -51,6 +54,8 @@ static void find_places(const struct config *config, struct places *places)
 {
     *places = (struct places){ .n = 1 };
     const char *data_dir = config->managed.data_dir;
+    if (config->tls.mode != CONFIG_TLS_OFF)
+        (void)text_copy(places->peer_url, LIMIT_URL, etcd_argv_self(&config->managed)->peer_url);
     (void)snprintf(places->etcd_data, LIMIT_PATH, "%.*s", PATH_ROOM, data_dir);
     size_t len = strlen(places->etcd_data);
     while (len > 1 && places->etcd_data[len - 1] == '/')
@@ -174,6 +179,10 @@ static void scan(const struct places *places, struct member_disk_facts *facts)
 {
     *facts = (struct member_disk_facts){ 0 };
     facts->data = has_wal(places, facts);
+    struct err err;
+    if (facts->data && places->peer_url[0] != '\0' &&
+        stored_scheme_is_plain(places->etcd_data, places->peer_url, &facts->plain, &err) != ERR_OK)
+        (void)text_copy(facts->trouble, sizeof(facts->trouble), err.text);
     facts->pgdata = has_pgdata(places);
     scan_marks(places, facts);
 }

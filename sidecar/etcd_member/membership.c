@@ -64,7 +64,9 @@ static void show(struct membership *membership)
                  voter ? "is a voter" : "is no longer a voter in a quorum");
     if (!decision->trouble && voter && decision->action == MEMBER_WAIT && !act_busy(membership))
         membership->last_trouble[0] = '\0'; /* when it comes back it is news again */
-    bool news = voter != shown->voter || decision->trouble != (shown->trouble != NULL) ||
+    bool secure = view->tls.negotiates && member_tls_is_complete(view);
+    bool news = voter != shown->voter || secure != shown->secure ||
+                decision->trouble != (shown->trouble != NULL) ||
                 view->me.no_space != shown->no_space || strcmp(trouble, membership->trouble) != 0;
     (void)text_copy(membership->trouble, sizeof(membership->trouble), trouble);
     show_formation(membership);
@@ -77,6 +79,9 @@ static void show(struct membership *membership)
         .unsaid = first_peer(view, false),
         .voters = count_voters(view),
         .db_bytes = membership->status.is.db_bytes,
+        .accepts_tls =
+            view->tls.listens == MEMBER_LISTENS_BOTH || view->tls.listens == MEMBER_LISTENS_TLS,
+        .secure = secure,
     };
     if (news)
         membership->spec.changed(membership->spec.arg);
@@ -226,6 +231,15 @@ void membership_leads_postgres(struct membership *membership, bool leads)
     if (leads && !membership->postgres_leader_here)
         membership_soon(membership);
     membership->postgres_leader_here = leads;
+}
+
+void membership_set_tls(struct membership *membership, struct etcd_member_tls tls)
+{
+    if (tls.may_switch != membership->tls.may_switch || tls.settled != membership->tls.settled) {
+        membership->list.wanted = true;
+        membership_soon(membership);
+    }
+    membership->tls = tls;
 }
 
 /* --- life --- */

@@ -11,6 +11,7 @@ struct membership *membership_free(struct membership *membership);
 const struct etcd_member_status *membership_status(const struct membership *membership);
 /* Part 3: this node leads the Postgres cluster under a fresh lease. */
 void membership_leads_postgres(struct membership *membership, bool leads);
+void membership_set_tls(struct membership *membership, struct etcd_member_tls tls);
 bool membership_stop(struct membership *membership);
 
 /* E4, a person's order; docs/recover-quorum.md has the forms. Checks, and carries it out only when

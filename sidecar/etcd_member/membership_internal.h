@@ -47,6 +47,16 @@ struct heard_watch {
     } seen[LIMIT_MEMBERS];
 };
 
+/* What our etcd's ports accept (E6). */
+struct listens_watch {
+    enum member_listens is;
+    bool has_tls; /* the last request with TLS succeeded */
+    struct http_call *call;
+    struct mono next;
+    struct mono asked;
+    int refusals; /* of plaintext, each right after a success with TLS */
+};
+
 /* An operation on etcd under way: one at a time. */
 struct operation {
     enum member_action action; /* WAIT: none */
@@ -71,6 +81,8 @@ struct membership {
 
     struct peer_watch peers[LIMIT_MEMBERS];
     struct heard_watch heard;
+    struct listens_watch listens;
+    struct etcd_member_tls tls;
     int endpoint; /* of our own etcd */
     struct {
         struct etcd_call *call;
@@ -147,6 +159,11 @@ void observe_anew(struct membership *membership); /* what the others said does n
 bool observe_somebody_asks(const struct membership *membership);
 /* recover.c: gives the order to make a new quorum up where others have one, or make one (E4); each cycle. */
 void membership_agree(struct membership *membership);
+/* listens.c */
+/* How etcd is to be started now; it is taken as started. */
+enum member_listens listens_choose(struct membership *membership);
+void listens_ask(struct membership *membership);
+void listens_fill(const struct membership *membership, struct member_view *view);
 /* act.c */
 void act_begin(struct membership *membership);
 bool act_busy(const struct membership *membership);

@@ -375,6 +375,7 @@ void observe_ask(struct membership *membership, int64_t pace_ms)
         ask_sizes(membership, &membership->peers[at]);
     }
     ask_heard(membership);
+    listens_ask(membership);
 }
 
 /* --- the view --- */
@@ -502,6 +503,7 @@ void observe_fill(struct membership *membership, struct member_view *view)
     fill_me(membership, view);
     fill_list(membership, view);
     fill_our_word(membership, view);
+    listens_fill(membership, view);
     fill_sizes(membership, view);
     view->max_learners = etcd_child_max_learners(membership->child);
     view->tried_id = membership->tried_id;
@@ -570,6 +572,7 @@ void observe_done(struct membership *membership)
     etcd_call_free(membership->status.call);
     etcd_call_free(membership->list.call);
     http_call_free(membership->heard.call);
+    http_call_free(membership->listens.call);
     for (size_t at = 0; at < LIMIT_MEMBERS; at++) {
         http_call_free(membership->peers[at].call);
         etcd_call_free(membership->peers[at].status);

@@ -20,6 +20,8 @@ struct announcer {
     bool primary_said, one_copy_said, refused_said; /* as the log has it */
     char former_leader[LIMIT_NAME]; /* the last other member seen to lead since we did; "": none */
     char collations_said[LIMIT_REASON];
+    const struct tls_state *tls_state; /* NULL without pgvigil.tls */
+    const struct tls_view *tls_view;
     struct alarms alarms;
     struct alarm_history alarm_history;
 };
@@ -39,6 +41,13 @@ struct announcer *announcer_free(struct announcer *announcer)
 {
     free(announcer);
     return NULL;
+}
+
+void announcer_set_tls(struct announcer *announcer, const struct tls_state *state,
+                       const struct tls_view *view)
+{
+    announcer->tls_state = state;
+    announcer->tls_view = view;
 }
 
 const struct alarms *announcer_alarms(const struct announcer *announcer)
@@ -152,6 +161,8 @@ static void collect_alarms(struct announcer *announcer)
     announcer->alarms = *postgres_alarms(announcer->postgres);
     alarm_raise(&announcer->alarms, ALARM_OPERATION_FAILED, "%s", trouble);
     backups_add_alarms(announcer->backups, &announcer->alarms);
+    if (announcer->tls_state != NULL)
+        tls_alarms(announcer->tls_state, announcer->tls_view, &announcer->alarms);
     alarms_from_view(&announcer->alarms, announcer->machine->view, &announcer->machine->decision);
 }
 

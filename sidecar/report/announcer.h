@@ -5,6 +5,7 @@
 #include "sidecar/act/publish.h"
 #include "sidecar/backup/backups.h"
 #include "sidecar/core/machine.h"
+#include "sidecar/core/tls_stage.h"
 #include "sidecar/postgres/postgres.h"
 
 struct announcer;
@@ -20,3 +21,6 @@ void announcer_update(struct announcer *announcer);
 void announcer_plan_began(struct announcer *announcer);
 /* As of the last update. */
 const struct alarms *announcer_alarms(const struct announcer *announcer);
+/* The source of the TLS alarms; borrowed. */
+void announcer_set_tls(struct announcer *announcer, const struct tls_state *state,
+                       const struct tls_view *view);

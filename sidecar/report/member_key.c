@@ -6,14 +6,14 @@
 #include "base/clean.h"
 #include "cluster/member_json.h"
 #include "cluster/rest.h"
+#include "cluster/tls_json.h"
 #include "settings/parameters.h"
 #include "sidecar/api/patroni.h"
 #include "json/json.h"
 
 static void set_api_url(const struct config *config, char ret_url[LIMIT_URL])
 {
-    (void)snprintf(ret_url, LIMIT_URL, "%s://%s" REST_PATRONI,
-                   config->restapi.certfile != NULL ? "https" : "http",
+    (void)snprintf(ret_url, LIMIT_URL, "%s://%s" REST_PATRONI, config_rest_scheme(config),
                    config->restapi.connect_address);
 }
 
@@ -82,6 +82,7 @@ json_t *member_key_extras(const struct config *config, const struct pg_facts *fa
     if (scheduled != NULL &&
         json_parse(scheduled, strlen(scheduled), "scheduled restart", &restart, NULL) == ERR_OK)
         json_object_set_new(extras, "scheduled_restart", restart);
+    tls_report_to_json(&config->tls.use.report, extras);
     return extras;
 }
 
@@ -107,6 +108,7 @@ void member_key_publish_witness(struct publish *publish, const struct config *co
     char url[LIMIT_URL];
     set_api_url(config, url);
     auto_json json_t *json = json_pack("{s:s,s:s}", "api_url", url, "version", PATRONI_VERSION);
+    tls_report_to_json(&config->tls.use.report, json);
     auto_text struct text text = text_new(LIMIT_HTTP_BODY);
     json_write(&text, json);
     publish_witness(publish, text_str(&text));

@@ -78,7 +78,8 @@ def selectors(tree):
 
 
 def settings(objects):
-    enforced = yaml.safe_load(one(objects, "ConfigMap", "shop-settings")["data"]["config.yml"])
+    (text,) = one(objects, "ConfigMap", "shop-settings")["data"].values()
+    enforced = yaml.safe_load(text)
     assert enforced == yaml.safe_load(one(objects, "ConfigMap", "shop-config")["data"]["data.yml"])["bootstrap"]["dcs"]
     return enforced
 

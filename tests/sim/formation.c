@@ -191,6 +191,7 @@ static void act(struct sim *sim, struct formation *f, int node,
         break;
     case MEMBER_WAIT:
     case MEMBER_UPDATE:
+    case MEMBER_SECURE:
     case MEMBER_MOVE:
     case MEMBER_COMPACT:
     case MEMBER_DEFRAG:

@@ -29,8 +29,8 @@ postgresql:
   parameters: {unix_socket_directories: /var/run/postgresql}
   authentication:
     superuser: {username: postgres}
-    replication: {username: replicator{{ if include "pgvigil.tls" . }}, sslmode: verify-full, sslrootcert: /etc/pgvigil/tls/ca.crt{{ end }}}
-    rewind: {username: rewinder{{ if include "pgvigil.tls" . }}, sslmode: verify-full, sslrootcert: /etc/pgvigil/tls/ca.crt{{ end }}}
+    replication: {username: replicator{{ include "pgvigil.tlsLogin" . }}}
+    rewind: {username: rewinder{{ include "pgvigil.tlsLogin" . }}}
   {{- if .Values.storage.wal.size }}
   basebackup: [{waldir: /var/lib/postgresql/wal/pg_wal}]
   {{- end }}
@@ -45,6 +45,9 @@ pgvigil:
     postgres_socket: /run/pgvigil/postgres.sock
     etcd_socket: /run/pgvigil/etcd.sock
   roles_file: /etc/pgvigil/roles/roles.json
+  {{- if include "pgvigil.certificates" . }}
+  tls: {{ include "pgvigil.tlsConfig" . | nindent 4 }}
+  {{- end }}
   cpu_limited: {{ if (((.Values.postgres.resources).limits).cpu) }}true{{ else }}false{{ end }}
   {{- if not (include "pgvigil.external" .) }}
   etcd: {{ include "pgvigil.etcdMembers" . | nindent 4 }}

@@ -69,15 +69,6 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 service/{{ .Release.Namespace }}
 {{- end }}
 
-{{- define "pgvigil.tls" -}}
-{{- /* An "off" without quotes is a false in YAML. */}}
-{{- if has (toString .Values.tls.mode) (list "make" "given") }}true{{ end }}
-{{- end }}
-
-{{- define "pgvigil.scheme" -}}
-{{ if include "pgvigil.tls" . }}https{{ else }}http{{ end }}
-{{- end }}
-
 {{- define "pgvigil.ttl" -}}
 {{ get (dict "fast" 3 "default" 10 "calm" 30) (toString .Values.ttl) | default .Values.ttl | int }}
 {{- end }}
@@ -108,8 +99,9 @@ service/{{ .Release.Namespace }}
 {{- $hba = concat $hba (default (list (printf "%s all all all scram-sha-256" $all)) .Values.postgresql.hba) -}}
 {{- $parameters := deepCopy .Values.postgresql.parameters -}}
 {{- if include "pgvigil.tls" . -}}
-{{- $parameters = merge $parameters (dict "ssl" "on" "ssl_cert_file" "/etc/pgvigil/tls/tls.crt"
-    "ssl_key_file" "/etc/pgvigil/tls/tls.key" "ssl_ca_file" "/etc/pgvigil/tls/ca.crt") -}}
+{{- $dir := include "pgvigil.tlsDir" . -}}
+{{- $parameters = merge $parameters (dict "ssl" "on" "ssl_cert_file" (print $dir "/tls.crt")
+    "ssl_key_file" (print $dir "/tls.key") "ssl_ca_file" (print $dir "/ca.crt")) -}}
 {{- end -}}
 {{- $own := dict "ttl" (include "pgvigil.ttl" . | int) "synchronous_mode" $mode
     "postgresql" (dict "use_pg_rewind" true "use_slots" true "parameters" $parameters "pg_hba" $hba) -}}
@@ -129,14 +121,14 @@ restapi:
   listen: "*:8008"
   authentication: {username: pgvigil}
   {{- if include "pgvigil.tls" . }}
-  certfile: /etc/pgvigil/tls/tls.crt
-  keyfile: /etc/pgvigil/tls/tls.key
-  cafile: /etc/pgvigil/tls/ca.crt
+  certfile: {{ include "pgvigil.tlsDir" . }}/tls.crt
+  keyfile: {{ include "pgvigil.tlsDir" . }}/tls.key
+  cafile: {{ include "pgvigil.tlsDir" . }}/ca.crt
   verify_client: {{ .Values.restapi.verifyClient }}
 ctl:
-  cacert: /etc/pgvigil/tls/ca.crt
-  certfile: /etc/pgvigil/tls/tls.crt
-  keyfile: /etc/pgvigil/tls/tls.key
+  cacert: {{ include "pgvigil.tlsDir" . }}/ca.crt
+  certfile: {{ include "pgvigil.tlsDir" . }}/tls.crt
+  keyfile: {{ include "pgvigil.tlsDir" . }}/tls.key
   {{- end }}
 {{- if include "pgvigil.external" . }}
 namespace: {{ include "pgvigil.folder" . }}
@@ -157,11 +149,6 @@ etcd3:
 {{- $scheme := include "pgvigil.scheme" . -}}
 {{- $domain := include "pgvigil.domain" . -}}
 data_dir: /var/lib/etcd/data
-{{- if include "pgvigil.tls" . }}
-cert: /etc/pgvigil/tls/tls.crt
-key: /etc/pgvigil/tls/tls.key
-ca: /etc/pgvigil/tls/ca.crt
-{{- end }}
 members:
 {{- range $name := list (printf "%s-0" (include "pgvigil.fullname" .)) (printf "%s-1" (include "pgvigil.fullname" .)) (printf "%s-witness" (include "pgvigil.fullname" .)) }}
   - name: {{ $name }}
@@ -320,12 +307,6 @@ matchExpressions:
     {{- include "pgvigil.tlsMount" . | nindent 4 }}
 {{- end }}
 
-{{- define "pgvigil.tlsMount" -}}
-{{- if include "pgvigil.tls" . }}
-- {name: tls, mountPath: /etc/pgvigil/tls, readOnly: true}
-{{- end }}
-{{- end }}
-
 {{/* Your own etcd: its files and its user. */}}
 {{- define "pgvigil.externalMount" -}}
 {{- if .Values.etcd.external.secret }}
@@ -350,10 +331,7 @@ matchExpressions:
 {{- end }}
 
 {{- define "pgvigil.tlsVolume" -}}
-{{- if include "pgvigil.tls" . }}
-- name: tls
-  secret: {secretName: {{ include "pgvigil.fullname" . }}-server, defaultMode: 0440}
-{{- end }}
+{{- include "pgvigil.certificateVolume" (dict "root" . "secret" "server") }}
 {{- include "pgvigil.externalVolume" . }}
 {{- end }}
 

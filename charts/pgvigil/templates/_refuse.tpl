@@ -37,7 +37,7 @@
 {{- fail "restapi.verifyClient=required: Kubernetes probes send no client certificate and would fail; use optional, which requires a certificate for requests that change state" }}
 {{- end }}
 {{- if and (ne .Values.restapi.verifyClient "none") (not (include "pgvigil.tls" .)) }}
-{{- fail (printf "restapi.verifyClient=%s: requires TLS; set tls.mode to make or given" .Values.restapi.verifyClient) }}
+{{- fail (printf "restapi.verifyClient=%s: requires HTTPS on port 8008; set tls.mode to make or given" .Values.restapi.verifyClient) }}
 {{- end }}
 {{- if and (lt (include "pgvigil.ttl" . | int) 5) (or (((.Values.postgres.resources).limits).cpu) (((.Values.sidecar.resources).limits).cpu)) }}
 {{- fail (printf "ttl=%v: with a CPU limit (resources.limits.cpu of postgres or sidecar) a slightly late lease renewal demotes the primary; remove the limit or set ttl to default or to at least 5" .Values.ttl) }}
@@ -82,6 +82,7 @@
 {{- include "pgvigil.refuseStrict" . }}
 {{- include "pgvigil.refuseRename" . }}
 {{- include "pgvigil.refuseStorage" . }}
+{{- include "pgvigil.refuseTls" . }}
 {{- include "pgvigil.refuseMajorChange" . }}
 {{- end }}
 
@@ -151,14 +152,6 @@
 {{- end }}
 {{- if ne (hasKey $had "etcd") (eq (include "pgvigil.external" .) "") }}
 {{- fail "etcd.external: an installed cluster cannot switch between built-in and external etcd; install a new release and move the data there" }}
-{{- end }}
-{{- $had_tls := false }}
-{{- range $installed.spec.template.spec.volumes }}
-{{- /* A volume of extraVolumes may have this name, too. */}}
-{{- $had_tls = or $had_tls (and (eq .name "tls") (eq (dig "secret" "secretName" "" .) (printf "%s-server" $name))) }}
-{{- end }}
-{{- if ne $had_tls (eq (include "pgvigil.tls" .) "true") }}
-{{- fail "tls.mode: TLS cannot be turned on or off in an installed cluster, because updated and outdated members could not connect to each other; install a new release and move the data there" }}
 {{- end }}
 {{- range $volume, $spec := $had }}
 {{- $wanted := get $.Values.storage $volume }}

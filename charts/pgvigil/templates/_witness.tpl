@@ -3,6 +3,9 @@
 pgvigil:
   guard:
     etcd_socket: /run/pgvigil/etcd.sock
+  {{- if include "pgvigil.certificates" . }}
+  tls: {{ include "pgvigil.tlsConfig" . | nindent 4 }}
+  {{- end }}
   state_dir: /var/lib/etcd/pgvigil
   etcd: {{ include "pgvigil.etcdMembers" . | nindent 4 }}
     stop_patience: 100

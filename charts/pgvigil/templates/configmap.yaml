@@ -20,8 +20,10 @@ metadata:
   labels: {{ include "pgvigil.labels" . | nindent 4 }}
   annotations:
     pgvigil/revision: {{ include "pgvigil.revision" . | quote }}
+    pgvigil/tls: {{ include "pgvigil.tlsAnnotation" . | quote }}
     {{- /* During the bootstrap the controller replaces pods that are older than the last change of this object. */}}
     pgvigil/bootstrap: {{ include "pgvigil.dataConfig" . | sha256sum | trunc 16 | quote }}
 data:
-  config.yml: | {{- include "pgvigil.settings" . | nindent 4 }}
+  {{- /* Settings that require TLS must wait for the members. An older controller would apply config.yml at once. */}}
+  config{{ if include "pgvigil.tls" . }}-tls{{ end }}.yml: | {{- include "pgvigil.settings" . | nindent 4 }}
 {{ end -}}

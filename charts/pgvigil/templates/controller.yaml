@@ -66,7 +66,7 @@ spec:
             {{- end }}
             - {name: PGVIGIL_ROUTING, value: {{ .Values.routing }}}
             - {name: PGVIGIL_POSTGRES_PORT, value: {{ .Values.service.port | quote }}}
-            - {name: PGVIGIL_CERTIFICATES, value: {{ ternary "off" (toString .Values.tls.mode) (eq (include "pgvigil.tls" .) "") | quote }}}
+            - {name: PGVIGIL_CERTIFICATES, value: {{ include "pgvigil.tlsMode" . | replace "require" "auto" | quote }}}
             {{- with .Values.tls.names }}
             - {name: PGVIGIL_CERTIFICATE_NAMES, value: {{ join "," . | quote }}}
             {{- end }}
@@ -87,8 +87,8 @@ spec:
             - {name: PGVIGIL_ETCD3_CERT, value: /etc/pgvigil/etcd-tls/tls.crt}
             - {name: PGVIGIL_ETCD3_KEY, value: /etc/pgvigil/etcd-tls/tls.key}
             {{- end }}
-            {{- else if include "pgvigil.tls" . }}
-            - {name: PGVIGIL_ETCD3_PROTOCOL, value: https}
+            {{- else }}
+            - {name: PGVIGIL_ETCD3_PROTOCOL, value: auto}
             {{- end }}
             {{- include "pgvigil.externalEnv" . | nindent 12 }}
             {{- if .Values.postgresql.database }}

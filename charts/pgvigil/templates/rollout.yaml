@@ -51,10 +51,7 @@ spec:
       volumes:
         - name: config
           configMap: {name: {{ include "pgvigil.fullname" . }}-config}
-        {{- if include "pgvigil.tls" . }}
-        - name: tls
-          secret: {secretName: {{ include "pgvigil.fullname" . }}-client, defaultMode: 0440}
-        {{- end }}
+        {{- include "pgvigil.certificateVolume" (dict "root" . "secret" "client") | nindent 8 }}
         {{- include "pgvigil.externalVolume" . | nindent 8 }}
 {{- end }}
 {{ end -}}

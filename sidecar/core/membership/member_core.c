@@ -42,6 +42,8 @@ static const struct {
     { "add", member_rule_add, RUNNING },
     { "replace", member_rule_replace, RUNNING },
     { "url", member_rule_url, RUNNING },
+    { "tls-restart", member_rule_tls_restart, RUNNING },
+    { "tls-url", member_rule_tls_url, RUNNING },
     { "compact", member_rule_compact, RUNNING },
     { "shrink", member_rule_shrink, RUNNING },
     { "disarm", member_rule_disarm, RUNNING },

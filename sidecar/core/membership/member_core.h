@@ -31,6 +31,7 @@ enum {
     X(REMOVE, "remove a member")                                                                   \
     X(PROMOTE, "promote a learner")                                                                \
     X(UPDATE, "update the peer URL")                                                               \
+    X(SECURE, "change the peer URL to https")                                                      \
     X(MOVE, "transfer raft leadership")                                                            \
     X(COMPACT, "compact")                                                                          \
     X(DEFRAG, "defragment")                                                                        \
@@ -45,6 +46,7 @@ struct member_decision {
     const char *rule;
     char reason[LIMIT_REASON];
     bool trouble;    /* the reason is what a person must know or do */
+    bool at_once;    /* END: with SIGKILL */
     size_t peer;     /* ADD: whom of the configured */
     uint64_t target; /* REMOVE, PROMOTE, MOVE, DEFRAG: id of the listed one */
 };
@@ -73,3 +75,12 @@ struct member_mark member_mark(const struct member_view *view, enum member_actio
 
 /* Do we ask to be let in (E1: everybody but the founder; E3: whoever lost its data)? */
 bool member_wants(const struct member_view *view);
+
+/* E6. Gives each configured peer URL the scheme that the cluster uses for that member; before member_decide. */
+void member_tls_set_schemes(struct member_view *view);
+void member_url_set_scheme(char url[LIMIT_URL], bool secure);
+bool member_url_is_secure(const char *url);
+/* Our word's `plaintext`. */
+bool member_tls_is_open(const struct member_view *view);
+/* A quorum lists only https peer URLs, and no member that answers still accepts plaintext. */
+bool member_tls_is_complete(const struct member_view *view);

@@ -70,3 +70,8 @@ member_rule_fn member_rule_disarm;
 member_rule_fn member_rule_no_space;
 member_rule_fn member_rule_move;
 member_rule_fn member_rule_defrag;
+
+/* Turning TLS on (member_tls.c). */
+bool member_tls_is_switching(const struct member_view *view);
+member_rule_fn member_rule_tls_restart;
+member_rule_fn member_rule_tls_url;

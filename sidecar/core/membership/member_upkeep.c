@@ -59,7 +59,8 @@ static bool witness_comes(const struct member_view *view)
 /* Part 3: a node loss must not take primary and raft leader together. */
 bool member_rule_move(const struct member_view *view, struct member_decision *decision)
 {
-    if (!view->we_lead_postgres || !view->may_move || !member_leads(view) || witness_comes(view))
+    if (!view->we_lead_postgres || !view->may_move || !member_leads(view) || witness_comes(view) ||
+        member_tls_is_switching(view))
         return false;
     const struct member_listed *to = heir(view);
     if (to == NULL)

@@ -31,6 +31,7 @@ struct member_word {
     bool voter;          /* and is a voter that sees a quorum */
     uint64_t leader;     /* of that quorum */
     bool witness;
+    bool plaintext; /* its etcd has certificates to use but may still accept plaintext */
     size_t n_heard; /* E3: whom its etcd heard when; only while somebody asks */
     struct member_heard {
         uint64_t id;
@@ -93,6 +94,23 @@ struct member_list {
     struct member_listed members[LIMIT_MEMBERS];
 };
 
+/* What the ports of our running etcd accept. */
+enum member_listens {
+    MEMBER_LISTENS_UNKNOWN,
+    MEMBER_LISTENS_PLAIN, /* or TLS that our own certificate does not pass */
+    MEMBER_LISTENS_BOTH,  /* clients with or without TLS, peers without */
+    MEMBER_LISTENS_TLS,
+};
+
+/* E6 */
+struct member_tls {
+    bool negotiates; /* pgvigil.tls is set: the scheme of the peer URLs follows the cluster */
+    bool may_switch; /* every member verifies the others */
+    bool settled;    /* this node has seen the cluster on TLS */
+    bool data_plain; /* our etcd data lists us with an http peer URL */
+    enum member_listens listens;
+};
+
 /* A person's word (E4), settled when it was given: what is seen later does not change it. */
 enum member_order {
     MEMBER_ORDER_NONE,
@@ -114,6 +132,7 @@ struct member_view {
     struct member_guard guard;
     struct member_self me;
     struct member_list list;
+    struct member_tls tls;
     size_t max_learners;
     uint64_t tried_id; /* the entry under which we tried to join last; 0: never */
     enum member_order order;

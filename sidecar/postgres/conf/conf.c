@@ -158,6 +158,17 @@ static void add_parameters(struct text *conf, const struct conf_input *input)
     }
 }
 
+static void add_tls(struct text *conf, const struct conf_input *input)
+{
+    const struct config_tls *tls = &input->config->tls;
+    const char *const settings[][2] = { { "ssl", "on" },
+                                        { "ssl_cert_file", tls->cert },
+                                        { "ssl_key_file", tls->key } };
+    for (size_t i = 0; tls->use.offer && i < sizeof(settings) / sizeof(settings[0]); i++)
+        if (parameters_get(input->parameters, settings[i][0]) == NULL)
+            conf_add_setting(conf, settings[i][0], settings[i][1]);
+}
+
 /* With synchronous_mode off the user's own value stands, once ours has gone (patroni-compat 1.6). */
 static void add_ssn(struct text *conf, const struct conf_input *input)
 {
@@ -259,6 +270,7 @@ static char *render_conf(const struct conf_input *input)
     add_quoted(&conf, base != NULL ? base : "postgresql.base.conf");
     text_add(&conf, "\n\n");
     add_parameters(&conf, input);
+    add_tls(&conf, input);
     add_ssn(&conf, input);
     add_synchronized_slots(&conf, input);
     add_files(&conf, input);
@@ -270,14 +282,21 @@ static char *render_conf(const struct conf_input *input)
 
 /* ---- the others ---- */
 
-static char *render_lines(const struct text_list *lines)
+/* `secured`: the role whose "host replication" lines become hostssl; NULL: none. */
+static char *render_lines(const struct text_list *lines, const char *secured)
 {
+    auto_text struct text plain = text_new(LIMIT_PATH);
+    text_addf(&plain, "host replication %s ", secured != NULL ? secured : "");
     struct text text = text_new(LIMIT_FILE);
     if (lines->n == 0)
         return NULL;
     text_add(&text, CONF_MARK ", changes are overwritten.\n");
-    for (size_t i = 0; i < lines->n; i++)
-        text_addf(&text, "%s\n", lines->item[i]);
+    for (size_t i = 0; i < lines->n; i++) {
+        if (secured != NULL && text_starts_with(lines->item[i], text_str(&plain)))
+            text_addf(&text, "hostssl%s\n", lines->item[i] + strlen("host"));
+        else
+            text_addf(&text, "%s\n", lines->item[i]);
+    }
     return text_take(&text);
 }
 
@@ -329,9 +348,13 @@ void conf_render(const struct conf_input *input, struct conf_files *ret_files)
 {
     bool own_hba = parameters_get(input->parameters, "hba_file") == NULL;
     bool own_ident = parameters_get(input->parameters, "ident_file") == NULL;
+    const struct config *config = input->config;
+    const char *secured = config->tls.use.enforce && config->tls.sets_replication
+                              ? config->postgresql.replication.username
+                              : NULL;
     ret_files->conf = render_conf(input);
-    ret_files->hba = own_hba ? render_lines(&input->settings->pg_hba) : NULL;
-    ret_files->ident = own_ident ? render_lines(&input->settings->pg_ident) : NULL;
+    ret_files->hba = own_hba ? render_lines(&input->settings->pg_hba, secured) : NULL;
+    ret_files->ident = own_ident ? render_lines(&input->settings->pg_ident, NULL) : NULL;
     ret_files->pgpass = render_pgpass(&input->config->postgresql);
     ret_files->dynamic = render_dynamic(input->settings);
 }

@@ -217,7 +217,7 @@ def same_size(context):
     release.upgrade(**{"storage.data.size": "10240Mi"})
     refused = {"topology=laptop": "antiAffinity=preferred", "storage.data.size=20Gi": "kubectl patch pvc",
                "storage.etcd.storageClass=other": "delete pvc", "storage.wal.size=1Gi": "storage.wal",
-               "tls.mode=make": "tls.mode", "etcd.external.endpoints={etcd:2379}": "etcd.external"}
+               "etcd.external.endpoints={etcd:2379}": "etcd.external"}
     for value, word in refused.items():
         expect_refusal(release, word, value, "upgrade", release.name, CHART, "--reuse-values", "--dry-run=server", "--set", value)
     return f"{len(refused)} changes refused"

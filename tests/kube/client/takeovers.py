@@ -14,6 +14,7 @@ import json
 import os
 import select
 import socket
+import ssl
 import sys
 import threading
 import time
@@ -38,10 +39,14 @@ def note(kind, when, member):
 def follow_key():
     """By way of the witness, which no failover touches."""
     request = {"create_request": {"key": base64.b64encode(KEY).decode()}}
+    tls = None
+    if os.path.exists("/tls/tls.crt"):
+        tls = ssl.create_default_context(cafile="/tls/ca.crt")
+        tls.load_cert_chain("/tls/tls.crt", "/tls/tls.key")
+    url = f"{'https' if tls else 'http'}://{RELEASE}-witness.{RELEASE}.{os.environ['NAMESPACE']}.svc:2379/v3/watch"
     while True:
         try:
-            with urllib.request.urlopen(f"http://{RELEASE}-witness.{RELEASE}:2379/v3/watch",
-                                        json.dumps(request).encode(), timeout=600) as stream:
+            with urllib.request.urlopen(url, json.dumps(request).encode(), timeout=600, context=tls) as stream:
                 for line in stream:
                     when = time.time()
                     for event in json.loads(line)["result"].get("events", []):

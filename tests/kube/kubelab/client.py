@@ -30,7 +30,8 @@ class Client:
             "securityContext": {"runAsNonRoot": True, "runAsUser": 65532, "seccompProfile": {"type": "RuntimeDefault"}},
             "tolerations": [{"operator": "Exists", "effect": "NoExecute"}],
             "containers": [self._container(name, argv) for name, argv in self.programs.items()],
-            "volumes": [{"name": "script", "configMap": {"name": "client"}}, {"name": "tmp", "emptyDir": {}}]}
+            "volumes": [{"name": "script", "configMap": {"name": "client"}}, {"name": "tmp", "emptyDir": {}},
+                        {"name": "tls", "secret": {"secretName": f"{release.name}-client", "optional": True}}]}
         if self.node:
             spec["nodeName"] = self.node
         release.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": self.name}, "spec": spec})
@@ -39,7 +40,7 @@ class Client:
         return self
 
     def _container(self, name, argv):
-        environment = [{"name": "PGUSER", "value": "postgres"}]
+        environment = [{"name": "PGUSER", "value": "postgres"}, {"name": "NAMESPACE", "value": self.release.namespace}]
         if self.password:
             environment.append({"name": "PGPASSWORD", "valueFrom": {"secretKeyRef": {
                 "name": f"{self.release.name}-credentials", "key": "superuser-password"}}})
@@ -47,7 +48,8 @@ class Client:
                 "securityContext": {"allowPrivilegeEscalation": False, "readOnlyRootFilesystem": True,
                                     "capabilities": {"drop": ["ALL"]}},
                 "command": ["python3", "-u", f"/script/{argv[0]}", *map(str, argv[1:])], "env": environment,
-                "volumeMounts": [{"name": "script", "mountPath": "/script"}, {"name": "tmp", "mountPath": "/tmp"}]}
+                "volumeMounts": [{"name": "script", "mountPath": "/script"}, {"name": "tmp", "mountPath": "/tmp"},
+                                 {"name": "tls", "mountPath": "/tls"}]}
 
     def exec(self, *argv, **more):
         return self.release.kubectl("exec", self.name, "-c", next(iter(self.programs)), *(["-i"] if "stdin" in more else []),

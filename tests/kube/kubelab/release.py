@@ -97,7 +97,7 @@ class Release:
 
     def rest(self, pod, path):
         """(works, parsed JSON or text): what a pod's REST API answers, by way of the API server."""
-        scheme = "https:" if self.values.get("tls.mode", "off") != "off" else ""
+        scheme = "https:" if self.values.get("tls.mode") in ("make", "given") else ""
         try:
             text = self.kubectl("get", "--raw", f"/api/v1/namespaces/{self.namespace}/pods/{scheme}{pod}:8008/proxy{path}",
                                 timeout=10)

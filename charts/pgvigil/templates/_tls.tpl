@@ -1,0 +1,84 @@
+{{/* An "off" without quotes is a false in YAML. */}}
+{{- define "pgvigil.tlsMode" -}}
+{{ toString .Values.tls.mode | replace "false" "off" }}
+{{- end }}
+
+{{/* The pods have certificates. Whether they use them is decided at run time (docs/tls.md), so the manifests are the same
+     for a new cluster and for one that began in plaintext. */}}
+{{- define "pgvigil.certificates" -}}
+{{ if ne (include "pgvigil.tlsMode" .) "off" }}true{{ end }}
+{{- end }}
+
+{{/* Port 8008 uses HTTPS, and clients must use TLS. */}}
+{{- define "pgvigil.tls" -}}
+{{ if has (include "pgvigil.tlsMode" .) (list "make" "given") }}true{{ end }}
+{{- end }}
+
+{{- define "pgvigil.scheme" -}}
+{{ if include "pgvigil.tls" . }}https{{ else }}http{{ end }}
+{{- end }}
+
+{{/* For the controller. The value `enabled` is absent only when an upgrade reuses the values of an older release, whose
+     default was off. */}}
+{{- define "pgvigil.tlsAnnotation" -}}
+{{ if or (include "pgvigil.certificates" .) (hasKey .Values "enabled") }}{{ include "pgvigil.tlsMode" . }}{{ else }}inherited{{ end }}
+{{- end }}
+
+{{/* A release that had no certificates may use the usual path or volume name for its own. */}}
+{{- define "pgvigil.tlsDir" -}}
+{{- $dir := "/etc/pgvigil/tls" }}
+{{- range .Values.postgres.extraVolumeMounts }}
+{{- if hasPrefix "/etc/pgvigil/tls/" (printf "%s/" .mountPath) }}{{ $dir = "/etc/pgvigil/member-tls" }}{{ end }}
+{{- end }}
+{{- $dir }}
+{{- end }}
+
+{{- define "pgvigil.tlsVolumeName" -}}
+{{- $name := "tls" }}
+{{- range .Values.extraVolumes }}{{ if eq .name "tls" }}{{ $name = "pgvigil-tls" }}{{ end }}{{ end }}
+{{- $name }}
+{{- end }}
+
+{{- define "pgvigil.tlsMount" -}}
+{{- if include "pgvigil.certificates" . }}
+- {name: {{ include "pgvigil.tlsVolumeName" . }}, mountPath: {{ include "pgvigil.tlsDir" . }}, readOnly: true}
+{{- end }}
+{{- end }}
+
+{{/* `secret`: server or client. */}}
+{{- define "pgvigil.certificateVolume" -}}
+{{- if include "pgvigil.certificates" .root }}
+- name: {{ include "pgvigil.tlsVolumeName" .root }}
+  secret: {secretName: {{ include "pgvigil.fullname" .root }}-{{ .secret }}, defaultMode: 0440}
+{{- end }}
+{{- end }}
+
+{{/* The section pgvigil.tls of a sidecar's file. */}}
+{{- define "pgvigil.tlsConfig" -}}
+{{- $dir := include "pgvigil.tlsDir" . -}}
+mode: {{ ternary "auto" "require" (eq (include "pgvigil.tlsMode" .) "auto") }}
+cert: {{ $dir }}/tls.crt
+key: {{ $dir }}/tls.key
+ca: {{ $dir }}/ca.crt
+{{- end }}
+
+{{/* The sidecar verifies only the chart's own server certificate by itself. make and given verify any. */}}
+{{- define "pgvigil.tlsLogin" -}}
+{{- $file := (((include "pgvigil.settings" . | fromYaml).postgresql).parameters).ssl_cert_file }}
+{{- if and (include "pgvigil.tls" .) (ne (toString $file) (printf "%s/tls.crt" (include "pgvigil.tlsDir" .))) -}}
+, sslmode: verify-full, sslrootcert: {{ include "pgvigil.tlsDir" . }}/ca.crt
+{{- end }}
+{{- end }}
+
+{{/* The controller refuses this and more at run time. Pods, not the StatefulSet: a refused change has reached only that. */}}
+{{- define "pgvigil.refuseTls" -}}
+{{- $https := 0 }}
+{{- range $ordinal := list 0 1 }}
+{{- range dig "spec" "initContainers" list (lookup "v1" "Pod" $.Release.Namespace (printf "%s-%d" (include "pgvigil.fullname" $) $ordinal)) }}
+{{- if and (eq .name "sidecar") (eq (dig "readinessProbe" "httpGet" "scheme" "" .) "HTTPS") }}{{ $https = add1 $https }}{{ end }}
+{{- end }}
+{{- end }}
+{{- if and (eq (int $https) 2) (not (include "pgvigil.tls" .)) }}
+{{- fail (printf "tls.mode=%s: this cluster serves HTTPS on port 8008, which cannot be turned off; set tls.mode to make or given" (include "pgvigil.tlsMode" .)) }}
+{{- end }}
+{{- end }}

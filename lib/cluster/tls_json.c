@@ -1,0 +1,40 @@
+#include "cluster/tls_json.h"
+
+#include <string.h>
+
+#include "base/text.h"
+#include "json/json.h"
+
+static const char *const stage_names[] = {
+    [TLS_STAGE_NONE] = "none",         [TLS_STAGE_PLAIN] = "plain", [TLS_STAGE_OFFERED] = "offered",
+    [TLS_STAGE_VERIFIED] = "verified", [TLS_STAGE_ON] = "on",
+};
+
+void tls_report_to_json(const struct tls_report *report, json_t *key)
+{
+    if (report->stage != TLS_STAGE_NONE)
+        json_object_set_new(key, "tls",
+                            json_pack("{s:s,s:s,s:b}", "stage", stage_names[report->stage], "ca",
+                                      report->ca, "rest", report->rest));
+}
+
+static const char *text_at(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+    return text != NULL ? text : "";
+}
+
+struct tls_report tls_report_from_json(const char *value)
+{
+    json_t *key = NULL;
+    (void)json_parse(value, strlen(value), "member", &key, NULL);
+    const json_t *tls = json_object_get(key, "tls");
+    struct tls_report report = { .rest = json_equal(json_object_get(tls, "rest"), json_true()) != 0,
+                                 .https = text_starts_with(text_at(key, "api_url"), "https:") };
+    for (enum tls_stage stage = TLS_STAGE_NONE; stage <= TLS_STAGE_ON; stage++)
+        if (strcmp(text_at(tls, "stage"), stage_names[stage]) == 0)
+            report.stage = stage;
+    (void)text_copy(report.ca, sizeof(report.ca), text_at(tls, "ca"));
+    json_decref(key);
+    return report;
+}

@@ -1,0 +1,98 @@
+#include "http/certificate.h"
+
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/sha.h>
+#include <openssl/x509v3.h>
+#include <stdio.h>
+
+/* Never NULL; free with sk_X509_pop_free. */
+static STACK_OF(X509) * read_certificates(const char *pem)
+{
+    STACK_OF(X509) *all = sk_X509_new_null();
+    BIO *bio = BIO_new_mem_buf(pem != NULL ? pem : "", -1);
+    X509 *cert;
+    while ((cert = PEM_read_bio_X509(bio, NULL, NULL, NULL)) != NULL)
+        sk_X509_push(all, cert);
+    BIO_free(bio);
+    return all;
+}
+
+static bool key_matches(const X509 *cert, const char *pem)
+{
+    char no_password[] = ""; /* or OpenSSL would prompt for one */
+    BIO *bio = BIO_new_mem_buf(pem != NULL ? pem : "", -1);
+    EVP_PKEY *key = PEM_read_bio_PrivateKey(bio, NULL, NULL, no_password);
+    bool matches = key != NULL && X509_check_private_key(cert, key) == 1;
+    EVP_PKEY_free(key);
+    BIO_free(bio);
+    return matches;
+}
+
+static enum err_code verify(STACK_OF(X509) * chain, STACK_OF(X509) * trusted, int purpose,
+                            struct err *err)
+{
+    X509_STORE_CTX *context = X509_STORE_CTX_new();
+    X509_STORE_CTX_init(context, NULL, sk_X509_value(chain, 0), chain);
+    X509_STORE_CTX_set0_trusted_stack(context, trusted);
+    X509_STORE_CTX_set_flags(context, X509_V_FLAG_PARTIAL_CHAIN);
+    X509_STORE_CTX_set_purpose(context, purpose);
+    bool good = X509_verify_cert(context) == 1;
+    int reason = X509_STORE_CTX_get_error(context);
+    X509_STORE_CTX_free(context);
+    if (good)
+        return ERR_OK;
+    if (reason == X509_V_ERR_INVALID_PURPOSE)
+        return err_set(err, ERR_INVALID, "the certificate lacks the extended key usage %s",
+                       purpose == X509_PURPOSE_SSL_SERVER ? "serverAuth" : "clientAuth");
+    return err_set(err, ERR_INVALID, "the certificate cannot be verified with the CA: %s",
+                   X509_verify_cert_error_string(reason));
+}
+
+static enum err_code check_chain(STACK_OF(X509) * chain, STACK_OF(X509) * trusted, const char *key,
+                                 const struct certificate_needs *needs, struct err *err)
+{
+    X509 *cert = sk_X509_value(chain, 0);
+    if (cert == NULL || sk_X509_num(trusted) == 0)
+        return err_set(err, ERR_INVALID, "the %s is missing or not in PEM format",
+                       cert == NULL ? "certificate" : "CA certificate");
+    if (!key_matches(cert, key))
+        return err_set(err, ERR_INVALID,
+                       "the private key is missing, encrypted or not the certificate's");
+    if ((needs->server && verify(chain, trusted, X509_PURPOSE_SSL_SERVER, err) != ERR_OK) ||
+        (needs->client && verify(chain, trusted, X509_PURPOSE_SSL_CLIENT, err) != ERR_OK))
+        return ERR_INVALID;
+    for (const char *const *host = needs->hosts; host != NULL && *host != NULL; host++)
+        if (X509_check_ip_asc(cert, *host, 0) != 1 && X509_check_host(cert, *host, 0, 0, NULL) != 1)
+            return err_set(err, ERR_INVALID, "the certificate lacks %s in subjectAltName", *host);
+    return ERR_OK;
+}
+
+enum err_code certificate_check(const struct http_tls_pem *pem,
+                                const struct certificate_needs *needs, struct err *err)
+{
+    STACK_OF(X509) *chain = read_certificates(pem->cert);
+    STACK_OF(X509) *trusted = read_certificates(pem->ca);
+    enum err_code code = check_chain(chain, trusted, pem->key, needs, err);
+    sk_X509_pop_free(chain, X509_free);
+    sk_X509_pop_free(trusted, X509_free);
+    ERR_clear_error();
+    return code;
+}
+
+void certificate_digest(const char *pem, char *ret_digest, size_t size)
+{
+    STACK_OF(X509) *all = read_certificates(pem);
+    unsigned char sum[SHA256_DIGEST_LENGTH] = { 0 };
+    for (int i = 0; i < sk_X509_num(all); i++) {
+        unsigned char one[SHA256_DIGEST_LENGTH] = { 0 };
+        (void)X509_digest(sk_X509_value(all, i), EVP_sha256(), one, NULL);
+        for (size_t at = 0; at < sizeof(sum); at++)
+            sum[at] = (unsigned char)(sum[at] + one[at]);
+    }
+    ret_digest[0] = '\0';
+    for (size_t at = 0; sk_X509_num(all) > 0 && at < sizeof(sum) && 2 * at + 2 < size; at++)
+        (void)snprintf(ret_digest + 2 * at, 3, "%02x", sum[at]);
+    sk_X509_pop_free(all, X509_free);
+    ERR_clear_error();
+}

@@ -1,0 +1,78 @@
+/* The fallback from https to http (http_tls_allow_plaintext). TLS is tried first, because a failed
+ * handshake sends nothing, so even a write can be repeated safely. */
+#include <string.h>
+
+#include "base/mem.h"
+#include "http_internal.h"
+
+enum { REMEMBER_MS = 10000 };
+
+static bool is_same(const struct host_port *a, const struct host_port *b)
+{
+    return strcmp(a->host, b->host) == 0 && strcmp(a->port, b->port) == 0;
+}
+
+/* The server's entry, or else the one that expires first. */
+static struct plain_server *entry_for(struct http *http, const struct host_port *address)
+{
+    struct plain_server *oldest = &http->plain[0];
+    for (size_t i = 0; i < PLAIN_SERVERS; i++) {
+        if (is_same(&http->plain[i].address, address))
+            return &http->plain[i];
+        if (mono_before(http->plain[i].until, oldest->until))
+            oldest = &http->plain[i];
+    }
+    return oldest;
+}
+
+static bool is_remembered(const struct http_call *call)
+{
+    const struct plain_server *entry = entry_for(call->http, &call->target);
+    return is_same(&entry->address, &call->target) &&
+           mono_before(loop_now(call->http->loop), entry->until);
+}
+
+static void remember(const struct http_call *call, int64_t for_ms)
+{
+    *entry_for(call->http, &call->target) =
+        (struct plain_server){ call->target, mono_add(loop_now(call->http->loop), for_ms) };
+}
+
+const char *plaintext_first_url(struct http_call *call, const struct http_request *request)
+{
+    static const char https[] = "https://";
+    enum plaintext plaintext = http_tls_plaintext(request->tls);
+    if (plaintext == PLAINTEXT_NEVER || request->tls_only || request->user != NULL ||
+        !text_starts_with(request->url, https) || !host_port_from_url(request->url, &call->target))
+        return request->url;
+    call->plain_url = mem_strdup(request->url);
+    memmove(call->plain_url + 4, call->plain_url + 5, strlen(call->plain_url + 4)); /* the "s" */
+    call->plain = plaintext == PLAINTEXT_ALWAYS || is_remembered(call);
+    return call->plain ? call->plain_url : request->url;
+}
+
+bool plaintext_retry(struct http_call *call, CURLcode code, bool sent)
+{
+    if (call->plain_url == NULL)
+        return false;
+    if (call->plain) {
+        if (code != CURLE_OK || !is_remembered(call))
+            remember(call, code == CURLE_OK ? REMEMBER_MS : 0);
+        return false;
+    }
+    if (sent) {
+        /* In TLS 1.3 a server rejects our certificate only after the request has left. */
+        if (code != CURLE_OK && strstr(call->detail, "alert") != NULL)
+            remember(call, REMEMBER_MS);
+        return false;
+    }
+    if (code == CURLE_COULDNT_CONNECT || code == CURLE_OPERATION_TIMEDOUT)
+        return false;
+    call->tls_code = code;
+    call->tls_detail = mem_strdup(call->detail);
+    call->plain = true;
+    curl_multi_remove_handle(call->http->multi, call->easy);
+    curl_easy_setopt(call->easy, CURLOPT_URL, call->plain_url);
+    http_transfer(call);
+    return true;
+}

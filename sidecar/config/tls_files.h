@@ -1,0 +1,26 @@
+#pragma once
+/* The files behind pgvigil.tls: the member's certificate, and <state_dir>/tls.json, which records the
+ * steps that must not be undone by a restart. */
+#include "base/err.h"
+#include "loop/loop.h"
+#include "settings/config.h"
+#include "sidecar/core/tls_stage.h"
+
+struct tls_certificate {
+    char problem[ERR_TEXT_MAX]; /* why other members would reject it; "": they would not */
+    char ca[TLS_DIGEST_MAX];
+};
+/* Blocks: at start and reload only. */
+struct tls_certificate tls_certificate_read(const struct config *config);
+
+/* For a configuration without pgvigil.tls: ERR_CONFLICT if this member has used that section to join a
+ * cluster with TLS, and has no other certificate for it. Blocks. */
+enum err_code tls_record_check_off(const struct config *config, struct err *err);
+
+struct tls_record;
+/* Reads the file, and blocks for it. Without one, `ret_state` is the first state. */
+struct tls_record *tls_record_new(struct loop *loop, const char *state_dir,
+                                  struct tls_state *ret_state);
+struct tls_record *tls_record_free(struct tls_record *record);
+/* In every cycle; writes in the pool if there is something new. */
+void tls_record_update(struct tls_record *record, const struct tls_state *state);

@@ -1,0 +1,129 @@
+/* E6: a member's peer URL in etcd's member list says whether it uses TLS. To turn TLS on, each member in
+ * turn changes that URL and restarts its etcd. The list is the only record, so a crash loses no progress. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/text.h"
+#include "sidecar/core/membership/member_rules.h"
+
+bool member_url_is_secure(const char *url)
+{
+    return text_starts_with(url, "https:");
+}
+
+static const char *after_scheme(const char *url)
+{
+    return url + strcspn(url, ":");
+}
+
+void member_url_set_scheme(char url[LIMIT_URL], bool secure)
+{
+    char rest[LIMIT_URL];
+    (void)text_copy(rest, sizeof(rest), after_scheme(url));
+    (void)snprintf(url, LIMIT_URL, "%s%.*s", secure ? "https" : "http", LIMIT_URL - 6, rest);
+}
+
+static const struct member_listed *entry_of(const struct member_view *view,
+                                            const struct member_peer *peer)
+{
+    for (size_t at = 0; at < view->list.n; at++) {
+        const struct member_listed *listed = &view->list.members[at];
+        if (strcmp(after_scheme(listed->peer_url), after_scheme(peer->peer_url)) == 0)
+            return listed;
+    }
+    return member_listed_peer(view, peer);
+}
+
+static size_t count_secure(const struct member_list *list)
+{
+    size_t n = 0;
+    for (size_t at = 0; at < list->n; at++)
+        n += member_url_is_secure(list->members[at].peer_url);
+    return n;
+}
+
+/* Plaintext needs evidence from etcd itself. A new cluster uses TLS, and so does a new member once any
+ * other has switched. */
+static bool is_secure(const struct member_view *view, size_t at)
+{
+    const struct member_listed *entry = entry_of(view, &view->peers[at]);
+    if ((at == view->self && view->tls.settled) ||
+        (entry != NULL && member_url_is_secure(entry->peer_url)))
+        return true;
+    if (at == view->self && member_us(view)->word.data && (entry == NULL || !view->list.fresh))
+        return !view->tls.data_plain;
+    return entry == NULL && (view->list.n == 0 || count_secure(&view->list) > 0);
+}
+
+void member_tls_set_schemes(struct member_view *view)
+{
+    for (size_t at = 0; view->tls.negotiates && at < view->n; at++)
+        member_url_set_scheme(view->peers[at].peer_url, is_secure(view, at));
+}
+
+bool member_tls_is_open(const struct member_view *view)
+{
+    return view->tls.negotiates && view->guard.alive && view->tls.listens != MEMBER_LISTENS_TLS;
+}
+
+static bool any_is_open(const struct member_view *view)
+{
+    for (size_t at = 0; at < view->n; at++)
+        if (view->peers[at].answered && view->peers[at].word.plaintext)
+            return true;
+    return false;
+}
+
+bool member_tls_is_complete(const struct member_view *view)
+{
+    return !any_is_open(view) && view->list.fresh && count_secure(&view->list) == view->list.n;
+}
+
+/* Every member votes, and those before us in the configuration have finished: one restart at a time. */
+static bool is_our_turn(const struct member_view *view)
+{
+    for (size_t at = 0; at < view->n; at++) {
+        const struct member_peer *peer = &view->peers[at];
+        if (!peer->answered || !peer->word.voter || (at < view->self && peer->word.plaintext))
+            return false;
+    }
+    return view->list.fresh && view->list.n == view->n;
+}
+
+/* Followers forward lease renewals to the raft leader's peer URL, which is wrong between the change and
+ * the restart. The member before us has finished, or in the case of the first is the last to begin. */
+static bool hands_over(const struct member_view *view, struct member_decision *decision)
+{
+    if (!member_leads(view) || view->n == 1)
+        return false;
+    const struct member_peer *heir = &view->peers[(view->self + view->n - 1) % view->n];
+    decision->target = heir->word.member_id;
+    return member_say(decision, MEMBER_MOVE,
+                      "etcd is about to restart for TLS; moving raft leadership to %s", heir->name);
+}
+
+/* Until the restart the others cannot dial us, but raft's messages use the connections that we dial. A
+ * graceful stop would wait seconds for the clients' watches, and serve nobody meanwhile. */
+bool member_rule_tls_restart(const struct member_view *view, struct member_decision *decision)
+{
+    bool open =
+        view->tls.listens == MEMBER_LISTENS_PLAIN || view->tls.listens == MEMBER_LISTENS_BOTH;
+    if (!open || !member_url_is_secure(member_us(view)->peer_url) || !is_our_turn(view))
+        return false;
+    decision->at_once = true;
+    return hands_over(view, decision) ||
+           member_say(decision, MEMBER_END, "restarting etcd so that it accepts only TLS");
+}
+
+bool member_rule_tls_url(const struct member_view *view, struct member_decision *decision)
+{
+    if (!view->tls.may_switch || view->tls.listens != MEMBER_LISTENS_BOTH || !is_our_turn(view))
+        return false;
+    return hands_over(view, decision) ||
+           member_say(decision, MEMBER_SECURE, "all members are ready for TLS");
+}
+
+bool member_tls_is_switching(const struct member_view *view)
+{
+    return view->tls.may_switch && any_is_open(view);
+}

@@ -1,0 +1,164 @@
+#include "sidecar/core/tls_stage.h"
+
+#include <string.h>
+
+/* The first other member that has not reached the stage; NULL: none. */
+static const char *first_below(const struct tls_view *view, enum tls_stage stage)
+{
+    for (size_t i = 0; i < view->n_others; i++)
+        if (view->others[i].report.stage < stage)
+            return view->others[i].name;
+    return NULL;
+}
+
+static bool all_reached(const struct tls_view *view, enum tls_stage stage)
+{
+    return view->loaded && view->absent == NULL && first_below(view, stage) == NULL;
+}
+
+static bool any_reached(const struct tls_view *view, enum tls_stage stage)
+{
+    for (size_t i = 0; i < view->n_others; i++)
+        if (view->others[i].report.stage >= stage)
+            return true;
+    return false;
+}
+
+/* Each member checks its certificate against its own CA file, so equal files mean mutual trust. */
+static const char *first_with_other_ca(const struct tls_view *view)
+{
+    for (size_t i = 0; i < view->n_others; i++) {
+        const struct tls_report *report = &view->others[i].report;
+        if (report->stage >= TLS_STAGE_OFFERED && strcmp(report->ca, view->ca) != 0)
+            return view->others[i].name;
+    }
+    return NULL;
+}
+
+static bool is_valid(const struct tls_view *view)
+{
+    return view->problem[0] == '\0';
+}
+
+static bool is_ready(const struct tls_view *view)
+{
+    return view->require && is_valid(view) && view->etcd_accepts;
+}
+
+static bool starts_with_tls(const struct tls_view *view)
+{
+    return view->new_cluster && first_below(view, TLS_STAGE_PLAIN) == NULL;
+}
+
+static enum tls_stage next_stage(const struct tls_state *state, const struct tls_view *view)
+{
+    if (state->stage == TLS_STAGE_ON || view->etcd_secure || any_reached(view, TLS_STAGE_ON))
+        return TLS_STAGE_ON;
+    if (view->external && (starts_with_tls(view) || tls_may_switch(state, view)))
+        return TLS_STAGE_ON;
+    if (state->stage == TLS_STAGE_VERIFIED || any_reached(view, TLS_STAGE_VERIFIED) ||
+        view->in_settings || mono_is_so_for(state->offered_since, view->now, TLS_STEADY_MS))
+        return TLS_STAGE_VERIFIED;
+    return is_ready(view) ? TLS_STAGE_OFFERED : TLS_STAGE_PLAIN;
+}
+
+/* Of the others. */
+struct rest_count {
+    size_t https, able;
+};
+
+static struct rest_count count_rest(const struct tls_view *view)
+{
+    struct rest_count count = { 0 };
+    for (size_t i = 0; i < view->n_others; i++) {
+        count.https += view->others[i].report.https;
+        count.able += view->others[i].report.rest;
+    }
+    return count;
+}
+
+static enum tls_rest next_rest(const struct tls_state *state, const struct tls_view *view)
+{
+    if (!view->loaded || state->rest == TLS_REST_CLOSED)
+        return state->rest;
+    struct rest_count count = count_rest(view);
+    bool all_able = count.able == view->n_others;
+    bool never_plain = count.https == view->n_others && (count.https > 0 || view->new_cluster);
+    if (state->rest == TLS_REST_UNKNOWN && never_plain)
+        return TLS_REST_CLOSED;
+    if (state->rest == TLS_REST_HTTPS)
+        return mono_is_so_for(state->https_since, view->now, TLS_STEADY_MS) ? TLS_REST_CLOSED
+                                                                            : TLS_REST_HTTPS;
+    bool ready = all_able && view->absent == NULL && state->stage >= TLS_STAGE_VERIFIED;
+    return ready || count.https > 0 ? TLS_REST_HTTPS : TLS_REST_HTTP;
+}
+
+struct tls_state tls_step(struct tls_state state, const struct tls_view *view)
+{
+    mono_keep_since(&state.offered_since,
+                    is_ready(view) && all_reached(view, TLS_STAGE_OFFERED) &&
+                        first_with_other_ca(view) == NULL,
+                    view->now);
+    mono_keep_since(&state.https_since,
+                    state.rest == TLS_REST_HTTPS && count_rest(view).https == view->n_others,
+                    view->now);
+    state.stage = next_stage(&state, view);
+    state.rest = view->rest ? next_rest(&state, view) : TLS_REST_UNKNOWN;
+    return state;
+}
+
+bool tls_offers(const struct tls_state *state, const struct tls_view *view)
+{
+    return state->stage >= TLS_STAGE_VERIFIED || (view->require && is_valid(view));
+}
+
+bool tls_may_switch(const struct tls_state *state, const struct tls_view *view)
+{
+    return state->stage >= TLS_STAGE_VERIFIED && all_reached(view, TLS_STAGE_VERIFIED);
+}
+
+static void raise_waiting(const struct tls_view *view, struct alarms *alarms)
+{
+    const char *behind = first_below(view, TLS_STAGE_OFFERED);
+    if (view->absent != NULL)
+        alarm_raise(alarms, ALARM_PLAINTEXT,
+                    "TLS is not on yet: waiting for %s, which is not running; start or remove it",
+                    view->absent);
+    else if (behind != NULL)
+        alarm_raise(alarms, ALARM_PLAINTEXT,
+                    "TLS is not on yet: waiting for %s to be restarted with pgvigil.tls.mode "
+                    "require and a valid certificate",
+                    behind);
+    else if (!view->etcd_accepts)
+        alarm_raise(alarms, ALARM_PLAINTEXT,
+                    "TLS is not on yet: this member's etcd does not accept its certificate; "
+                    "restart the member if this lasts");
+    else
+        alarm_raise(alarms, ALARM_PLAINTEXT,
+                    "TLS is being turned on; etcd's members restart one at a time while all vote");
+}
+
+void tls_alarms(const struct tls_state *state, const struct tls_view *view, struct alarms *alarms)
+{
+    bool wanted = view->require || state->stage >= TLS_STAGE_VERIFIED;
+    const char *stranger = state->stage == TLS_STAGE_OFFERED ? first_with_other_ca(view) : NULL;
+    if (wanted && !is_valid(view))
+        alarm_raise(alarms, ALARM_TLS_REFUSED, "cannot use TLS: %s. Replace the certificate",
+                    view->problem);
+    else if (stranger != NULL)
+        alarm_raise(
+            alarms, ALARM_TLS_REFUSED,
+            "cannot turn TLS on: %s trusts a different CA. Give all members the same CA file",
+            stranger);
+    if (state->stage == TLS_STAGE_ON || !view->loaded || view->new_cluster)
+        return;
+    if (wanted)
+        raise_waiting(view, alarms);
+    else
+        alarm_raise(alarms, ALARM_PLAINTEXT,
+                    "%s. Turn TLS on online with the chart value tls.mode=require, or with "
+                    "pgvigil.tls.mode require on every member",
+                    view->external
+                        ? "replication is not encrypted"
+                        : "etcd accepts anonymous writes and replication is not encrypted");
+}

@@ -1,0 +1,175 @@
+"""TLS by default, turning it on in a released cluster, and changes that the controller refuses."""
+
+import time
+
+import yaml
+
+from kubelab import images
+from kubelab.cluster import wait_for
+from kubelab.release import CHART
+from lab import released
+from lab.docker import CommandFailed
+
+from . import DEFAULTS, case
+from .heal import postmaster_killed
+
+ROLLOUT_S = 400
+
+
+def can_write(release, host, scheme, *options):
+    """etcdctl without a client certificate, in the witness's pod."""
+    witness = release.pods("witness")[0]["metadata"]["name"]
+    endpoint = f"--endpoints={scheme}://{host}.{release.name}.{release.namespace}.svc:2379"
+    try:
+        release.in_container(witness, "etcd", "etcdctl", endpoint, "--command-timeout=2s", *options, "put", "/x", "1")
+    except CommandFailed:
+        return False
+    return True
+
+
+def can_log_in(release, pod, options):
+    password = release.secret(f"{release.name}-app", "password")
+    conninfo = f"host={release.name}-primary user=app dbname=app password={password} {options}"
+    try:
+        return release.in_container(pod, "postgres", "psql", conninfo, "-XAtc", "select 1") == "1"
+    except CommandFailed:
+        return False
+
+
+def alarms(release, pod):
+    fine, status = release.rest(pod, "/patroni")
+    return [alarm["code"] for alarm in status["pgvigil"].get("alarms", [])] if fine else None
+
+
+def assert_secure(release):
+    primary = release.wait_healthy(180)
+    standby = release.sync_standby()
+    files = "/etc/pgvigil/tls"
+    trust = f"--cacert={files}/ca.crt"
+    assert can_write(release, primary, "https", trust, f"--cert={files}/tls.crt", f"--key={files}/tls.key")
+    assert not can_write(release, primary, "https", trust), "etcd needs no client certificate"
+    for host in (primary, standby, f"{release.name}-witness"):
+        assert not can_write(release, host, "http"), f"{host} accepts plaintext"
+    assert "sslmode='verify-full'" in release.sql("show primary_conninfo", standby)[0]
+    assert release.sql("select ssl from pg_stat_ssl join pg_stat_replication using (pid)") == ["t"]
+    assert release.sql("select type from pg_hba_file_rules where 'replication' = any (database)") == ["hostssl"]
+    assert can_log_in(release, standby, f"sslmode=verify-full sslrootcert={files}/ca.crt")
+    https = release.values.get("tls.mode") == "make"
+    assert can_log_in(release, standby, "sslmode=disable") != https
+    assert alarms(release, primary) == []
+    if https:
+        url = f"/api/v1/namespaces/{release.namespace}/pods/{primary}:8008/proxy/liveness"
+        wait_for("port 8008 to refuse plaintext", lambda: not succeeds(release, "get", "--raw", url), 20, 1)
+
+
+def succeeds(release, *argv):
+    try:
+        release.kubectl(*argv, timeout=30)
+    except CommandFailed:
+        return False
+    return True
+
+
+def wait_rollout(release):
+    revision = release.get("statefulset", release.name)["metadata"]["annotations"]["pgvigil/revision"]
+    command = ("exec", f"{release.name}-0", "-c", "sidecar", "--", "pgvigilctl", "rollout", revision)
+    wait_for("the rollout", lambda: succeeds(release, *command), ROLLOUT_S, 3)
+
+
+def released_images():
+    with open(f"{CHART}/values.yaml", encoding="utf-8") as source:
+        defaults = yaml.safe_load(source)
+    old = released.chart_images({part: defaults[part]["image"] for part in ("sidecar", "controller", "etcd")})
+    images.load(list(old.values()))
+    return {f"{part}.image": image for part, image in old.items()}
+
+
+def sync(release, chart, **values):
+    """As Argo CD does it: no lookup, and Release.IsInstall."""
+    words = [word for key, value in values.items() for word in ("--set", f"{key}={value}")]
+    text = release.helm("template", release.name, chart, "--no-hooks", *words)
+    release.apply(*filter(None, yaml.safe_load_all(text)))
+    release.values = values
+
+
+def expect_refusal(context, mode):
+    """No data pod is replaced and writes go on; helm rollback brings the witness back."""
+    release, writer = context.release, context.writer
+
+    def data_pods():
+        return {pod["metadata"]["uid"] for pod in release.pods("data")}
+
+    before, values, began = data_pods(), dict(release.values), time.time()
+    release.upgrade(**{"tls.mode": mode})
+    release.values = values
+    wait_for("the Event TlsRefused", lambda: release.event("TlsRefused", began), 120, 1)
+    writer.wait_writes(30, after=writer.now())
+    assert release.labelled() == [release.primary()]
+    release.helm("rollback", release.name)
+    wait_rollout(release)
+    release.wait_healthy(180)
+    assert data_pods() == before
+
+
+@case("tls-default", short=True)
+def default(context):
+    """Default values: etcd refuses anonymous clients, replication is verified, clients may choose; failover works."""
+    release, _ = context.up()
+    assert_secure(release)
+    assert release.event("Plaintext") is None
+    return postmaster_killed(context)
+
+
+@case("tls-changes")
+def changes(context):
+    """On a default installation tls.mode=off is refused and rolled back; make moves port 8008 to HTTPS."""
+    release, _ = context.up()
+    began = context.load().now()
+    expect_refusal(context, "off")
+    context.installed = None
+    release.upgrade(**{"tls.mode": "make"})
+    wait_rollout(release)
+    assert_secure(release)
+    return context.settle(began, moves=1)
+
+
+@case("tls-upgrade", own=True)
+def upgrade(context):
+    """A released plaintext cluster upgrades without lookup, stays as it is and warns; require turns TLS on."""
+    release = context.release
+    context.tear_down()
+    release.make_namespace()
+    sync(release, str(released.tree() / "charts/pgvigil"), **DEFAULTS, **released_images())
+    release.wait_healthy(180)
+    context.begin_watch()
+    began = context.load().now()
+    sync(release, CHART, **DEFAULTS)
+    wait_rollout(release)
+    primary = release.wait_healthy(180)
+    assert can_write(release, primary, "http")
+    assert release.sql("show ssl") == ["off"]
+    assert alarms(release, primary) == ["plaintext"]
+    wait_for("the Event Plaintext", lambda: release.event("Plaintext"), 30, 1)
+
+    sync(release, CHART, **DEFAULTS, **{"tls.mode": "require"})
+    wait_rollout(release)
+    assert_secure(release)
+    return context.settle(began, moves=2)
+
+
+@case("tls-upgrade-make", own=True)
+def upgrade_to_make(context):
+    """Straight from the released plaintext cluster: given without Secrets is refused, and make turns TLS on."""
+    release = context.release
+    context.tear_down()
+    release.make_namespace()
+    release.install(str(released.tree() / "charts/pgvigil"), **DEFAULTS, **released_images())
+    release.wait_healthy(180)
+    release.values = dict(DEFAULTS)
+    context.begin_watch()
+    began = context.load().now()
+    expect_refusal(context, "given")
+    release.upgrade(**{"tls.mode": "make"})
+    wait_rollout(release)
+    assert_secure(release)
+    return context.settle(began, moves=1)

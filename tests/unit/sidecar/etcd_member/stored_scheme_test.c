@@ -1,0 +1,60 @@
+/* The scheme of a stopped etcd member, from its database. */
+#include <check.h>
+#include <stdio.h>
+
+#include "base/limits.h"
+#include "sidecar/etcd_member/stored_scheme.h"
+#include "tests/unit/support/etcd_server.h"
+#include "tests/unit/support/suite.h"
+
+START_TEST(follows_the_peer_url_of_a_real_etcd)
+{
+    struct etcd_cluster cluster;
+    struct loop *loop = loop_new();
+    struct http *http = http_new(loop, 4000);
+    char data[LIMIT_PATH], secure[LIMIT_URL];
+    struct err err;
+    bool plain = false;
+    etcd_cluster_start(&cluster, loop, 1, NULL);
+    struct etcd *etcd = etcd_new(loop, http, &(struct etcd_config){ .endpoints = cluster.urls });
+    etcd_server_wait(&cluster, etcd, 0);
+    (void)snprintf(data, sizeof(data), "%s/m0", cluster.dir);
+    (void)snprintf(secure, sizeof(secure), "https%.60s", cluster.servers[0].peer_url + 4);
+    for (int i = 0; i < 100 && !plain; i++) { /* etcd commits its database in batches */
+        run_for(loop, 50);
+        ck_assert_int_eq(stored_scheme_is_plain(data, secure, &plain, &err), ERR_OK);
+    }
+    ck_assert(plain);
+
+    char script[1024];
+    (void)snprintf(script, sizeof(script),
+                   "export ETCDCTL_ENDPOINTS=%s; etcdctl member update"
+                   " $(etcdctl member list | cut -d, -f1) --peer-urls=%s >/dev/null",
+                   cluster.urls[0], secure);
+    tool_run(&cluster, (const char *const[]){ "/bin/sh", "-c", script, NULL });
+    for (int i = 0; i < 100 && plain; i++) {
+        run_for(loop, 50);
+        ck_assert_int_eq(stored_scheme_is_plain(data, secure, &plain, &err), ERR_OK);
+    }
+    ck_assert(!plain);
+    etcd_free(etcd);
+    http_free(http);
+    etcd_cluster_stop(&cluster);
+    loop_free(loop);
+
+    plain = true;
+    ck_assert_int_eq(stored_scheme_is_plain(data, secure, &plain, &err), ERR_OK);
+    ck_assert(!plain);
+}
+END_TEST
+
+int main(void)
+{
+    http_setup();
+    Suite *suite = suite_create("stored_scheme");
+    TCase *tcase = tcase_create("stored_scheme");
+    tcase_set_timeout(tcase, 60);
+    tcase_add_test(tcase, follows_the_peer_url_of_a_real_etcd);
+    suite_add_tcase(suite, tcase);
+    return suite_run(suite);
+}
