@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "guard/exiting.h"
 #include "guard/os.h"
 #include "guard/proc.h"
 #include "guard/spawn.h"
@@ -108,7 +109,7 @@ static void child_pass(struct child *child, struct mono now)
     }
     (void)proc_kill_descendants();
     child->sweep_at = mono_add(now, child->sweep_wait_ms);
-    child->sweep_wait_ms *= 2;
+    child->sweep_wait_ms += 1 + child->sweep_wait_ms / 8;
     if (child->sweep_wait_ms > SWEEP_LAST_MS)
         child->sweep_wait_ms = SWEEP_LAST_MS;
 }
@@ -124,8 +125,14 @@ void child_kill(struct child *child, struct mono now)
 
 void child_sweep(struct child *child, struct mono now)
 {
-    if (child->state == PROTO_CHILD_DYING && !mono_before(now, child->sweep_at))
+    if (child->state != PROTO_CHILD_DYING)
+        return;
+    if (!mono_before(now, child->sweep_at))
         child_pass(child, now);
+    if (!child->exiting && exiting_all_descendants()) {
+        child->exiting = true;
+        say("all remaining child processes are exiting");
+    }
 }
 
 bool child_reaped(struct child *child, int pid, int status, struct mono now)
@@ -149,5 +156,6 @@ bool child_all_gone(struct child *child)
         return false;
     child->state = PROTO_CHILD_NONE;
     child->pid = 0;
+    child->exiting = false;
     return true;
 }

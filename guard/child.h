@@ -20,6 +20,7 @@ struct child {
     int lock_fd;             /* G3; -1: not held */
     struct mono sweep_at;    /* the next pass of a dying tree */
     int64_t sweep_wait_ms;
+    bool exiting; /* DYING, and nothing of the tree can run code any more */
 };
 
 void child_init(struct child *child);
@@ -40,7 +41,7 @@ enum proto_code child_start(struct child *child, const struct child_program *pro
 
 /* Kills everything; the state is DYING until child_all_gone. A tool that runs goes with it. */
 void child_kill(struct child *child, struct mono now);
-/* The next pass over a dying tree, if it is due. */
+/* The next pass over a dying tree, if it is due, and a look at whether all of it is exiting. */
 void child_sweep(struct child *child, struct mono now);
 /* `pid` was reaped. True if it was the child itself: its tree is dying from now on. */
 bool child_reaped(struct child *child, int pid, int status, struct mono now);

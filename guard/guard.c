@@ -40,6 +40,7 @@ struct proto_status guard_status_now(const struct guard *guard)
     unsigned flags = (deadline->has ? PROTO_HAS_DEADLINE : 0U) |
                      (deadline->lifted ? PROTO_LIFTED : 0U) |
                      (child->killed_by_deadline ? PROTO_KILLED_BY_DEADLINE : 0U) |
+                     (child->exiting ? PROTO_EXITING : 0U) |
                      (guard->stop.requested ? PROTO_STOP_REQUESTED : 0U) |
                      (child->lock_fd >= 0 ? PROTO_LOCK_HELD : 0U) |
                      (guard->options->no_deadline ? PROTO_NO_DEADLINE : 0U);

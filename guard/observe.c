@@ -27,6 +27,7 @@ static void print_status(const struct proto_status *status)
         const char *text;
     } facts[] = { { PROTO_LIFTED, "the fencing deadline is suspended" },
                   { PROTO_KILLED_BY_DEADLINE, "the last child was killed by its deadline" },
+                  { PROTO_EXITING, "all remaining processes are exiting" },
                   { PROTO_STOP_REQUESTED, "a stop was requested" },
                   { PROTO_LOCK_HELD, "the lock is held" },
                   { PROTO_NO_DEADLINE, "this guard knows no deadline" } };

@@ -112,8 +112,7 @@ static void proc_kill_listed(int parent)
     close(fd);
 }
 
-/* A /proc of another pid namespace names other processes than kill() does. */
-static bool proc_is_ours(void)
+bool proc_is_ours(void)
 {
     char link[32];
     ssize_t len = readlink("/proc/self", link, sizeof(link) - 1);

@@ -2,6 +2,10 @@
 /* Finds and kills processes by ancestry in /proc. Nothing is allocated and nothing is kept: a
  * pid is looked at and killed in the same breath. A pass can miss what was forked while it ran;
  * callers repeat it until the kernel says that no child is left (G1). */
+#include <stdbool.h>
+
+/* A /proc of another pid namespace names other processes than kill() does. */
+bool proc_is_ours(void);
 
 /* SIGKILL to the children of `child` and of this process, from the lists that the kernel keeps: a
  * hundred backends are sent theirs in the time that a walk through /proc takes for a few. */

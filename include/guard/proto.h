@@ -66,6 +66,7 @@ enum proto_flag {
     PROTO_STOP_REQUESTED = 8,
     PROTO_LOCK_HELD = 16,
     PROTO_NO_DEADLINE = 32, /* the guard of etcd */
+    PROTO_EXITING = 64,     /* DYING, and no process of the tree can run code any more (G1) */
 };
 
 struct proto_header {

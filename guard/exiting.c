@@ -1,0 +1,75 @@
+#include "guard/exiting.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "guard/proc.h"
+
+enum {
+    LIST_MAX = 1 << 15, /* about 4,000 children; a larger tree is waited for */
+    STAT_MAX = 512,
+    STAT_FLAGS = 9, /* fields of /proc/<pid>/stat, see proc(5) */
+    STAT_THREADS = 20,
+    PF_EXITING = 0x4,
+};
+
+/* The whole file as a string; false if it cannot be read or does not fit. */
+static bool read_file(const char *path, char *text, size_t size)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    size_t len = 0;
+    ssize_t got = 1;
+    while (len < size - 1 && (got = read(fd, text + len, size - 1 - len)) > 0)
+        len += (size_t)got;
+    close(fd);
+    text[len] = 0;
+    return got == 0;
+}
+
+static bool read_children(long pid, char *text, size_t size)
+{
+    char path[64];
+    (void)snprintf(path, sizeof(path), "/proc/%ld/task/%ld/children", pid, pid);
+    return read_file(path, text, size);
+}
+
+/* The second field is the name in parentheses, which may contain anything. 0: there is no such field. */
+static unsigned long stat_field(const char *stat, int field)
+{
+    const char *at = strrchr(stat, ')');
+    for (int passed = 2; at != NULL && passed < field; passed++)
+        at = strchr(at + 1, ' ');
+    return at != NULL ? strtoul(at, NULL, 10) : 0;
+}
+
+/* The flags are those of the main thread only. Children are read last: by then it cannot fork. */
+static bool exits_without_children(long pid)
+{
+    char path[64];
+    char text[STAT_MAX];
+    (void)snprintf(path, sizeof(path), "/proc/%ld/stat", pid);
+    if (!read_file(path, text, sizeof(text)) || (stat_field(text, STAT_FLAGS) & PF_EXITING) == 0 ||
+        stat_field(text, STAT_THREADS) != 1)
+        return false;
+    return read_children(pid, text, sizeof(text)) && text[0] == 0;
+}
+
+/* Nothing is reaped meanwhile, so our list of children can only grow. A process that lost its parent
+ * during the pass appears in the second reading. */
+bool exiting_all_descendants(void)
+{
+    char before[LIST_MAX];
+    char after[LIST_MAX];
+    if (!proc_is_ours() || !read_children(getpid(), before, sizeof(before)) || before[0] == 0)
+        return false;
+    char *at = before;
+    for (long pid = strtol(at, &at, 10); pid > 0; pid = strtol(at, &at, 10))
+        if (!exits_without_children(pid))
+            return false;
+    return read_children(getpid(), after, sizeof(after)) && strcmp(before, after) == 0;
+}

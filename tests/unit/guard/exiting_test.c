@@ -1,0 +1,96 @@
+/* G1, on real processes: a tree counts as exiting only when nothing of it can run. */
+#include "guard/exiting.h"
+
+#include <check.h>
+#include <pthread.h>
+#include <signal.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "tests/unit/support/suite.h"
+
+static void *sleep_for_ever(void *arg)
+{
+    for (;;)
+        pause();
+    return arg;
+}
+
+static pid_t sleeper(void)
+{
+    pid_t pid = fork();
+    if (pid == 0)
+        sleep_for_ever(NULL);
+    return pid;
+}
+
+static void kill_without_reaping(pid_t pid)
+{
+    siginfo_t info;
+    ck_assert_int_eq(kill(pid, SIGKILL), 0);
+    ck_assert_int_eq(waitid(P_PID, (id_t)pid, &info, WEXITED | WNOWAIT), 0);
+}
+
+START_TEST(every_child_counts)
+{
+    ck_assert(!exiting_all_descendants()); /* an empty list proves nothing */
+    pid_t first = sleeper();
+    pid_t second = sleeper();
+    kill_without_reaping(first);
+    ck_assert(!exiting_all_descendants());
+    ck_assert_int_eq(kill(second, SIGSTOP), 0);
+    ck_assert(!exiting_all_descendants());
+    kill_without_reaping(second);
+    ck_assert(exiting_all_descendants());
+}
+END_TEST
+
+START_TEST(an_orphan_counts)
+{
+    int ends[2];
+    pid_t orphan = 0;
+    ck_assert_int_eq(prctl(PR_SET_CHILD_SUBREAPER, 1UL), 0);
+    ck_assert_int_eq(pipe(ends), 0);
+    pid_t parent = fork();
+    if (parent == 0) {
+        orphan = sleeper();
+        if (write(ends[1], &orphan, sizeof(orphan)) > 0)
+            sleep_for_ever(NULL);
+    }
+    ck_assert_int_eq(read(ends[0], &orphan, sizeof(orphan)), sizeof(orphan));
+    kill_without_reaping(parent);
+    ck_assert(!exiting_all_descendants());
+    kill_without_reaping(orphan);
+    ck_assert(exiting_all_descendants());
+}
+END_TEST
+
+START_TEST(a_thread_that_outlives_the_main_one_counts)
+{
+    pid_t pid = fork();
+    if (pid == 0) {
+        pthread_t thread;
+        pthread_create(&thread, NULL, sleep_for_ever, NULL);
+        syscall(SYS_exit, 0);
+    }
+    for (int looks = 0; looks < 100; looks++) {
+        ck_assert(!exiting_all_descendants());
+        usleep(1000);
+    }
+    kill_without_reaping(pid);
+    ck_assert(exiting_all_descendants());
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("guard/exiting");
+    TCase *tests = tcase_create("exiting");
+    tcase_add_test(tests, every_child_counts);
+    tcase_add_test(tests, an_orphan_counts);
+    tcase_add_test(tests, a_thread_that_outlives_the_main_one_counts);
+    suite_add_tcase(suite, tests);
+    return suite_run(suite);
+}
