@@ -39,6 +39,9 @@ class Bench:
     def rows(self):
         return [row for row in self.all_rows() if self.wanted.search(row.name)]
 
+    def report(self):
+        """Prints or writes whatever belongs before the table."""
+
     def say(self, words, end="\n"):
         minutes, seconds = divmod(int(time.monotonic() - self.began), 60)
         print(f"{minutes:3}:{seconds:02} {words}", end=end, flush=True)
@@ -63,7 +66,8 @@ class Bench:
                 machine = work_ms()
                 value, more = once(number)
                 self.samples.add(row.name, value, work_ms=machine, **more)
-                print(f"{value:.3f} {row.unit}" + "".join(f", {k} {v}" for k, v in more.items()), flush=True)
+                print(f"{value:.3f} {row.unit}" + "".join(f", {k} {v}" for k, v in more.items()
+                                                          if not isinstance(v, (list, dict))), flush=True)
                 failures = 0
             except Exception as error:  # whatever it was, it belongs into the file, and the next run follows
                 print(f"FAILED: {error}", flush=True)
@@ -112,6 +116,7 @@ def about(**more):
 def show(bench):
     """The table; True when every goal is met."""
     print("\n" + "\n".join(f"{name}: {value}" for name, value in bench.samples.about.items()) + "\n")
+    bench.report()
     rows = bench.rows()
     speed = sorted(s["work_ms"] for row in rows for s in bench.samples.all(row.name) if "work_ms" in s)
     if speed:

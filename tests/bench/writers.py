@@ -3,7 +3,8 @@ else, and what the driver of a run does cannot delay them.
 
 A writer stays on one node. While the node is no primary it asks so on a connection that stays open (a connection
 costs the machine a process and an authentication), and as soon as it is one it connects anew, as a client that was
-turned away does: the reconnect is part of the gap."""
+turned away does: the reconnect is part of the gap. A routed writer instead leaves it to libpq or a pooler to find the
+primary."""
 import multiprocessing
 import threading
 import time
@@ -20,6 +21,8 @@ TURNED_AWAY = 0.015  # between connections that Postgres refuses itself: each co
 class _Writer:
     def __init__(self, host, name, options):
         self.host, self.name = host, name
+        self.route = options.get("route")
+        self.rows = []
         self.synchronous_commit, self.pause = options["synchronous_commit"], options["pause"]
         self.lock = threading.Lock()
         self.acks, self.warned, self.lost = [], 0, []
@@ -34,16 +37,17 @@ class _Writer:
             except EOFError:
                 return
             with self.lock:
-                seen = {"acks": self.acks, "warned": self.warned, "lost": self.lost}
-                self.acks, self.warned, self.lost = [], 0, []
+                seen = {"acks": self.acks, "warned": self.warned, "lost": self.lost, "rows": self.rows}
+                self.acks, self.warned, self.lost, self.rows = [], 0, [], []
             pipe.send(seen)
 
     def _connect(self):
-        connection = psycopg2.connect(
+        settings = dict(
             host=self.host, user="postgres", password=PASSWORDS["postgres"], dbname="postgres", connect_timeout=2,
             tcp_user_timeout=2000, keepalives_idle=1, keepalives_interval=1, keepalives_count=2, sslmode="disable",
             gssencmode="disable", application_name="bench",
             options=f"-c synchronous_commit={self.synchronous_commit}")
+        connection = psycopg2.connect(**{**settings, **(self.route or {})})
         connection.autocommit = True
         return connection
 
@@ -70,7 +74,7 @@ class _Writer:
     def _session(self, connection, cursor, writing):
         """Writes until the session ends; returns when a standby has become primary: connect again, at once."""
         waited = False
-        while True:
+        while not self.route:
             cursor.execute("select pg_is_in_recovery()")
             if not cursor.fetchone()[0]:
                 break
@@ -78,8 +82,10 @@ class _Writer:
             time.sleep(POLL)
         if waited:
             return 0
-        cursor.execute("prepare put as insert into bench(writer) values ($1)")
-        put = f"execute put('{self.name}')"
+        put = f"insert into bench(writer) values ('{self.name}') returning number"
+        if not self.route:  # a pooler in transaction mode does not keep it
+            cursor.execute(f"prepare put as {put}")
+            put = "execute put"
         while True:
             began = time.monotonic()
             cursor.execute(put)
@@ -91,6 +97,7 @@ class _Writer:
                     del connection.notices[:]
                 else:
                     self.acks.append((began, ended))
+                    self.rows.append((cursor.fetchone()[0], self.name))
             if self.pause:
                 time.sleep(self.pause)
 
@@ -100,23 +107,32 @@ def _process(pipe, host, name, options):
 
 
 class Writers:
-    """`each` processes for every data node of a cluster. acks: [(began, ended, node name)], in order of their end."""
+    """`each` processes for every data node of a cluster. acks: [(began, ended, node name)], in order of their end.
 
-    def __init__(self, cluster, each=1, synchronous_commit="on", pause=0.002):
+    `routes`: {name: libpq parameters}, one more writer each. routed: {name: [when its commits ended]}."""
+
+    def __init__(self, cluster, each=1, synchronous_commit="on", pause=0.002, routes=None):
         leader = cluster.wait_leader()
         leader.sql("create table if not exists bench(number bigserial primary key, writer text)", timeout=20)
         leader.sql("truncate bench", timeout=20)
         self.running = []
         self.acks, self.lost = [], []
-        start = multiprocessing.get_context("fork")
+        self.routed = {name: [] for name in routes or {}}
+        self.rows, self.disconnects = set(), dict.fromkeys(self.routed, 0)
+        options = {"synchronous_commit": synchronous_commit, "pause": pause}
         for node in cluster.data:
             for number in range(each):
-                ours, theirs = start.Pipe()
-                process = start.Process(target=_process, daemon=True, args=(theirs, node.ip, f"{node.name}-{number}", {
-                    "synchronous_commit": synchronous_commit, "pause": pause}))
-                process.start()
-                theirs.close()
-                self.running.append((node.name, process, ours))
+                self._start(node.name, node.ip, f"{node.name}-{number}", options)
+        for name, route in (routes or {}).items():
+            self._start(name, None, name, {**options, "route": route})
+
+    def _start(self, where, host, name, options):
+        start = multiprocessing.get_context("fork")
+        ours, theirs = start.Pipe()
+        process = start.Process(target=_process, daemon=True, args=(theirs, host, name, options))
+        process.start()
+        theirs.close()
+        self.running.append((where, process, ours))
 
     def look(self):
         """Fetches what the writers have seen since."""
@@ -124,6 +140,11 @@ class Writers:
             pipe.send("take")
         for node, _, pipe in self.running:
             seen = pipe.recv()
+            self.rows.update(seen["rows"])
+            if node in self.routed:
+                self.routed[node] += [ended for _, ended in seen["acks"]]
+                self.disconnects[node] += len(seen["lost"])
+                continue
             self.acks += [(began, ended, node) for began, ended in seen["acks"]]
             self.lost += [(at, node) for at in seen["lost"]]
         self.acks.sort(key=lambda ack: ack[1])
@@ -149,6 +170,14 @@ class Writers:
         before = [ended for _, ended, _ in self.acks if ended <= since]
         times = before[-1:] + [ended for _, ended, _ in self.acks if ended > since]
         return max((b - a for a, b in zip(times, times[1:])), default=None)
+
+    def check(self, primary):
+        """Fails unless the primary has every row that was acknowledged so far; how many those are."""
+        self.look()
+        missing = self.rows - set(primary.sql("select number, writer from bench", timeout=60))
+        if missing:
+            raise AssertionError(f"{len(missing)} acknowledged rows are missing on {primary}, first {min(missing)}")
+        return len(self.rows)
 
     def stop(self):
         for _, process, pipe in self.running:

@@ -1,0 +1,198 @@
+"""Takeovers under pgbench load on a database of working size: pgvigil, Patroni, and PostgreSQL's own commands."""
+import os
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import chart
+import rows_gap
+from bare import BareCluster
+from clusters import PatroniCluster, now, synchronous_on, wait_ready
+from lab.cluster import IMAGE, Cluster, wait_for
+from load import CLIENTS, PARAMETERS, Load, Template, any_primary
+from phases import phases
+from samples import Row, median
+from writers import Writers
+
+RUNS = 3
+LOAD_SECONDS = {100: 35, 10: 10}   # by scale, before the fault; at scale 10 most pages are dirty by then
+FLOOR_SCALE = 100
+FAULTS = {"switchover": rows_gap.switchover, "crash": rows_gap.postmaster_killed}
+MANAGERS = {"": "pgvigil", "patroni-": "Patroni", "bare-": "PostgreSQL alone"}   # by the prefix of their rows
+MEASURES = {"gap": "write gap", "multihost": "the same for a multi-host URL", "sync": "until a synchronous standby"}
+SHARES = {"gap": 6, "sync": 2}     # the goals: at most one in so many of Patroni's time
+
+
+def with_parameters(config):
+    if "postgresql" in config:
+        config["postgresql"]["parameters"].update(PARAMETERS)
+    return config
+
+
+class LoadedPatroni(PatroniCluster):
+    def config_of(self, node):
+        return with_parameters(super().config_of(node))
+
+
+class LoadedCluster(Cluster):
+    def config_of(self, node):
+        return with_parameters(super().config_of(node))
+
+
+def longest_pause(ended, since):
+    return max(at - before for before, at in zip(ended, ended[1:]) if at > since)
+
+
+def managed_takeover(cluster, fault, old):
+    hurt = FAULTS[fault](cluster, old)
+
+    def takeover():
+        with ThreadPoolExecutor() as pool:  # Patroni answers the request only at its next poll
+            asked = pool.submit(hurt)
+            wait_for(f"{old} is the synchronous standby",
+                     lambda: (asked.done() and asked.exception()) or synchronous_on([old]), 600, 0.1)
+            ended = now()
+            asked.result()
+            return ended
+    return takeover
+
+
+def prepared_takeover(cluster, fault, old, new):
+    """A function that causes the fault, and returns when `old` was the synchronous standby."""
+    if not isinstance(cluster, BareCluster):
+        return managed_takeover(cluster, fault, old)
+    takeover = cluster.prepare(fault, old, new)
+    return lambda: takeover() or now()
+
+
+def takeover_once(cluster, fault, seconds, route=None):
+    """One fault under load. pgbench and one writer use `route`, by default a multi-host URL."""
+    old = cluster.leader() if isinstance(cluster, BareCluster) else wait_ready(cluster)
+    new = next(node for node in cluster.data if node is not old)
+    route = route or any_primary(cluster)
+    old.sql("truncate pgbench_history", timeout=60)
+    for node in (old, new):  # every sample begins with clean buffers
+        node.sql("checkpoint", timeout=300)
+    with Writers(cluster, routes={"routed": route}) as writers:
+        with Load(route) as load:
+            time.sleep(seconds - 1)
+            tps = old.sql("select count(*) from pgbench_history", timeout=60)[0][0] / (seconds - 1)
+            takeover = prepared_takeover(cluster, fault, old, new)
+            time.sleep(1)
+            began, wall = now(), time.time()
+            synchronous = takeover()
+            time.sleep(max(rows_gap.LATER, began + chart.AFTER - now() if fault == "switchover" else 0))
+        checked = writers.check(new)
+    if new.sql("select count(*) from pgbench_history", timeout=60)[0][0] < load.done:
+        raise AssertionError(f"{new} lacks some of the {load.done} transactions that pgbench saw commit")
+    committed = min(ended for _, ended, node in writers.acks if node == new.name)
+    return {"gap": writers.gap(began), "multihost": longest_pause(writers.routed["routed"], began),
+            "sync": synchronous - began, "tps": round(tps), "checked": checked + load.done,
+            "disconnects": writers.disconnects["routed"] + load.runs - 1,
+            "phases": phases(fault, old, new, wall, committed - began, synchronous - began),
+            "waits": chart.waits([ended for _, ended, _ in writers.acks], began),
+            "routed_waits": chart.waits(writers.routed["routed"], began)}
+
+
+class Loaded:
+    """The loaded rows of a bench. One cluster serves all samples of a manager and a scale."""
+
+    def __init__(self, bench):
+        self.bench, self.samples = bench, bench.samples
+        self.templates = {scale: Template(bench.name, scale) for scale in LOAD_SECONDS}
+        self.runs = [(who, scale) for scale in LOAD_SECONDS for who in MANAGERS if who != "bare-" or scale == FLOOR_SCALE]
+
+    def row(self, who, scale, fault, measure):
+        name = f"load{scale}-{fault}-{measure}"
+
+        def beats_patroni(values):
+            theirs = self.samples.values(f"patroni-{name}")
+            return bool(theirs) and median(values) * SHARES[measure] <= median(theirs)
+        goals = [(f"median ≤ 1/{SHARES[measure]} of Patroni's", beats_patroni)] if not who and measure in SHARES else []
+        return Row(who + name, f"{MANAGERS[who]}, scale {scale}, {fault}: {MEASURES[measure]}", "s", RUNS, goals)
+
+    def rows(self):
+        return [self.row(who, scale, fault, measure) for who, scale in self.runs for fault in FAULTS for measure in MEASURES]
+
+    def up(self, who, scale):
+        bench = self.bench
+        if bench.cluster is not None:
+            return
+        bench.say(f"starting a cluster: {MANAGERS[who]}, scale {scale}")
+        if who == "patroni-":
+            cluster = LoadedPatroni(bench.name, bench.lane, IMAGE)
+        else:
+            cluster = (BareCluster if who else LoadedCluster)(bench.name, bench.lane)
+        bench.cluster = cluster
+        cluster.make()
+        self.templates[scale].copy_to(cluster.nodes[0].volume, "bench" if who == "patroni-" else "pg/data")
+        if who == "bare-":
+            cluster.form()
+            return
+        if who == "patroni-":  # an empty member would bootstrap a cluster of its own
+            cluster.nodes[0].start()
+            cluster.wait_leader(120)
+        cluster.start()
+        if not who:  # managed etcd is not bootstrapped beside existing data without a request
+            first = cluster.nodes[0]
+            wait_for("the members' reports", lambda: "recover-quorum" in str(first.rest("/patroni")[1]), 60, 0.2)
+            first.ctl("recover-quorum", "--force", "--member", first.name)
+        wait_ready(cluster, 240)
+
+    def takeovers(self, who, scale, fault):
+        """Each run gives a sample of all three rows, whichever of them was asked for."""
+        rows = {measure: self.row(who, scale, fault, measure) for measure in MEASURES}
+        asked = next((measure for measure, row in rows.items() if self.bench.wanted.search(row.name)), None)
+
+        def once(_):
+            seen = takeover_once(self.bench.cluster, fault, LOAD_SECONDS[scale])
+            details = {name: seen[name] for name in ("phases", "waits")}
+            for measure, row in rows.items():
+                if measure != asked:
+                    self.samples.add(row.name, seen[measure], **(details if measure == "gap" else {}))
+            shown = {name: round(seen[name], 3) for name in (*MEASURES, "tps", "checked") if name != asked}
+            return seen[asked], {**shown, **(details if asked == "gap" else {})}
+        if asked:
+            self.bench.repeat(rows[asked], once, lambda: self.up(who, scale))
+
+    def run(self):
+        for who, scale in self.runs:
+            for fault in FAULTS:
+                self.takeovers(who, scale, fault)
+            if self.bench.cluster is not None:
+                self.bench.save(os.path.dirname(self.samples.path), f"{who}load{scale}-")
+            self.bench.drop()
+
+    def end(self):
+        for template in self.templates.values():
+            if template.made:
+                template.remove()
+
+    def good(self, name):
+        return sorted((s for s in self.samples.all(name) if s["value"] is not None), key=lambda s: s["value"])
+
+    def breakdown(self, scale, fault):
+        found = {who: [s["phases"] for s in self.good(f"{who}load{scale}-{fault}-gap")] for who in MANAGERS}
+        found = {who: runs for who, runs in found.items() if runs}
+        if not found:
+            return
+        print(f"| Scale {scale}, {fault} (median seconds) | " + " | ".join(MANAGERS[who] for who in found) + " |")
+        print("|---" * (len(found) + 1) + "|")
+        for phase in next(iter(found.values()))[0]:
+            print(f"| {phase} | " + " | ".join(f"{median(sorted(run[phase] for run in runs)):.2f}"
+                                               for runs in found.values()) + " |")
+        print()
+
+    def report(self):
+        """The breakdowns, and a chart of the run with the median gap."""
+        for scale in LOAD_SECONDS:
+            for fault in FAULTS:
+                self.breakdown(scale, fault)
+        rows = {"pgvigil": "load100-switchover-gap", "pgvigil with the pooler": "load100-pooler-pause",
+                "Patroni": "patroni-load100-switchover-gap"}
+        found = {name: self.good(row) for name, row in rows.items()}
+        series = {name: runs[len(runs) // 2]["waits"] for name, runs in found.items() if runs}
+        if series:
+            path = os.path.join(os.path.dirname(self.samples.path), "switchover.svg")
+            with open(path, "w") as f:
+                f.write(chart.draw(f"A client's wait for its next commit (pgbench scale 100, {CLIENTS} clients)", series))
+            print(f"chart: {path}\n")
