@@ -4,6 +4,8 @@
 
 #include "sidecar/core/sync.h"
 
+enum { REPLAY_LAG_BYTES = 8 << 20 }; /* about 0.1 s of replay */
+
 static enum await when(bool condition)
 {
     return condition ? AWAIT_YES : AWAIT_NOT_YET;
@@ -57,14 +59,39 @@ static enum await sync_reached(const struct view *view, const struct step *step,
 static bool has_shutdown_record(const struct view *view, const char *name)
 {
     const struct peer *peer = view_peer(view, name);
-    return peer != NULL && peer->answered && peer->position > view->pg.position;
+    lsn_t record = view->guard.tree_alive ? view->pg.shutdown_at : view->pg.position;
+    return peer != NULL && peer->answered && peer->position > record;
+}
+
+bool await_replay_lags(const struct view *view, const char *name)
+{
+    const struct walsender *sender = view_walsender(view, name);
+    return view->pg.state == PG_UP && sender != NULL && sender->replay != LSN_NONE &&
+           sender->replay + REPLAY_LAG_BYTES < sender->flush;
+}
+
+static bool is_shut_down(const struct view *view)
+{
+    return view_is_inert(view) && view->pg.shutdown_at != LSN_NONE;
+}
+
+/* A WAL sender goes on until its standby has everything, so the stop is not cut short before that. */
+static enum await stopped(const struct view *view, const struct step *step)
+{
+    if (!view->guard.tree_alive || !step->until_inert)
+        return when(!view->guard.tree_alive);
+    if (step->kind == STEP_KILL_TREE)
+        return when(view_is_inert(view));
+    return when(is_shut_down(view) && has_shutdown_record(view, step->names.name[0]));
 }
 
 static enum await received(const struct view *view, const struct step *step)
 {
-    if (view->guard.tree_alive || view->pg.dir == DATA_DIR_UNKNOWN)
+    if (step->kind == STEP_AWAIT_REPLAY)
+        return when(!await_replay_lags(view, step->name));
+    if (view->guard.tree_alive ? !is_shut_down(view) : view->pg.dir == DATA_DIR_UNKNOWN)
         return AWAIT_NOT_YET;
-    if (!view->pg.clean_stop)
+    if (!view->guard.tree_alive && !view->pg.clean_stop)
         return AWAIT_YES; /* there is no shutdown record to wait for */
     if (step->name[0] != '\0')
         return when(has_shutdown_record(view, step->name));
@@ -79,6 +106,14 @@ static enum await leads_still(const struct view *view, const struct step *step)
 {
     bool leads = view->store.leader_exists && strcmp(view->store.leader, step->name) == 0;
     return leads ? AWAIT_YES : AWAIT_FAILED;
+}
+
+static enum await leader_checkpointed(const struct view *view, const struct step *step)
+{
+    const struct peer *leader = view_peer(view, step->name);
+    if (leads_still(view, step) == AWAIT_FAILED || !view_leader_is_primary(view))
+        return AWAIT_FAILED;
+    return when(!leader->member.checkpoint_pending);
 }
 
 static enum await primary_up(const struct view *view)
@@ -104,15 +139,19 @@ enum await step_await(const struct view *view, const struct step *step,
     case STEP_ADOPT_NEW:
     case STEP_BASE_BACKUP:
         return when(view->pg.dir == DATA_DIR_VALID);
-    case STEP_READ_WAL:
-        return when(view->pg.wal_read);
     case STEP_GUARD_DEADLINE:
         return guard_deadline(view);
     case STEP_GUARD_LIFT:
         return lifted(view);
+    case STEP_READ_WAL:
+    case STEP_SEEK_END:
+        return when(step->kind == STEP_READ_WAL ? view->pg.wal_read : view->pg.end_sought);
     case STEP_STOP_FAST:
     case STEP_KILL_TREE:
-        return when(!view->guard.tree_alive);
+        return stopped(view, step);
+    case STEP_AWAIT_CHECKPOINT:
+        return leader_checkpointed(view, step);
+    case STEP_RECOVER:
     case STEP_REACH_LEADER:
     case STEP_CHECK_ROOM:
     case STEP_ARCHIVE_WAL:
@@ -129,6 +168,7 @@ enum await step_await(const struct view *view, const struct step *step,
         return sync_reached(view, step, memory);
     case STEP_WAKE_WAITERS:
         return when(!sync_overlooked(view));
+    case STEP_AWAIT_REPLAY:
     case STEP_AWAIT_RECEIVED:
         return received(view, step);
     case STEP_PAUSE_POOLERS:

@@ -21,3 +21,6 @@ struct plan_memory {
 
 enum await step_await(const struct view *view, const struct step *step,
                       const struct plan_memory *memory);
+
+/* Has this standby of the running primary received much more WAL than it has replayed? */
+bool await_replay_lags(const struct view *view, const char *name);

@@ -4,7 +4,7 @@ bool plan_gives_way(enum action running, enum step_kind at, enum action wanted)
 {
     /* S5: commits must not wait for a standby, gone or overlooked, until a checkpoint has ended, minutes later.
      * Nothing has happened yet that could not begin anew. */
-    bool preparing = at == STEP_CHECKPOINT || at == STEP_PAUSE_POOLERS;
+    bool preparing = at == STEP_AWAIT_REPLAY || at == STEP_CHECKPOINT || at == STEP_PAUSE_POOLERS;
     if (preparing && (wanted == ACT_SYNC_SHRINK || wanted == ACT_SYNC_WAKE))
         return true;
     /* Cut short it leaves data that can only be replaced: a stop waits, while the guard lets it (G2). */

@@ -1,6 +1,5 @@
 #include "sidecar/core/history.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/text.h"
@@ -30,6 +29,12 @@ bool history_is_told(const struct view *view)
     return leader_timeline(view) != NULL;
 }
 
+lsn_t history_fork(const struct view *view)
+{
+    const struct timeline *leader = leader_timeline(view);
+    return leader != NULL ? timeline_divergence(leader, &view->pg.timeline) : LSN_NONE;
+}
+
 enum history_verdict history_against_leader(const struct view *view)
 {
     const struct timeline *leader = leader_timeline(view);
@@ -48,9 +53,9 @@ enum history_verdict history_against_leader(const struct view *view)
     if (!timeline_contains(leader, &view->pg.timeline, end))
         return HISTORY_DIVERGED;
     /* After a crash the control file does not tell where the WAL ends. */
-    if (!running && view->pg.was_primary && !view->pg.clean_stop)
-        return HISTORY_UNKNOWN;
-    return HISTORY_SAME;
+    bool crashed = !running && view->pg.was_primary && !view->pg.clean_stop;
+    bool ends_in_time = view->pg.ends_by != LSN_NONE && view->pg.ends_by <= history_fork(view);
+    return crashed && !ends_in_time ? HISTORY_UNKNOWN : HISTORY_SAME;
 }
 
 /* Nobody has WAL for a standby that has diverged: asked all the same, Postgres logs a refusal at each
@@ -85,15 +90,6 @@ static bool leader_is_ready(const struct view *view)
     const struct peer *leader = view_peer(view, view->store.leader);
     return leader != NULL && leader->member.role == MEMBER_ROLE_PRIMARY &&
            leader->member.state == MEMBER_RUNNING;
-}
-
-/* Before 16, pg_rewind took the leader's timeline from its last checkpoint: between a promotion and the
- * first one after it, it finds nothing to be done. */
-static bool rewind_is_too_early(const struct view *view)
-{
-    const struct peer *leader = view_peer(view, view->store.leader);
-    long release = strtol(leader->member.version, NULL, 10); /* 0: not told */
-    return leader->member.checkpoint_pending && release != 0 && release < 16;
 }
 
 bool history_wal_missing(const struct view *view, struct decision *decision)
@@ -145,13 +141,7 @@ bool history_mend(const struct view *view, struct decision *decision, enum histo
             view->store.leader);
     /* PostgreSQL's word on a pg_rewind that did not get to its end: take a new base backup. */
     bool failed = view->memory.rewind_failed || view->pg.rewinding;
-    bool rewinds = view->policy.use_rewind && !failed;
-    if (rewinds && rewind_is_too_early(view))
-        return say(
-            decision, ACT_WAIT,
-            "the local timeline %s that of %s; pg_rewind waits for a checkpoint on the leader",
-            fact, view->store.leader);
-    if (rewinds)
+    if (view->policy.use_rewind && !failed)
         return say(decision, ACT_REWIND, "the local timeline %s that of %s", fact,
                    view->store.leader);
     const char *outcome = view->pg.rewinding ? "pg_rewind was interrupted" : "pg_rewind failed";

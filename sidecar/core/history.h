@@ -14,6 +14,8 @@ enum history_verdict {
 /* The content of the leader's history is known, not only its number. */
 bool history_is_told(const struct view *view);
 enum history_verdict history_against_leader(const struct view *view);
+/* Where the leader's history leaves ours; LSN_NONE: it is not known. */
+lsn_t history_fork(const struct view *view);
 
 /* What is to be done about a verdict that is not HISTORY_SAME: rewind, clone again, or stay out in
  * words. Always true. */

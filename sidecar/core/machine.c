@@ -95,7 +95,10 @@ void machine_show(const struct machine *machine, struct member *member)
         (view->store.recording && record_is_failing(&machine->record)))
         tags_forbid_failover(&member->tags);
     member->pause = view->policy.pause;
-    member->checkpoint_pending = view_is_primary(view) && !view->pg.checkpointed;
+    /* A request ends a running checkpoint and adds another, which removes WAL too (STEP_AWAIT_CHECKPOINT). */
+    bool settles =
+        run_action(&machine->run) == ACT_SETTLE && run_step(&machine->run)->kind == STEP_CHECKPOINT;
+    member->checkpoint_pending = view_is_primary(view) && (!view->pg.checkpointed || settles);
 }
 
 /* --- the end of a plan --- */
@@ -223,7 +226,7 @@ static bool is_busy(const struct machine *machine)
     return machine->run.running || view->pg.waiters > 0 || !view->store.leader_exists ||
            view->guard.stop_requested || machine->retry.action != ACT_WAIT ||
            view->pg.state == PG_STARTING || view->pg.state == PG_STOPPING ||
-           guard_watch_is_waiting(&machine->guard);
+           guard_watch_is_waiting(&machine->guard) || sync_expects_joiner(view);
 }
 
 static void be_in_time(struct pace *pace, int64_t due_in_ms)
@@ -244,6 +247,8 @@ struct pace machine_pace(const struct machine *machine)
         pace = (struct pace){ true, hands_over(run) ? CYCLE_HANDOVER_MS : CYCLE_BUSY_MS, 0 };
     if (run->running && run->deadline.ms != MONO_NEVER.ms)
         be_in_time(&pace, mono_diff(run->deadline, view->now));
+    if (view_fresh_primary(view)) /* the former primary needs its slot */
+        be_in_time(&pace, view_fresh_for_ms(view));
     int64_t spare_ms = lease_left_ms(&view->lease, view->now) -
                        lease_demote_ms(&view->lease, view->policy.cpu_limited);
     if (view_is_primary(view) && spare_ms >= 0)

@@ -4,6 +4,9 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "sidecar/core/await.h"
+#include "sidecar/core/checkpoint.h"
+#include "sidecar/core/history.h"
 #include "sidecar/core/sync.h"
 
 #define STEP_NAME(name, text) [STEP_##name] = (text),
@@ -22,6 +25,7 @@ enum {
     STOP_MS = 20000, /* fast stop with a shutdown checkpoint; then the tree is killed */
     KILL_MS = 60000,
     RECEIVED_MS = 1000,
+    REPLAY_MS = 5000,
     OUT_MS = 2000,
     REACH_MS = 8000, /* a tool that connects, for 5 s at most: its own words say more */
     SYNC_MS = 3000,  /* commits wait while the set grows */
@@ -84,6 +88,12 @@ static void add_pause_poolers(struct plan *plan, const struct view *view)
 {
     if (view->policy.pooler_pause_ms > 0)
         add_optional(plan, STEP_PAUSE_POOLERS, view->policy.pooler_pause_ms);
+}
+
+static void add_checkpoint_before_stop(struct plan *plan)
+{
+    add_optional(plan, STEP_CHECKPOINT, CHECKPOINT_MS);
+    plan->steps[plan->n - 1].hurry = true;
 }
 
 /* "A restart in place as primary needs an SSN on disk that covers /sync" (S2): the start writes it. */
@@ -222,7 +232,7 @@ static void plan_release(struct plan *plan, const struct view *view,
                          const struct decision *decision)
 {
     if (!view->guard.gone)
-        add(plan, STEP_KILL_TREE, KILL_MS);
+        add(plan, STEP_KILL_TREE, KILL_MS)->until_inert = true;
     add_named(plan, STEP_RELEASE_KEY, QUICK_MS, decision->peer);
 }
 
@@ -232,24 +242,50 @@ static void plan_abandon(struct plan *plan)
     add(plan, STEP_REVOKE_LEASE, QUICK_MS);
 }
 
+/* A promotion first replays all that was received. Better that it catches up while clients can write. */
+static void add_await_replay(struct plan *plan, const struct view *view, const char *successor)
+{
+    if (!await_replay_lags(view, successor))
+        return;
+    add_named(plan, STEP_AWAIT_REPLAY, REPLAY_MS, successor);
+    plan->steps[plan->n - 1].optional = true;
+}
+
+/* G1: the key goes when the successor has the shutdown checkpoint. The server then still has to free its
+ * shared memory, and the second stop waits for that. */
+static void add_succession(struct plan *plan, const struct view *view,
+                           const struct decision *decision, const char *name)
+{
+    struct names successor = { .n = 0 };
+    struct step *stop = &plan->steps[plan->n];
+    names_add(&successor, name);
+    add_hurried_stop(plan, &successor);
+    /* The control file of a server that has not answered yet may tell of the previous shutdown. */
+    stop[0].until_inert = stop[1].until_inert = view->pg.state == PG_UP && !view->guard.lifted;
+    struct step *received = add(plan, STEP_AWAIT_RECEIVED, RECEIVED_MS);
+    received->optional = true;
+    received->names = view->store.sync.standbys;
+    (void)text_copy(received->name, LIMIT_NAME, decision->peer);
+    add_named(plan, STEP_RELEASE_KEY, QUICK_MS, decision->peer);
+    add_hurried_stop(plan, &successor);
+}
+
 static void plan_handover(struct plan *plan, const struct view *view,
                           const struct decision *decision)
 {
-    if (view->pg.state == PG_UP)
-        add_optional(plan, STEP_CHECKPOINT, CHECKPOINT_MS);
-    add_pause_poolers(plan, view);
     const struct peer *ready = view_ready_successor(view);
-    if (decision->peer[0] == '\0' && ready == NULL) {
-        add_stop(plan, STOP_MS);
-    } else {
-        struct names successor = { .n = 0 };
-        names_add(&successor, decision->peer[0] != '\0' ? decision->peer : ready->member.name);
-        add_hurried_stop(plan, &successor);
-        struct step *received = add(plan, STEP_AWAIT_RECEIVED, RECEIVED_MS);
-        received->optional = true;
-        received->names = view->store.sync.standbys;
-        (void)text_copy(received->name, LIMIT_NAME, decision->peer);
+    const char *successor = decision->peer;
+    if (successor[0] == '\0' && ready != NULL)
+        successor = ready->member.name;
+    add_await_replay(plan, view, successor);
+    if (view->pg.state == PG_UP)
+        add_checkpoint_before_stop(plan);
+    add_pause_poolers(plan, view);
+    if (successor[0] != '\0') {
+        add_succession(plan, view, decision, successor);
+        return;
     }
+    add_stop(plan, STOP_MS);
     add_named(plan, STEP_RELEASE_KEY, QUICK_MS, decision->peer);
 }
 
@@ -297,6 +333,18 @@ static void plan_reclone(struct plan *plan, const struct view *view,
     add_clone(plan, view, decision);
 }
 
+/* A crashed primary: before a restart in place (S7), or before it follows another. */
+static void plan_read_wal(struct plan *plan, const struct view *view)
+{
+    if (view->lease.owns_key)
+        add(plan, STEP_READ_WAL, READ_WAL_MS);
+    else
+        add(plan, STEP_SEEK_END, READ_WAL_MS)->lsn = history_fork(view);
+}
+
+/* The leader's first checkpoint removes WAL from before the fork, and pg_rewind deletes its own copy of a
+ * file that disappears while it runs. Before PostgreSQL 16 it also takes the timeline from that checkpoint.
+ * The new data ID asks the leader for it (core/checkpoint.h), and crash recovery uses the time. */
 static void plan_rewind(struct plan *plan, const struct view *view, const struct decision *decision)
 {
     add_named(plan, STEP_REACH_LEADER, REACH_MS, decision->peer);
@@ -304,6 +352,11 @@ static void plan_rewind(struct plan *plan, const struct view *view, const struct
         add_stop(plan, STOP_MS);
     add_named(plan, STEP_ARCHIVE_WAL, UNBOUNDED, decision->peer);
     add(plan, STEP_WRITE_DATA_ID, QUICK_MS);
+    if (!view->guard.tree_alive && view->pg.was_primary && !view->pg.clean_stop) {
+        add_named(plan, STEP_RECOVER, UNBOUNDED, decision->peer);
+        plan->steps[plan->n - 1].optional = true; /* pg_rewind tries again, and reports the cause */
+    }
+    add_named(plan, STEP_AWAIT_CHECKPOINT, CHECKPOINT_MS, decision->peer);
     add_named(plan, STEP_REWIND, UNBOUNDED, decision->peer);
     add_named(plan, STEP_START_STANDBY, QUICK_MS, decision->peer);
 }
@@ -317,7 +370,7 @@ static void plan_restart(struct plan *plan, const struct view *view,
         return;
     }
     if (view_is_primary(view)) {
-        add_optional(plan, STEP_CHECKPOINT, CHECKPOINT_MS);
+        add_checkpoint_before_stop(plan);
         add_pause_poolers(plan, view);
         add_hurried_stop(plan, &(struct names){ .n = 0 });
         plan_start_primary(plan, view);
@@ -405,7 +458,7 @@ static void plan_settle(struct plan *plan, const struct view *view)
 {
     if (view->pg.slots_differ)
         add(plan, STEP_SLOTS, QUICK_MS);
-    if (view->pg.checkpointed)
+    if (!checkpoint_is_due(view))
         return;
     add_optional(plan, STEP_WRITE_HISTORY, QUICK_MS);
     add(plan, STEP_CHECKPOINT, CHECKPOINT_MS);
@@ -458,7 +511,7 @@ struct plan plan_make(const struct view *view, const struct decision *decision)
         plan_clone(&plan, view, decision);
         break;
     case ACT_READ_WAL:
-        add(&plan, STEP_READ_WAL, READ_WAL_MS);
+        plan_read_wal(&plan, view);
         break;
     case ACT_START_PRIMARY:
         plan_start_primary(&plan, view);

@@ -54,6 +54,7 @@
                                                 this key */      \
     /* --- postgres --- */                                                                         \
     X(READ_WAL, "read local WAL")          /* from the latest checkpoint to what is confirmed */   \
+    X(SEEK_END, "find end of WAL")         /* is there a record at or after step.lsn? */           \
     X(INITDB, "initdb")                    /* into <data>.new, with our mark, fsynced */           \
     X(ADOPT_NEW, "move initdb into place") /* rename <data>.new */                                 \
     X(CREATE_ROLES, "create roles")                                                                \
@@ -65,11 +66,13 @@
     X(SET_ASIDE, "move data aside")                                                                \
     X(ARCHIVE_WAL, "archive pending WAL")        /* archived, or saved for a later attempt */      \
     X(BYPASS_ARCHIVE, "disable restore_command") /* from the next start, until it streams */       \
-    X(REWIND, "pg_rewind")                       /* from step.name; nothing needed is success */   \
-    X(FOLLOW, "set primary_conninfo")            /* step.name ("": nobody), by reload */           \
-    X(END_BLOCKERS, "end blocking sessions")     /* max_standby_*_delay = 0 by reload (part 6) */  \
-    X(PROMOTE, "pg_promote")                     /* sent */                                        \
-    X(AWAIT_PRIMARY, "await primary")            /* not in recovery any more */                    \
+    X(RECOVER, "crash recovery") /* in single-user mode, as pg_rewind would run it */              \
+    X(AWAIT_CHECKPOINT, "await leader's checkpoint") /* step.name's first since its promotion */   \
+    X(REWIND, "pg_rewind")                   /* from step.name; nothing needed is success */       \
+    X(FOLLOW, "set primary_conninfo")        /* step.name ("": nobody), by reload */               \
+    X(END_BLOCKERS, "end blocking sessions") /* max_standby_*_delay = 0 by reload (part 6) */      \
+    X(PROMOTE, "pg_promote")                 /* sent */                                            \
+    X(AWAIT_PRIMARY, "await primary")        /* not in recovery any more */                        \
     X(CHECKPOINT, "checkpoint")                                                                    \
     X(PROBE_FREE, "verify commits do not wait") /* S2: a probe commit at `on` returned */          \
     X(SET_SSN, "set synchronous names") /* kind and names of the step; on disk, then reload;  \
@@ -83,6 +86,7 @@
     X(WAKE_WAITERS, "wake waiters")       /* commits that wait although they need not are looked \
                                                 at again: a record is written once the names are  \
                                                 sync, and the answer to it releases them */ \
+    X(AWAIT_REPLAY, "await replay")       /* step.name has little WAL left to replay */            \
     X(AWAIT_RECEIVED, "await standby")    /* step.name ("" any of step.names) has the shutdown  \
                                                 record of a clean stop */  \
     X(WRITE_CONF, "write configuration")  /* files rewritten where they differ */                  \
@@ -97,7 +101,10 @@ struct step {
     enum step_kind kind;
     int64_t deadline_ms; /* from its start; 0: as long as the plan may run */
     bool optional;       /* its failure is logged and the plan goes on */
-    bool hurry;          /* STOP_FAST: wait for no WAL consumer but the standbys in `names` */
+    bool hurry;          /* STOP_FAST: wait for no WAL consumer but the standbys in `names`.
+                            CHECKPOINT: repeat it, for clients will wait for the stop that follows */
+    bool until_inert;    /* STOP_FAST, KILL_TREE: view_is_inert is success, too */
+    lsn_t lsn;           /* SEEK_END */
     char name[LIMIT_NAME];
     enum ssn_kind ssn;  /* SET_SSN, AWAIT_SSN_SHOWN, START_PRIMARY */
     struct names names; /* WRITE_SYNC, SET_SSN, AWAIT_SYNC, START_PRIMARY, AWAIT_RECEIVED */

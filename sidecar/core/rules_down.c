@@ -37,7 +37,8 @@ static bool restart_keeps_more(const struct view *view)
 /* Part 6: "postmaster of the primary dies, a sync standby is ready: key released at once". */
 bool rule_release_to_successor(const struct view *view, struct decision *decision)
 {
-    if (!down_with_key(view) || view->policy.pause || restart_keeps_more(view))
+    bool ended = down(view) || view_is_inert(view);
+    if (!ended || !view->lease.owns_key || view->policy.pause || restart_keeps_more(view))
         return false;
     const struct peer *successor = view_ready_successor(view);
     if (successor == NULL)
@@ -279,9 +280,13 @@ bool rule_rewind_stopped(const struct view *view, struct decision *decision)
         return false;
     if (verdict == HISTORY_UNKNOWN && !view->pg.was_primary && view->pg.start_failures == 0)
         return false; /* a standby finds out by streaming */
-    if (verdict == HISTORY_UNKNOWN && view->pg.clean_stop && !history_is_told(view) &&
-        mono_diff(view->now, view->pg.state_since) < HISTORY_MS)
+    if (verdict == HISTORY_UNKNOWN && (view->pg.clean_stop || view->pg.was_primary) &&
+        !history_is_told(view) && mono_diff(view->now, view->pg.state_since) < HISTORY_MS)
         return say(decision, ACT_WAIT, "waiting for the timeline history of %s",
+                   view->store.leader);
+    if (verdict == HISTORY_UNKNOWN && history_fork(view) != LSN_NONE && !view->pg.end_sought)
+        return say(decision, ACT_READ_WAL,
+                   "this member crashed as primary; checking whether it has WAL that %s lacks",
                    view->store.leader);
     return history_mend(view, decision, verdict);
 }

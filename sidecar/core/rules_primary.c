@@ -1,6 +1,7 @@
 /* A running primary that holds the key. */
 #include <string.h>
 
+#include "sidecar/core/checkpoint.h"
 #include "sidecar/core/history.h"
 #include "sidecar/core/rules.h"
 #include "sidecar/core/sync.h"
@@ -169,7 +170,7 @@ bool rule_sync_grow(const struct view *view, struct decision *decision)
 
 bool rule_settle(const struct view *view, struct decision *decision)
 {
-    if (!leading(view) || (view->pg.checkpointed && !view->pg.slots_differ) ||
+    if (!leading(view) || !(checkpoint_is_due(view) || view->pg.slots_differ) ||
         view_fresh_primary(view))
         return false;
     return say(decision, ACT_SETTLE, "%s",

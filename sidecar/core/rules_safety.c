@@ -137,14 +137,15 @@ bool rule_key_vanished(const struct view *view, struct decision *decision)
     if ((view->lease.keyless || view->lease.lifted) && shows_our_try(view))
         return say(decision, ACT_ABANDON,
                    "the leader key was reacquired, but etcd's confirmation did not arrive");
-    bool may_write = view_is_primary(view) || (view->guard.tree_alive && view->guard.has_deadline);
+    bool runs = view->guard.tree_alive && !view_is_inert(view);
+    bool may_write = view_is_primary(view) || (runs && view->guard.has_deadline);
     if (may_write && !view->guard.connected)
         return false; /* nobody could carry it out, and the deadline needs nobody */
     if (may_write)
         return say(decision, ACT_DEMOTE, "this member no longer holds the leader key");
     return say(decision, ACT_ABANDON,
                "this member no longer holds the leader key and PostgreSQL %s",
-               view->guard.tree_alive ? "is a standby" : "is down");
+               runs ? "is a standby" : "is down");
 }
 
 /* L1: a renewal counts only if the one before still held. What has run out cannot be renewed: the key

@@ -8,6 +8,9 @@ bool rule_stop_primary(const struct view *view, struct decision *decision)
 {
     if (!view->guard.stop_requested || !view_is_primary(view) || !view_holds_lease(view))
         return false;
+    /* S5: also before and during the checkpoint. No standby is removed, for it is the only successor. */
+    if (rule_sync_wake(view, decision))
+        return true;
     const struct peer *successor = view_ready_successor(view);
     return say(decision, ACT_HANDOVER, "shutdown was requested; %s%s",
                successor != NULL ? "ready to take over: " : "no standby is ready to take over",

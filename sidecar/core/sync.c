@@ -219,6 +219,17 @@ bool sync_has_joiner(const struct view *view)
     return best_joiner(view, &view->store.sync.standbys) != NULL;
 }
 
+bool sync_expects_joiner(const struct view *view)
+{
+    if (!view->policy.sync_on || view->store.sync.standbys.n > 0 ||
+        mono_diff(view->now, view->memory.promoted_at) >= SYNC_EXPECTED_MS)
+        return false;
+    for (size_t i = 0; i < view->store.n_peers; i++)
+        if (view->store.peers[i].member.state == MEMBER_RUNNING)
+            return true;
+    return false;
+}
+
 struct names sync_grown(const struct view *view)
 {
     struct names grown = view->store.sync.standbys;

@@ -7,10 +7,11 @@
 #include "sidecar/core/view.h"
 
 enum {
-    SYNC_RETURN_MS = 500,           /* S5: a closed walsender may return within this */
-    SYNC_OVERLOOKED_MS = 80,        /* several looks: one alone is not of one instant */
-    SYNC_GROW_RETRY_MS = 2000,      /* after a growth that failed; with a member that did not */
-    SYNC_LATE_MAX_MS = 300000,      /* confirm in time it doubles up to this */
+    SYNC_RETURN_MS = 500,      /* S5: a closed walsender may return within this */
+    SYNC_OVERLOOKED_MS = 80,   /* several looks: one alone is not of one instant */
+    SYNC_GROW_RETRY_MS = 2000, /* after a growth that failed; with a member that did not */
+    SYNC_LATE_MAX_MS = 300000, /* confirm in time it doubles up to this */
+    SYNC_EXPECTED_MS = 15000,  /* after a promotion, the former primary is normally back by then */
     SYNC_CATCH_UP_BYTES = 16 << 20, /* a member further behind would stall commits while it joins */
 };
 
@@ -22,6 +23,9 @@ struct names sync_grown(const struct view *view);
 
 /* Is there somebody outside /sync who may join it now? */
 bool sync_has_joiner(const struct view *view);
+
+/* Just promoted, with no synchronous standby, and a member is running that may join at any moment. */
+bool sync_expects_joiner(const struct view *view);
 
 /* How a plan that should have grown the set has ended, at `step`. A member that did not flush in time is
  * tried again later and later, for commits wait each time; at once when it has flushed what it owed. */

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-enum { FRESH_PRIMARY_MS = 1000, RESTORE_PATIENCE_MS = 10000 };
+enum { FRESH_PRIMARY_MS = 500, RESTORE_PATIENCE_MS = 10000 };
 
 void memory_forget_leader(struct memory *memory)
 {
@@ -27,9 +27,17 @@ bool view_may_retake(const struct view *view)
                               (view->lease.tried != 0 && holder->lease_id == view->lease.tried));
 }
 
+/* L8: a suspension of the deadline ends only with the last process, and must not outlast the key. */
+bool view_is_inert(const struct view *view)
+{
+    return view->guard.tree_alive && !view->guard.lifted &&
+           (view->guard.exiting || view->pg.shutdown_at != LSN_NONE);
+}
+
 bool view_is_primary(const struct view *view)
 {
-    return view->guard.tree_alive && view->pg.state != PG_DOWN && !view->pg.in_recovery;
+    return view->guard.tree_alive && view->pg.state != PG_DOWN && !view->pg.in_recovery &&
+           !view_is_inert(view);
 }
 
 bool view_failover_due(const struct view *view)
@@ -117,10 +125,16 @@ bool view_leader_is_primary(const struct view *view)
            leader->member.role == MEMBER_ROLE_PRIMARY && leader->member.state == MEMBER_RUNNING;
 }
 
+int64_t view_fresh_for_ms(const struct view *view)
+{
+    int64_t left_ms = FRESH_PRIMARY_MS - mono_diff(view->now, view->memory.promoted_at);
+    bool promoted = view->pg.state == PG_UP && !view->pg.in_recovery && !view->pg.checkpointed;
+    return promoted && left_ms > 0 ? left_ms : 0;
+}
+
 bool view_fresh_primary(const struct view *view)
 {
-    return view->pg.state == PG_UP && !view->pg.in_recovery && !view->pg.checkpointed &&
-           mono_diff(view->now, view->memory.promoted_at) < FRESH_PRIMARY_MS;
+    return view_fresh_for_ms(view) > 0;
 }
 
 static bool looks_ready(const struct view *view, const struct peer *peer)

@@ -17,6 +17,7 @@ struct guard_view {
     bool dead; /* the guard itself is known to be gone: its tree is ours to kill (part 3) */
     bool
         tree_alive; /* something of the child's tree runs or may run (G1: false only on its word) */
+    bool exiting;   /* … but all of it is exiting, and can run no code any more (G1) */
     bool gone;      /* not connected, and nothing of it runs: it ended with its container */
     bool has_deadline;
     struct mono deadline;
@@ -110,6 +111,9 @@ bool view_is_primary(const struct view *view);  /* the running Postgres may acce
 bool view_self_leads(const struct view *view);  /* the store says that we are the leader, and the
                                                        key is this very process's */
 bool view_other_leads(const struct view *view); /* somebody else does */
+/* G1: processes remain, but none can ever commit again: all are exiting, or the shutdown checkpoint is
+ * written. That is enough to release the key, and not enough to touch the data directory. */
+bool view_is_inert(const struct view *view);
 /* /failover is there and its time has come. What is scheduled is not done in pause (patroni-compat 1.9). */
 bool view_failover_due(const struct view *view);
 /* A primary whose key is gone, and nobody else may take it: every member of /failsafe has promised
@@ -131,6 +135,8 @@ bool view_has_confirmed(const struct view *view);
 bool view_may_have_confirmed(const struct view *view);
 /* Promoted a moment ago: what is in no hurry must not keep the disk from the first commits. */
 bool view_fresh_primary(const struct view *view);
+/* Milliseconds until that is over; 0: it is. */
+int64_t view_fresh_for_ms(const struct view *view);
 /* A member of /sync other than self that looks able to take over at once. */
 const struct peer *view_ready_successor(const struct view *view);
 /* restore_command has blocked recovery for so long that a restart without it is due. */

@@ -51,8 +51,12 @@ struct pg_view {
     bool was_primary; /* PG_DOWN: control file says that it last ran as primary */
     bool wal_read;    /* PG_DOWN: local WAL was read for the sake of S7, and */
     lsn_t wal_whole;  /* is whole up to here; LSN_NONE: that could not be seen */
-    bool rewinding;   /* PG_DOWN: a pg_rewind began here and did not end: only a clone may go on */
-    bool restoring;   /* PG_DOWN: a new cluster's restored data have not come to their end */
+    bool end_sought;  /* PG_DOWN: local WAL was searched for records past the leader's fork, and */
+    lsn_t ends_by;    /* has none from here on; LSN_NONE: it has, or that could not be seen */
+    lsn_t shutdown_at; /* PG_STOPPING: where the primary's finished shutdown checkpoint begins,
+                          once nothing is left to archive; else LSN_NONE */
+    bool rewinding;    /* PG_DOWN: a pg_rewind began here and did not end: only a clone may go on */
+    bool restoring;    /* PG_DOWN: a new cluster's restored data have not come to their end */
     unsigned start_failures; /* starts in a row that ended before the server answered */
     bool fallback_due; /* the last start failed, and a fallback configuration is yet to be tried */
     struct mono state_since;

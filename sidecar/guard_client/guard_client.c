@@ -183,6 +183,7 @@ static bool take_status(struct guard_client *client, struct frame *frame)
     status->gone = false;
     status->guard_since = client->guard_since;
     status->child = children[told.child];
+    status->exiting = (told.flags & PROTO_EXITING) != 0;
     status->pid = told.pid;
     status->exit_status = told.exit_status;
     status->children = told.children;

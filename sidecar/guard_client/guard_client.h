@@ -29,6 +29,7 @@ enum guard_child {
 struct guard_status {
     bool connected; /* and the protocol version agreed; the rest is the last that was said */
     enum guard_child child;
+    bool exiting;      /* DYING, and no process of the tree can run code any more (G1) */
     int pid;           /* of the child while RUNNING, in the guard's pid namespace */
     int exit_status;   /* wait status of the last child that is gone; 0 if none yet */
     uint64_t children; /* how many were started since `guard_since`: tells restarts apart */

@@ -171,6 +171,7 @@ void supervisor_observe(struct supervisor *supervisor, struct guard_view *ret_vi
         .connected = status->connected,
         .dead = status->dead,
         .tree_alive = status->child != GUARD_CHILD_NONE,
+        .exiting = status->connected && status->exiting,
         .gone = status->gone,
         .has_deadline = status->has_deadline,
         .deadline = status->deadline,

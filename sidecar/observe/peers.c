@@ -159,7 +159,9 @@ void peers_fill(const struct peers *peers, struct mono now, struct store_view *v
     for (size_t at = 0; at < view->n_peers; at++) {
         struct peer *peer = &view->peers[at];
         const struct question *question = question_find(peers, peer->member.name);
-        if (question != NULL)
+        /* The leader's answer is from before its promotion, and would hide its timeline history. */
+        bool leads = view->leader_exists && strcmp(view->leader, peer->member.name) == 0;
+        if (question != NULL && !leads)
             fill(question, now, peer);
         if (peer->member.api_url[0] == '\0')
             peer->asked = true; /* there is no way to ask: nobody waits for it */

@@ -88,6 +88,9 @@ struct postgres {
     struct mono state_since;
     bool wal_read; /* while it is down: of pg_view */
     lsn_t wal_whole;
+    bool end_sought;
+    lsn_t ends_by;
+    lsn_t shutdown_at;          /* while it stops: of pg_view */
     struct mono began;          /* when we were made */
     enum member_state activity; /* of a step that works without a postmaster; else UNKNOWN */
     struct gist gist;           /* of the last answer */

@@ -143,6 +143,7 @@ static void begin_life(struct postgres *postgres, const struct guard_status *gua
     if (lives->running)
         count_end(postgres, guard);
     lives->answered = false;
+    postgres->shutdown_at = LSN_NONE;
     lives->told_to_stop = false;
     upstream_forget(postgres); /* perhaps of other data, and another upstream */
     postgres->pending_for = 0;
@@ -209,7 +210,8 @@ static void follow_state(struct postgres *postgres)
     if (state == postgres->state)
         return;
     postgres->state = state;
-    postgres->wal_read = false;
+    postgres->wal_read = postgres->end_sought = false;
+    postgres->shutdown_at = LSN_NONE;
     postgres->state_since = loop_now(postgres->parts.loop);
     if (state == PG_DOWN && postgres->usable)
         look_again(postgres);
@@ -349,6 +351,8 @@ static void fill_down(const struct postgres *postgres, struct pg_view *pg)
     pg->restoring = look->found.dir.restoring;
     pg->wal_read = postgres->wal_read;
     pg->wal_whole = postgres->wal_read ? postgres->wal_whole : LSN_NONE;
+    pg->end_sought = postgres->end_sought;
+    pg->ends_by = postgres->end_sought ? postgres->ends_by : LSN_NONE;
 }
 
 static void fill_running(const struct postgres *postgres, struct pg_view *pg)
@@ -363,6 +367,7 @@ static void fill_running(const struct postgres *postgres, struct pg_view *pg)
     pg->system_id = probe->system_id != 0       ? probe->system_id
                     : look->found.control_known ? look->found.control.system_id
                                                 : 0;
+    pg->shutdown_at = postgres->shutdown_at;
     pg->replay_held = postgres_replay_held(postgres);
     pg->follow_stuck = is_stuck(postgres);
     pg->wal_missing = postgres->upstream.wal_missing;

@@ -307,13 +307,12 @@ static bool waits_in_vain(const struct sim *sim, const struct pg *pg)
     return pg->n_waiters > 0 && pg->ssn.kind == SSN_NAMES && pg->ssn.names == standbys;
 }
 
-/* A sidecar that has the key. It does one thing at a time, and only a checkpoint gives way. After a
- * stop request the handover comes first: commits then wait for the walsender's next keepalive or the stop. */
+/* A sidecar that has the key. It does one thing at a time, and only a checkpoint gives way. */
 static bool may_wake(const struct sim *sim, int i)
 {
     const struct node *node = &sim->node[i];
     const struct step *step = run_step(&node->machine.run);
-    bool busy = step != NULL && (step->kind != STEP_CHECKPOINT || node->view.guard.stop_requested);
+    bool busy = step != NULL && step->kind != STEP_CHECKPOINT && step->kind != STEP_AWAIT_REPLAY;
     return node->alive && sim_lives(sim, i, PROC_SIDECAR) && node->keeper.lease.owns_key && !busy;
 }
 

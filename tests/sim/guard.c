@@ -22,6 +22,7 @@ void guard_heard(struct sim *sim, int i)
     node->guard_seen = (struct guard_view){
         .connected = guard->alive,
         .tree_alive = !gone,
+        .exiting = !gone && pg->exiting,
         .has_deadline = guard->deadline.has,
         .deadline = guard->deadline.at,
         .lifted = guard->deadline.lifted,

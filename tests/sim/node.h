@@ -47,6 +47,9 @@ struct node {
     bool wal_read; /* S7: of the stop that began at */
     int64_t wal_read_of_us;
     lsn_t wal_whole;
+    int64_t end_sought_of_us; /* the stop after which the end of WAL was sought */
+    lsn_t ends_by;
+    bool watches_shutdown; /* since a STOP_FAST with until_inert */
     int64_t failover_seen_us;
     bool failover_after_loss;
     int64_t renewed; /* the last trace of a renewal, seen at: */

@@ -305,6 +305,9 @@ static void fill_senders(struct sim *sim, int i, struct pg_view *view)
         row->sync_priority = repl_priority(sender, s);
         row->sync = chosen >> s & 1;
         row->flush = row->replay = sender->flush;
+        /* Replay lags in every fourth second. Commits that wait for replay are not modelled. */
+        if (sim->now_us / SECONDS(1) % 4 == 0 && pg->n_waiters == 0 && sender->flush != LSN_NONE)
+            row->replay = RECORD;
     }
 }
 
@@ -367,6 +370,12 @@ static void fill_pg(struct sim *sim, int i)
     view->rewinding = pg->torn;
     view->wal_read = node->wal_read && !up && node->wal_read_of_us == pg->since_us;
     view->wal_whole = view->wal_read ? node->wal_whole : LSN_NONE;
+    view->end_sought = pg->state == PG_DOWN && node->end_sought_of_us == pg->since_us;
+    view->ends_by = view->end_sought ? node->ends_by : LSN_NONE;
+    bool watched = pg->state == PG_STOPPING && node->watches_shutdown;
+    view->shutdown_at = watched && pg->shut_down ? pg->control : LSN_NONE;
+    if (pg->state == PG_DOWN)
+        node->watches_shutdown = false;
     view->start_failures = pg->start_failures;
     view->state_since = (struct mono){ node->view.now.ms - (sim->now_us - pg->since_us) / 1000 };
     put_name(view->upstream, pg->in_recovery ? pg->upstream : NODE_NONE);

@@ -59,6 +59,8 @@ struct pg {
     bool backends;   /* client backends may run */
     bool in_recovery;
     bool stop_told;
+    bool exiting;   /* all of it is killed, and only frees its memory */
+    bool shut_down; /* the shutdown checkpoint of a primary is written */
     bool promoting;
     bool blockers_ended;
     int64_t restore_hung_us; /* since when restore_command blocks the promotion; 0: it does not */

@@ -9,6 +9,7 @@ void pg_dead(struct sim *sim, int node)
     if (pg->state == PG_DOWN)
         return;
     sim_kill_proc(sim, node, PROC_POSTGRES);
+    pg->exiting = pg->shut_down = false;
     if (!pg->clean_stop && pg->in_recovery) {
         lsn_t behind = (lsn_t)rng_range(&sim->rng, 0, 3) * RECORD;
         pg->control = pg->flush > behind ? pg->flush - behind : pg->flush;
@@ -37,15 +38,49 @@ static void on_killed(struct sim *sim, const struct event *event)
     pg_dead(sim, event->host);
 }
 
+/* Large shared buffers keep the processes from being reaped for a while. */
+static int64_t exit_us(struct sim *sim)
+{
+    return rng_chance(&sim->rng, 500) ? rng_tail(&sim->rng, MS(1), MS(400)) : 0;
+}
+
+static void on_exited(struct sim *sim, const struct event *event)
+{
+    int node = (int)event->arg[0];
+    if (sim->pg[node].exiting)
+        pg_dead(sim, node);
+}
+
+static void on_exiting(struct sim *sim, const struct event *event)
+{
+    int node = event->host;
+    struct pg *pg = &sim->pg[node];
+    int64_t takes_us = exit_us(sim);
+    if (pg->exiting)
+        return;
+    if (takes_us == 0 || pg->state != PG_STOPPING) {
+        pg_dead(sim, node);
+        return;
+    }
+    sim_kill_proc(sim, node, PROC_POSTGRES);
+    pg->exiting = true;
+    pg->postmaster = pg->backends = pg->promoting = pg->connected = false;
+    pg_cancel_waiters(sim, node);
+    memset(pg->sender, 0, sizeof(pg->sender));
+    guard_tell(sim, node);
+    struct event exited = { .fn = on_exited, .host = HOST_NONE, .arg = { node } };
+    sim_at(sim, takes_us, &exited);
+}
+
 /* SIGKILL reaches processes that are stopped as well. */
 void pg_kill_tree(struct sim *sim, int node)
 {
     struct pg *pg = &sim->pg[node];
-    if (pg->state == PG_DOWN)
+    if (pg->state == PG_DOWN || pg->exiting)
         return;
     pg->stop_told = true;
     pg_move(sim, node, PG_STOPPING);
-    struct event event = { .fn = on_killed, .host = node, .proc = PROC_GUARD };
+    struct event event = { .fn = on_exiting, .host = node, .proc = PROC_GUARD };
     sim_at(sim,
            pg->hung ? rng_range(&sim->rng, MS(5), MS(150)) : rng_range(&sim->rng, MS(1), MS(15)),
            &event);
@@ -96,6 +131,11 @@ static void stopped(struct sim *sim, int node)
     pg_dead(sim, node);
 }
 
+static void on_stopped(struct sim *sim, const struct event *event)
+{
+    stopped(sim, event->host);
+}
+
 /* Walsenders are waited for until each has the shutdown record or is given up. */
 static void on_senders(struct sim *sim, const struct event *event)
 {
@@ -107,7 +147,7 @@ static void on_senders(struct sim *sim, const struct event *event)
         pg_event(sim, event->host, MS(10), on_senders, 0);
         return;
     }
-    stopped(sim, event->host);
+    pg_event(sim, event->host, exit_us(sim), on_stopped, 0);
 }
 
 static void on_shutdown_checkpoint(struct sim *sim, const struct event *event)
@@ -119,6 +159,8 @@ static void on_shutdown_checkpoint(struct sim *sim, const struct event *event)
         return;
     }
     pg->flush += RECORD;
+    pg->shut_down = true;
+    node_wake(sim, event->host);
     on_senders(sim, event);
 }
 

@@ -4,6 +4,8 @@
 
 #include "tests/sim/sim.h"
 
+enum { FIRST_LSN = 10000000 }; /* leaves room for a lag of megabytes */
+
 enum outcome { DONE, AGAIN, REFUSED, AWAY };
 
 typedef enum outcome step_fn(struct sim *sim, int node, const struct step *step);
@@ -170,7 +172,7 @@ static enum outcome adopt_new(struct sim *sim, int i, const struct step *step)
         return DONE;
     if (!pg->fresh)
         return REFUSED;
-    whole(pg, branch_new(sim, -1, LSN_NONE, pg->system_id), 1000);
+    whole(pg, branch_new(sim, -1, LSN_NONE, pg->system_id), FIRST_LSN);
     pg->was_primary = true;
     pg->clean_stop = true;
     return DONE;
@@ -283,6 +285,36 @@ static enum outcome read_wal(struct sim *sim, int i, const struct step *step)
     node->wal_read = true;
     node->wal_read_of_us = pg->since_us;
     node->wal_whole = pg->flush >= confirmed ? confirmed : LSN_NONE;
+    return DONE;
+}
+
+static enum outcome seek_end(struct sim *sim, int i, const struct step *step)
+{
+    const struct pg *pg = &sim->pg[i];
+    if (pg_tree_alive(pg))
+        return REFUSED;
+    sim->node[i].end_sought_of_us = pg->since_us;
+    sim->node[i].ends_by = pg->flush <= step->lsn ? step->lsn : LSN_NONE;
+    return DONE;
+}
+
+/* It ends with a shutdown checkpoint on the old timeline, which nobody else has. */
+static enum outcome recover(struct sim *sim, int i, const struct step *step)
+{
+    struct pg *pg = &sim->pg[i];
+    (void)step;
+    if (!may_change(sim, i) || pg->torn || pg->dir != DATA_DIR_VALID)
+        return REFUSED;
+    pg->control = pg->flush;
+    pg->flush += RECORD;
+    pg->clean_stop = true;
+    sim->node[i].end_sought_of_us = 0;
+    return DONE;
+}
+
+static enum outcome stop_fast(struct sim *sim, int i, const struct step *step)
+{
+    sim->node[i].watches_shutdown |= step->until_inert;
     return DONE;
 }
 
@@ -414,7 +446,7 @@ static const struct {
     step_fn *fn;
     int low_ms, high_ms;
 } table[STEP_MAX] = {
-    [STEP_STOP_FAST] = { nothing, 0, 1 },
+    [STEP_STOP_FAST] = { stop_fast, 0, 1 },
     [STEP_KILL_TREE] = { nothing, 0, 1 },
     [STEP_HANDED_OVER] = { nothing, 0, 1 },
     [STEP_GUARD_LIFT] = { nothing, 0, 1 },
@@ -431,6 +463,8 @@ static const struct {
     [STEP_SET_ASIDE] = { remove_data, 10, 500 },
     [STEP_REWIND] = { rewind_to, 200, 4000 },
     [STEP_READ_WAL] = { read_wal, 20, 2000 },
+    [STEP_SEEK_END] = { seek_end, 5, 100 },
+    [STEP_RECOVER] = { recover, 100, 2000 },
     [STEP_FOLLOW] = { follow, 2, 20 },
     [STEP_END_BLOCKERS] = { end_blockers, 1, 10 },
     [STEP_PROMOTE] = { promote, 1, 5 },
@@ -454,7 +488,8 @@ static bool by_guard(enum step_kind kind)
 static bool by_tool(enum step_kind kind)
 {
     return kind == STEP_BASE_BACKUP || kind == STEP_REWIND || kind == STEP_INITDB ||
-           kind == STEP_READ_WAL || kind == STEP_REACH_LEADER;
+           kind == STEP_READ_WAL || kind == STEP_REACH_LEADER || kind == STEP_SEEK_END ||
+           kind == STEP_RECOVER;
 }
 
 static void on_op(struct sim *sim, const struct event *event)
@@ -471,7 +506,9 @@ static void on_op(struct sim *sim, const struct event *event)
         sim_at(sim, MS(10), event);
         return;
     }
-    if (outcome == DONE && by_guard(step->kind)) {
+    bool exits_by_itself = step->kind == STEP_KILL_TREE && step->until_inert &&
+                           sim->node[i].view.pg.shutdown_at != LSN_NONE;
+    if (outcome == DONE && by_guard(step->kind) && !exits_by_itself) {
         send_frame(sim, i, step->kind, runner->op);
         return;
     }

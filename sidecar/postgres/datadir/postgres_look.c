@@ -266,6 +266,11 @@ static void begin(void *arg)
     struct look *look = &postgres->look;
     if (look->running)
         return;
+    /* The guard runs one tool at a time, and pg_rewind can take longer than pg_controldata may wait. */
+    if (!look->wanted && tools_busy(postgres->tools)) {
+        source_arm_in(look->timer, LOOK_AGAIN_MS);
+        return;
+    }
     look->wanted = false;
     look->running = true;
     look->work = loop_work(postgres->parts.loop, look_at_directory, on_directory, free_job,
@@ -320,7 +325,7 @@ void look_again(struct postgres *postgres)
 
 void postgres_data_changed(struct postgres *postgres)
 {
-    postgres->wal_read = false;
+    postgres->wal_read = postgres->end_sought = false;
     if (postgres->usable)
         look_again(postgres);
     postgres_changed(postgres);

@@ -135,6 +135,22 @@ static void run_rewind(struct pg_op *op)
     parameters_done(&parameters);
 }
 
+static enum err_code write_for_recovery(struct op_job *job, struct err *err)
+{
+    const struct conf_write write = {
+        .place = &job->place,
+        .files = &job->files,
+        .signal = CONF_SIGNAL_NONE,
+        .starting = true,
+        .alone = job->alone,
+    };
+    if (file_exists(job->place.rewinding))
+        return err_set(err, ERR_CONFLICT,
+                       "an interrupted pg_rewind cannot be continued; clone this member again "
+                       "with \"pgvigilctl reinit\"");
+    return conf_write(&write, err);
+}
+
 /* pg_rewind recovers an unclean directory itself, in single-user mode, which standby.signal forbids;
  * a start as standby makes it again. Files of ours are written first: the recovery reads them.
  *
@@ -143,18 +159,7 @@ static void run_rewind(struct pg_op *op)
 static enum err_code prepare(struct op_job *job, struct err *err)
 {
     static const char word[] = "pg_rewind\n";
-    if (file_exists(job->place.rewinding))
-        return err_set(err, ERR_CONFLICT,
-                       "an interrupted pg_rewind cannot be continued; clone this member again "
-                       "with \"pgvigilctl reinit\"");
-    const struct conf_write write = {
-        .place = &job->place,
-        .files = &job->files,
-        .signal = CONF_SIGNAL_NONE,
-        .starting = true,
-        .alone = job->alone,
-    };
-    enum err_code code = conf_write(&write, err);
+    enum err_code code = write_for_recovery(job, err);
     if (code == ERR_OK)
         code = obstacles_remove(&job->place, err);
     return code == ERR_OK ? file_replace(job->place.rewinding, word, strlen(word), 0600, err)
@@ -169,7 +174,7 @@ static void after_prepare(struct pg_op *op, enum err_code code, const struct err
         run_rewind(op);
 }
 
-static void write_files(struct pg_op *op)
+static struct op_job *job_with_files(struct pg_op *op)
 {
     struct op_job *job = op_job_new(op);
     postgres_render(op->pg, &job->files);
@@ -179,7 +184,12 @@ static void write_files(struct pg_op *op)
     conf_add_setting(&conf, "wal_keep_size", "1TB");
     free(job->files.conf);
     job->files.conf = text_take(&conf);
-    op_work(op, job, prepare, after_prepare);
+    return job;
+}
+
+static void write_files(struct pg_op *op)
+{
+    op_work(op, job_with_files(op), prepare, after_prepare);
 }
 
 void pg_rewind(struct pg_op *op)
@@ -193,4 +203,47 @@ void pg_rewind(struct pg_op *op)
         return;
     }
     pg_ask_version(op, write_files); /* of what the files may hold */
+}
+
+/* ---- crash recovery ahead of pg_rewind ---- */
+
+static void after_recovery(struct pg_op *op, const struct tool_result *result)
+{
+    struct err err = { .code = ERR_OK };
+    op_finish(op, tool_verdict(result, "postgres --single", &err), &err);
+}
+
+/* With fsync, unlike pg_rewind's own, so that it may be interrupted at any time. */
+static void run_recovery(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    struct arguments arguments = { .n = 0 };
+    if (code != ERR_OK) {
+        op_fail_with(op, code, err);
+        return;
+    }
+    arguments_add(&arguments, "--single");
+    arguments_add(&arguments, "-D%s", op->pg->place.data);
+    arguments_add(&arguments, "--config-file=%s/postgresql.conf", op->pg->place.conf_dir);
+    arguments_add(&arguments, "template1");
+    op_tool(op, "postgres", (const char *const *)arguments.item, NULL, on_line, after_recovery);
+    arguments_done(&arguments);
+}
+
+static void look_at_result(struct pg_op *op)
+{
+    postgres_data_changed(op->pg);
+}
+
+static void prepare_recovery(struct pg_op *op)
+{
+    op->cleanup = look_at_result;
+    op_work(op, job_with_files(op), write_for_recovery, run_recovery);
+}
+
+void pg_recover(struct pg_op *op)
+{
+    if (op_guard(op)->child != GUARD_CHILD_NONE)
+        op_fail(op, ERR_CONFLICT, "cannot run crash recovery while PostgreSQL is running");
+    else
+        pg_ask_version(op, prepare_recovery);
 }

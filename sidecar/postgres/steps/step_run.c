@@ -10,7 +10,7 @@
 #include "sidecar/postgres/steps/op.h"
 #include "sidecar/postgres/version.h"
 
-enum { POLL_MS = 10, RETRY_MS = 50 };
+enum { POLL_MS = 10, INERT_POLL_MS = 4, RETRY_MS = 50 };
 
 /* ---- start ---- */
 
@@ -163,15 +163,25 @@ void pg_start_primary(struct pg_op *op)
 
 /* ---- stop ---- */
 
-/* G1: only the guard's word that nothing is left counts. */
+static bool is_shut_down(const struct pg_op *op)
+{
+    return op->step.until_inert && op->pg->shutdown_at != LSN_NONE;
+}
+
+/* G1: only the guard's word counts, or a finished shutdown checkpoint. */
 static void wait_until_gone(struct pg_op *op)
 {
+    const struct guard_status *guard = op_guard(op);
+    if (guard->child == GUARD_CHILD_NONE || is_shut_down(op) ||
+        (op->step.until_inert && guard->exiting)) {
+        op_done(op);
+        return;
+    }
     if (op->step.hurry)
         pg_hurry_stop(op);
-    if (op_guard(op)->child != GUARD_CHILD_NONE)
-        op_later(op, POLL_MS, wait_until_gone);
-    else
-        op_done(op);
+    if (op->step.until_inert && op->step.kind == STEP_STOP_FAST)
+        pg_watch_shutdown(op);
+    op_later(op, op->step.until_inert ? INERT_POLL_MS : POLL_MS, wait_until_gone);
 }
 
 static void after_stop(struct pg_op *op, enum err_code code, const struct err *err)
@@ -216,6 +226,10 @@ void pg_kill_tree(struct pg_op *op)
 {
     if (!op_guard(op)->connected) {
         op_fail(op, ERR_UNREACHABLE, "the guard is not connected");
+        return;
+    }
+    if (is_shut_down(op)) { /* it exits by itself */
+        op_done(op);
         return;
     }
     if (op_guard(op)->child != GUARD_CHILD_NONE)

@@ -6,6 +6,7 @@
 
 #include "base/clean.h"
 #include "base/text.h"
+#include "sidecar/core/checkpoint.h"
 #include "sidecar/postgres/steps/op.h"
 
 enum { PROBE_POLL_MS = 10, PROMOTE_POLL_MS = 4, PROMOTE_LOOKS = 40 };
@@ -78,9 +79,21 @@ void pg_promote(struct pg_op *op)
              SESSION_ROW, 1, when_promoting);
 }
 
+static void when_checkpointed(struct pg_op *op, const struct session_answer *answer)
+{
+    int64_t previous_ms = op->round_ms;
+    op->round_ms = op_elapsed_ms(op) - op->rounds_ms;
+    op->rounds_ms += op->round_ms;
+    if (answer->code == ERR_OK && op->step.hurry &&
+        checkpoint_repeats(++op->checks, previous_ms, op->round_ms))
+        pg_checkpoint(op);
+    else
+        when_answered(op, answer);
+}
+
 void pg_checkpoint(struct pg_op *op)
 {
-    op_query(op, "CHECKPOINT", SESSION_ANY, 0, when_answered);
+    op_query(op, "CHECKPOINT", SESSION_ANY, 0, when_checkpointed);
 }
 
 /* S2: "see a probe commit not wait". */

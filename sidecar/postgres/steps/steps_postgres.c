@@ -154,6 +154,7 @@ static const struct {
     [STEP_SET_ASIDE] = { .begin = pg_set_aside, .writes = true },
     [STEP_ARCHIVE_WAL] = { .begin = pg_archive_wal, .writes = true },
     [STEP_BYPASS_ARCHIVE] = { .begin = pg_bypass_archive },
+    [STEP_RECOVER] = { .begin = pg_recover, .writes = true },
     [STEP_REWIND] = { .begin = pg_rewind, .writes = true },
     [STEP_FOLLOW] = { .begin = pg_follow, .writes = true },
     [STEP_END_BLOCKERS] = { .begin = pg_end_blockers, .writes = true },
@@ -168,6 +169,7 @@ static const struct {
     [STEP_RELOAD] = { .begin = pg_reload },
     [STEP_SLOTS] = { .begin = pg_slots },
     [STEP_READ_WAL] = { .begin = pg_read_wal },
+    [STEP_SEEK_END] = { .begin = pg_seek_end },
 };
 
 bool steps_postgres_has(enum step_kind kind)

@@ -18,11 +18,12 @@ static enum await ask(const struct view *view, enum step_kind kind)
 static bool only_operates(enum step_kind kind)
 {
     static const enum step_kind waiting[] = {
-        STEP_INITDB,     STEP_ADOPT_NEW,       STEP_BASE_BACKUP,    STEP_GUARD_DEADLINE,
-        STEP_STOP_FAST,  STEP_KILL_TREE,       STEP_AWAIT_OUT,      STEP_AWAIT_PRIMARY,
-        STEP_AWAIT_SYNC, STEP_AWAIT_SSN_SHOWN, STEP_AWAIT_RECEIVED, STEP_SLOTS,
-        STEP_GUARD_LIFT, STEP_READ_WAL,        STEP_REACH_LEADER,   STEP_WAKE_WAITERS,
-        STEP_CHECK_ROOM, STEP_ARCHIVE_WAL,     STEP_PAUSE_POOLERS,
+        STEP_INITDB,           STEP_ADOPT_NEW,       STEP_BASE_BACKUP,    STEP_GUARD_DEADLINE,
+        STEP_STOP_FAST,        STEP_KILL_TREE,       STEP_AWAIT_OUT,      STEP_AWAIT_PRIMARY,
+        STEP_AWAIT_SYNC,       STEP_AWAIT_SSN_SHOWN, STEP_AWAIT_RECEIVED, STEP_SLOTS,
+        STEP_GUARD_LIFT,       STEP_READ_WAL,        STEP_REACH_LEADER,   STEP_WAKE_WAITERS,
+        STEP_CHECK_ROOM,       STEP_ARCHIVE_WAL,     STEP_SEEK_END,       STEP_RECOVER,
+        STEP_AWAIT_CHECKPOINT, STEP_AWAIT_REPLAY,    STEP_PAUSE_POOLERS,
     };
     for (size_t i = 0; i < sizeof(waiting) / sizeof(waiting[0]); i++)
         if (waiting[i] == kind)

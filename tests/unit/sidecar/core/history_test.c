@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/text.h"
+#include "sidecar/core/await.h"
 
 #include "../../support/view_stub.h"
 #include "tests/unit/support/suite.h"
@@ -154,21 +154,23 @@ START_TEST(mends)
 }
 END_TEST
 
-/* Before 16, pg_rewind finds nothing to do until the leader's first checkpoint after its promotion. */
+/* pg_rewind waits for the leader's first checkpoint within the plan, whatever version the key names. */
 START_TEST(mends_after_the_checkpoint)
 {
     struct view view;
+    const struct step step = { .kind = STEP_AWAIT_CHECKPOINT, .name = "b" };
     leader_on_two(&view);
     view.pg.position = VIEW_LSN + 1;
     struct peer *b = view_edit_peer(&view, "b");
     b->member.checkpoint_pending = true;
-    (void)text_copy(b->member.version, LIMIT_NAME, "15.20");
-    expect(&view, ACT_WAIT, "waits for a checkpoint");
+    expect(&view, ACT_REWIND, "has diverged");
+    ck_assert_int_eq(step_await(&view, &step, NULL), AWAIT_NOT_YET);
     b->member.checkpoint_pending = false;
-    expect(&view, ACT_REWIND, "has diverged");
-    b->member.checkpoint_pending = true;
-    (void)text_copy(b->member.version, LIMIT_NAME, "17.12");
-    expect(&view, ACT_REWIND, "has diverged");
+    ck_assert_int_eq(step_await(&view, &step, NULL), AWAIT_YES);
+    b->member.state = MEMBER_STOPPING;
+    ck_assert_int_eq(step_await(&view, &step, NULL), AWAIT_FAILED);
+    view.store.leader_exists = false;
+    ck_assert_int_eq(step_await(&view, &step, NULL), AWAIT_FAILED);
 }
 END_TEST
 

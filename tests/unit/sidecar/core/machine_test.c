@@ -303,6 +303,12 @@ START_TEST(the_member_key_shows_pause_and_a_pending_checkpoint)
     view.pg.checkpointed = false;
     view.policy.pause = true;
     ck_assert(shown().checkpoint_pending && shown().pause);
+    view.pg.checkpointed = true; /* PostgreSQL's own has ended, and the requested one follows */
+    begin(ACT_SETTLE, STEP_CHECKPOINT);
+    ck_assert(shown().checkpoint_pending);
+    finish(ERR_OK);
+    begin(ACT_SETTLE, STEP_SLOTS);
+    ck_assert(!shown().checkpoint_pending);
 }
 END_TEST
 

@@ -29,6 +29,11 @@ static void vary(struct view *view, int bits)
     view->pg.state = bits & 2048 ? PG_STARTING : PG_UP;
     view->store.confirmed_exists = bits & 4096; /* nowhere near */
     view->store.confirmed_lsn = view->pg.position + 1;
+    if (bits & 64) { /* a crashed former primary, and a standby that replays slowly */
+        view->lease.owns_key = view->pg.clean_stop = false;
+        view->pg.was_primary = true;
+        view->pg.walsenders[0].replay = 1;
+    }
 }
 
 enum { N_VARIATIONS = 8192 };
@@ -77,7 +82,8 @@ static void check_bounds(const struct view *view, const struct plan *plan, void 
         bool recovers = step->kind == STEP_AWAIT_PRIMARY && plan->action == ACT_BOOTSTRAP;
         bool as_long_as_data = step->kind == STEP_BASE_BACKUP || step->kind == STEP_REWIND ||
                                step->kind == STEP_ARCHIVE_WAL || step->kind == STEP_SET_ASIDE ||
-                               step->kind == STEP_REMOVE_DATA || of_user || recovers;
+                               step->kind == STEP_REMOVE_DATA || step->kind == STEP_RECOVER ||
+                               of_user || recovers;
         if (as_long_as_data != (step->deadline_ms == 0) || step->deadline_ms < 0)
             ck_abort_msg("%s: deadline of %d ms", step_name(step->kind), (int)step->deadline_ms);
     }
@@ -154,8 +160,8 @@ END_TEST
  * makes sure is never optional. */
 static void check_gone_first(const struct view *view, const struct plan *plan, void *arg)
 {
-    static const enum step_kind after[] = { STEP_RELEASE_KEY, STEP_REMOVE_DATA, STEP_REWIND,
-                                            STEP_START_STANDBY, STEP_START_PRIMARY };
+    static const enum step_kind after[] = { STEP_RELEASE_KEY,   STEP_REMOVE_DATA,   STEP_REWIND,
+                                            STEP_START_STANDBY, STEP_START_PRIMARY, STEP_RECOVER };
     int stop = find(plan, STEP_STOP_FAST), kill = find(plan, STEP_KILL_TREE);
     (void)view;
     (void)arg;
@@ -167,6 +173,8 @@ static void check_gone_first(const struct view *view, const struct plan *plan, v
     for (size_t i = 0; i < sizeof(after) / sizeof(after[0]); i++) {
         int at = find(plan, after[i]);
         ck_assert(at < 0 || at > kill);
+        if (at >= 0 && after[i] != STEP_RELEASE_KEY)
+            ck_assert(!plan->steps[kill].until_inert);
     }
 }
 

@@ -186,22 +186,24 @@ START_TEST(start_primary)
 END_TEST
 
 /* Part 6: "checkpoint; fast stop; standby has the shutdown record; release naming the candidate".
- * G1: the key goes only after KILL_TREE has seen the tree gone. */
+ * G1: the key goes only after KILL_TREE has seen the tree gone or inert. */
 START_TEST(handover)
 {
     struct view view;
     view_of_leader(&view);
     view.guard.stop_requested = true;
-    PLANS(&view, ACT_HANDOVER,
-          "checkpoint?, fast stop {b}?, kill, await standby {b}?, release key");
+    PLANS(
+        &view, ACT_HANDOVER,
+        "checkpoint?, fast stop {b}?, kill, await standby {b}?, release key, fast stop {b}?, kill");
     view_edit_peer(&view, "b")->has_key = false;
     PLANS(&view, ACT_HANDOVER, "checkpoint?, " STOP ", release key");
     view.pg.state = PG_STARTING;
     PLANS(&view, ACT_HANDOVER, STOP ", release key");
     view_of_leader(&view);
     view_ask_failover(&view, "a", "b");
-    PLANS(&view, ACT_HANDOVER,
-          "checkpoint?, fast stop {b}?, kill, await standby:b {b}?, release key:b");
+    PLANS(
+        &view, ACT_HANDOVER,
+        "checkpoint?, fast stop {b}?, kill, await standby:b {b}?, release key:b, fast stop {b}?, kill");
 }
 END_TEST
 
@@ -305,9 +307,10 @@ START_TEST(rewind_and_follow)
     view.store.sync.standbys.n = 0;
     view.pg.follow_stuck = true;
     view_edit_peer(&view, "b")->member.timeline = 2;
-    PLANS(&view, ACT_REWIND,
-          "reach the leader:b, " STOP
-          ", archive pending WAL:b, write data id, pg_rewind:b, start standby:b");
+    PLANS(
+        &view, ACT_REWIND,
+        "reach the leader:b, " STOP
+        ", archive pending WAL:b, write data id, await leader's checkpoint:b, pg_rewind:b, start standby:b");
     view_of_standby(&view);
     view.pg.upstream[0] = 'c';
     PLANS(&view, ACT_FOLLOW, "set primary_conninfo:b");

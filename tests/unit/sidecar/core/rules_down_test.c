@@ -317,6 +317,8 @@ START_TEST(old_primary_waits_for_the_history)
     SAYS(decision, "may have diverged");
     view.pg.state_since = view.now;
     view.pg.clean_stop = false;
+    DECIDES(&view, "rewind-stopped", ACT_WAIT);
+    view.pg.state_since = mono_add(view.now, -5000);
     DECIDES(&view, "rewind-stopped", ACT_REWIND);
     /* It is told, but our own cannot be read: waiting would not change that. */
     stopped_primary(&view);
@@ -334,8 +336,18 @@ START_TEST(crashed_primary_is_rewound)
     stopped_primary(&view);
     view.pg.position = VIEW_LSN - 200;
     view.pg.clean_stop = false;
+    PLANS(&view, ACT_READ_WAL, "find end of WAL");
+    view.pg.end_sought = true;
     struct decision decision = DECIDES(&view, "rewind-stopped", ACT_REWIND);
     SAYS(decision, "may have diverged");
+    PLANS(&view, ACT_REWIND,
+          "reach the leader:b, archive pending WAL:b, write data id, crash recovery:b?, "
+          "await leader's checkpoint:b, pg_rewind:b, start standby:b");
+    view.pg.ends_by = VIEW_LSN + 1; /* sought for another leader, which forked later */
+    DECIDES(&view, "rewind-stopped", ACT_REWIND);
+    view.pg.ends_by = VIEW_LSN;
+    DECIDES(&view, "start-standby", ACT_START_STANDBY);
+    view.pg.ends_by = LSN_NONE;
     view.memory.rewind_checked = true;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
 }

@@ -425,13 +425,13 @@ START_TEST(a_fresh_primary_does_no_housekeeping)
     view.pg.checkpointed = false;
     view.pg.slots_differ = true;
     view.pg.pending_reload = true;
-    view.memory.promoted_at = mono_add(view.now, -999);
+    view.memory.promoted_at = mono_add(view.now, -499);
     DECIDES(&view, "idle", ACT_WAIT);
     view.orders.reload = true;
     struct decision decision = DECIDES(&view, "reload", ACT_RELOAD);
     SAYS(decision, "was requested");
     view.orders.reload = false;
-    view.memory.promoted_at = mono_add(view.now, -1000);
+    view.memory.promoted_at = mono_add(view.now, -500);
     decision = DECIDES(&view, "reload", ACT_RELOAD);
     SAYS(decision, "settings and role"); /* a promotion changes the files, too */
     view.pg.pending_reload = false;

@@ -1,0 +1,58 @@
+/* Notices that a primary in fast shutdown has finished its shutdown checkpoint (G1). It writes no WAL after
+ * that, but with large shared buffers it takes several hundred milliseconds more to exit. */
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clean.h"
+#include "sidecar/postgres/datadir/files.h"
+#include "sidecar/postgres/steps/op.h"
+#include "sidecar/postgres/storage/spool.h"
+
+/* ControlFileData.state and DB_SHUTDOWNED. Only a hint for when to run pg_controldata. */
+enum { STATE_OFFSET = 16, STATE_SHUT_DOWN = 1 };
+
+/* The archiver must have finished, or the successor would archive the same files beside it. */
+static enum err_code peek(struct op_job *job, struct err *err)
+{
+    char path[LIMIT_PATH];
+    struct spool_scan scan;
+    uint32_t state = 0;
+    (void)err;
+    auto_close int fd =
+        open(path_join(path, job->place.data, "global/pg_control"), O_RDONLY | O_CLOEXEC);
+    if (fd < 0 || pread(fd, &state, sizeof(state), STATE_OFFSET) != sizeof(state) ||
+        state != STATE_SHUT_DOWN)
+        return ERR_OK;
+    spool_scan(&job->place, &(struct spool_question){ .tli = 0 }, &scan);
+    job->flag = scan.readable && scan.ready == 0;
+    return ERR_OK;
+}
+
+static void after_control(struct pg_op *op, const struct tool_result *result)
+{
+    struct controldata control;
+    /* pg_controldata only warns of a wrong checksum, as when it read during a write. */
+    if (result->code != ERR_OK || result->exit_code != 0 ||
+        strstr(result->output, "CRC checksum does not match") != NULL ||
+        controldata_parse(result->output, &control, NULL) != ERR_OK ||
+        control.state != CONTROL_SHUT_DOWN || op->pg->state != PG_STOPPING)
+        return;
+    op->pg->shutdown_at = control.checkpoint;
+    op_done(op);
+}
+
+static void after_peek(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    const char *const args[] = { op->pg->place.data, NULL };
+    (void)err;
+    if (code == ERR_OK && op->flag && op->tool == NULL &&
+        op_guard(op)->child == GUARD_CHILD_RUNNING)
+        op_tool(op, "pg_controldata", args, NULL, NULL, after_control);
+}
+
+void pg_watch_shutdown(struct pg_op *op)
+{
+    if (op->work == NULL && op->tool == NULL)
+        op_work(op, op_job_new(op), peek, after_peek);
+}
