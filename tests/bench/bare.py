@@ -3,9 +3,10 @@ import os
 import signal
 import time
 
+from load import PARAMETERS
+
 from lab.cluster import BIN, DATA, PASSWORDS, Cluster, Node, wait_for
 from lab.docker import docker
-from load import PARAMETERS
 
 PGDATA = f"{DATA}/pg/data"
 POLL = 0.002
@@ -34,7 +35,8 @@ class BareNode(Node):
         if upstream:
             settings = (f"primary_conninfo = '{upstream.conninfo('replicator')} application_name={self.name}'\n"
                         f"primary_slot_name = '{self.name}'\n")
-        self.shell(f'printf %s "{CONF}{settings}" >$PGDATA/postgresql.auto.conf; printf %s "{HBA}" >$PGDATA/pg_hba.conf; '
+        self.shell(f'printf %s "{CONF}{settings}" >$PGDATA/postgresql.auto.conf; '
+                   f'printf %s "{HBA}" >$PGDATA/pg_hba.conf; '
                    + ("touch $PGDATA/standby.signal; " if upstream else "") + "postgres >/proc/1/fd/1 2>&1 &")
 
     def make_slot(self, standby):

@@ -2,20 +2,24 @@
 import os
 import time
 from concurrent.futures import ThreadPoolExecutor
+from itertools import pairwise
 
 import chart
 import rows_gap
+import rows_pooler
 from bare import BareCluster
 from clusters import PatroniCluster, now, synchronous_on, wait_ready
-from lab.cluster import IMAGE, Cluster, wait_for
 from load import CLIENTS, PARAMETERS, Load, Template, any_primary
 from phases import phases
 from samples import Row, median
 from writers import Writers
 
+from lab.cluster import IMAGE, Cluster, wait_for
+from lab.pooler import accept_poolers
+
 RUNS = 3
 LOAD_SECONDS = {100: 35, 10: 10}   # by scale, before the fault; at scale 10 most pages are dirty by then
-FLOOR_SCALE = 100
+FULL_SCALE = 100                   # the one with rows for the pooler and for PostgreSQL alone
 FAULTS = {"switchover": rows_gap.switchover, "crash": rows_gap.postmaster_killed}
 MANAGERS = {"": "pgvigil", "patroni-": "Patroni", "bare-": "PostgreSQL alone"}   # by the prefix of their rows
 MEASURES = {"gap": "write gap", "multihost": "the same for a multi-host URL", "sync": "until a synchronous standby"}
@@ -34,12 +38,16 @@ class LoadedPatroni(PatroniCluster):
 
 
 class LoadedCluster(Cluster):
+    pooler, bare_port = None, None
+
     def config_of(self, node):
-        return with_parameters(super().config_of(node))
+        config = with_parameters(super().config_of(node))
+        accept_poolers(node, config)
+        return config
 
 
 def longest_pause(ended, since):
-    return max(at - before for before, at in zip(ended, ended[1:]) if at > since)
+    return max(at - before for before, at in pairwise(ended) if at > since)
 
 
 def managed_takeover(cluster, fault, old):
@@ -99,7 +107,9 @@ class Loaded:
     def __init__(self, bench):
         self.bench, self.samples = bench, bench.samples
         self.templates = {scale: Template(bench.name, scale) for scale in LOAD_SECONDS}
-        self.runs = [(who, scale) for scale in LOAD_SECONDS for who in MANAGERS if who != "bare-" or scale == FLOOR_SCALE]
+        self.pooled = rows_pooler.pooler_rows(self.samples, FULL_SCALE)
+        self.runs = [(who, scale) for scale in LOAD_SECONDS for who in MANAGERS
+                     if who != "bare-" or scale == FULL_SCALE]
 
     def row(self, who, scale, fault, measure):
         name = f"load{scale}-{fault}-{measure}"
@@ -111,7 +121,8 @@ class Loaded:
         return Row(who + name, f"{MANAGERS[who]}, scale {scale}, {fault}: {MEASURES[measure]}", "s", RUNS, goals)
 
     def rows(self):
-        return [self.row(who, scale, fault, measure) for who, scale in self.runs for fault in FAULTS for measure in MEASURES]
+        return [self.row(who, scale, fault, measure) for who, scale in self.runs
+                for fault in FAULTS for measure in MEASURES] + list(self.pooled.values())
 
     def up(self, who, scale):
         bench = self.bench
@@ -154,10 +165,36 @@ class Loaded:
         if asked:
             self.bench.repeat(rows[asked], once, lambda: self.up(who, scale))
 
+    def pooler(self):
+        bench = self.bench
+
+        def up():
+            self.up("", FULL_SCALE)
+            if bench.cluster.pooler is None:
+                bench.cluster.pooler = rows_pooler.add_pooler(bench.cluster)
+
+        def pause(_):
+            route = rows_pooler.route_of(bench.cluster.pooler)
+            seen = takeover_once(bench.cluster, "switchover", LOAD_SECONDS[FULL_SCALE], route)
+            if seen["disconnects"]:
+                raise AssertionError(f"clients of the pooler were disconnected {seen['disconnects']} times")
+            return seen["multihost"], {"direct_gap": round(seen["gap"], 3), "tps": seen["tps"],
+                                       "checked": seen["checked"], "waits": seen["routed_waits"]}
+
+        def throughput(_):
+            cluster = bench.cluster
+            cluster.bare_port = cluster.bare_port or cluster.pooler.start_bare()
+            return rows_pooler.throughput(cluster.pooler, cluster.bare_port)
+        bench.repeat(self.pooled["pause"], pause, up)
+        bench.repeat(self.pooled["throughput"], throughput, up)
+        bench.repeat(self.pooled["memory"], lambda _: (bench.cluster.pooler.agent_private_kb() / 1024, {}), up)
+
     def run(self):
         for who, scale in self.runs:
             for fault in FAULTS:
                 self.takeovers(who, scale, fault)
+            if (who, scale) == ("", FULL_SCALE):
+                self.pooler()
             if self.bench.cluster is not None:
                 self.bench.save(os.path.dirname(self.samples.path), f"{who}load{scale}-")
             self.bench.drop()
@@ -193,6 +230,7 @@ class Loaded:
         series = {name: runs[len(runs) // 2]["waits"] for name, runs in found.items() if runs}
         if series:
             path = os.path.join(os.path.dirname(self.samples.path), "switchover.svg")
+            title = f"A client's wait for its next commit (pgbench scale 100, {CLIENTS} clients)"
             with open(path, "w") as f:
-                f.write(chart.draw(f"A client's wait for its next commit (pgbench scale 100, {CLIENTS} clients)", series))
+                f.write(chart.draw(title, series))
             print(f"chart: {path}\n")
