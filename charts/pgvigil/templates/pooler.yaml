@@ -74,9 +74,12 @@ spec:
       securityContext: {{ include "pgvigil.podSecurity" . | nindent 8 }}
       {{- include "pgvigil.affinity" (dict "root" . "part" "pooler" "own" (include "pgvigil.poolerAffinity" .)) | nindent 6 }}
       {{- include "pgvigil.placement" (dict "root" . "part" "pooler") | nindent 6 }}
-      {{- with (include "pgvigil.scheduling" (dict "root" . "part" "pooler") | fromYaml).tolerations }}
-      tolerations: {{ toYaml . | nindent 8 }}
-      {{- end }}
+      tolerations:
+        - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
+        - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
+        {{- with (include "pgvigil.scheduling" (dict "root" . "part" "pooler") | fromYaml).tolerations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       containers:
         - name: pooler
           image: {{ include "pgvigil.image" (dict "root" . "image" ($pooler.image | default .Values.sidecar.image)) }}
