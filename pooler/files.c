@@ -13,7 +13,7 @@
 
 #define FILES_USERS "users.txt"
 #define FILES_HBA "pg_hba.conf"
-#define TARGET_FORMAT "{s:s,s:I,s:s,s:i,s:s}"
+#define TARGET_FORMAT "{s:s,s:I,s:s,s:i,s:s,s:b}"
 
 /* pgbouncer.settings overrides these. */
 static const struct {
@@ -65,6 +65,9 @@ static void add_managed(const struct pooler_config *config, const struct target 
               config->clients.host, config->clients.port, config->run_dir, config->run_dir);
     if (version >= 120)
         text_addf(to, "auth_dbname = %s\n", target->database);
+    if (target->verified_tls && pooler_config_setting(config, "server_tls_ca_file") != NULL &&
+        pooler_config_setting(config, "server_tls_sslmode") == NULL)
+        text_add(to, "server_tls_sslmode = verify-ca\n");
     if (config->hba.n > 0)
         text_addf(to, "auth_type = hba\nauth_hba_file = %s/" FILES_HBA "\n", config->run_dir);
     else
@@ -78,7 +81,8 @@ void files_render_ini(const struct pooler_config *config, const struct target *t
 {
     auto_json json_t *record =
         json_pack(TARGET_FORMAT, "member", target->member, "revision", (json_int_t)target->revision,
-                  "host", target->host, "port", target->port, "database", target->database);
+                  "host", target->host, "port", target->port, "database", target->database,
+                  "verified_tls", target->verified_tls);
     text_add(to, ";");
     json_write(to, record);
     text_addf(to, "\n; pgvigil-pooler overwrites this file.\n[databases]\n* = host=%s port=%d\n",
@@ -143,17 +147,18 @@ struct target files_read_target(const struct pooler_config *config)
     auto_json json_t *record = NULL;
     const char *member, *host, *database;
     json_int_t revision;
-    int port;
+    int port, verified_tls;
     (void)snprintf(path, sizeof(path), "%s/" FILES_INI, config->run_dir);
     if (file_read(path, &ini, NULL) != ERR_OK || text_str(&ini)[0] != ';' ||
         json_parse(ini.data + 1, strcspn(ini.data + 1, "\n"), path, &record, NULL) != ERR_OK ||
         json_unpack(record, TARGET_FORMAT, "member", &member, "revision", &revision, "host", &host,
-                    "port", &port, "database", &database) != 0)
+                    "port", &port, "database", &database, "verified_tls", &verified_tls) != 0)
         return target;
     (void)text_copy(target.member, sizeof(target.member), member);
     (void)text_copy(target.host, sizeof(target.host), host);
     (void)text_copy(target.database, sizeof(target.database), database);
     target.revision = revision;
     target.port = port;
+    target.verified_tls = verified_tls != 0;
     return target;
 }

@@ -184,7 +184,8 @@ static enum err_code read_server(const struct link *link, const struct pooler_an
         return err_set(err, ERR_PROTOCOL, "its postgresql.connect_address is not host:port");
     bool by_address = strcmp(parts.host, link->host) == 0 && text_is_address(address) &&
                       !text_equal(sslmode, "verify-full");
-    *ret_server = (struct target){ .port = parts.port != 0 ? parts.port : 5432 };
+    *ret_server = (struct target){ .port = parts.port != 0 ? parts.port : 5432,
+                                   .verified_tls = answer->verified_tls };
     (void)text_copy(ret_server->member, sizeof(ret_server->member), answer->name);
     (void)text_copy(ret_server->host, sizeof(ret_server->host), by_address ? address : parts.host);
     (void)text_copy(ret_server->database, sizeof(ret_server->database), answer->database);

@@ -21,6 +21,7 @@ struct pooler_answer {
     char conn_url[LIMIT_URL];
     char database[LIMIT_NAME]; /* that holds POOLER_LOOKUP */
     bool login_ready;          /* this primary has set up POOLER_ROLE */
+    bool verified_tls;         /* the members verify PostgreSQL's certificate */
     struct pooler_report report;
     size_t n_members; /* the other data members */
     struct pooler_member members[LIMIT_MEMBERS];

@@ -20,12 +20,12 @@ json_t *pooler_answer_to_json(const struct pooler_answer *answer)
         json_array_append_new(members, json_pack("{s:s,s:s,s:s}", "name", member->name, "api_url",
                                                  member->api_url, "address", member->address));
     }
-    return json_pack("{s:s,s:s,s:s,s:s,s:s,s:s,s:b,s:s,s:I,s:I,s:o}", "tag", answer->tag, "scope",
-                     answer->scope, "name", answer->name, "api_url", answer->api_url, "conn_url",
-                     answer->conn_url, "database", answer->database, "login_ready",
-                     answer->login_ready, "server", server_names[report->server], "pause",
-                     (json_int_t)report->pause, "leader_revision",
-                     (json_int_t)report->leader_revision, "members", members);
+    return json_pack("{s:s,s:s,s:s,s:s,s:s,s:s,s:b,s:b,s:s,s:I,s:I,s:o}", "tag", answer->tag,
+                     "scope", answer->scope, "name", answer->name, "api_url", answer->api_url,
+                     "conn_url", answer->conn_url, "database", answer->database, "login_ready",
+                     answer->login_ready, "verified_tls", answer->verified_tls, "server",
+                     server_names[report->server], "pause", (json_int_t)report->pause,
+                     "leader_revision", (json_int_t)report->leader_revision, "members", members);
 }
 
 struct text_field {
@@ -78,6 +78,7 @@ enum err_code pooler_answer_from_json(const json_t *json, struct pooler_answer *
 {
     struct pooler_answer answer = {
         .login_ready = json_is_true(json_object_get(json, "login_ready")),
+        .verified_tls = json_is_true(json_object_get(json, "verified_tls")),
         .report = {
             .server = server_from_name(json_string_value(json_object_get(json, "server"))),
             .pause = json_integer_value(json_object_get(json, "pause")),

@@ -50,8 +50,11 @@ static enum target_change adopt(struct follow *follow, const struct sighting *pr
     *target = primary->server;
     target->revision = primary->report.leader_revision;
     follow->confirmed_at = primary->at;
+    target->verified_tls |= former.verified_tls;
+    bool same_login = strcmp(former.database, target->database) == 0 &&
+                      former.verified_tls == target->verified_tls;
     if (strcmp(former.host, target->host) == 0 && former.port == target->port)
-        return strcmp(former.database, target->database) == 0 ? TARGET_SAME : TARGET_READDRESSED;
+        return same_login ? TARGET_SAME : TARGET_READDRESSED;
     return former.revision == target->revision ? TARGET_READDRESSED : TARGET_REPLACED;
 }
 

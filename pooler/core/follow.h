@@ -13,6 +13,7 @@ struct target {
     char host[LIMIT_URL];
     int port;
     char database[LIMIT_NAME]; /* for auth_query */
+    bool verified_tls;         /* stays set, so that a forged report cannot turn verification off */
 };
 
 /* The last response of one member. */

@@ -74,7 +74,8 @@ static void write_answer(const struct pooler_polls *polls, struct text *body,
     const struct pooler_polls_spec *spec = &polls->spec;
     const struct config *config = *spec->config;
     const struct api_state *state = spec->state(spec->arg);
-    struct pooler_answer answer = { .report.server = POOLER_SERVER_UNKNOWN };
+    struct pooler_answer answer = { .report.server = POOLER_SERVER_UNKNOWN,
+                                    .verified_tls = config->tls.use.verify };
     struct member self;
     spec->describe(spec->arg, &self, &answer.login_ready);
     if (state->view != NULL)

@@ -5,15 +5,18 @@
 {{- end }}
 
 {{/* PgBouncer's settings. With tls.mode auto, a cluster may not have TLS yet; the agent then verifies the primary once
-     that reports its certificate in use. */}}
+     that reports its certificate in use. A certificate of the user's cannot be verified with the release's CA. */}}
 {{- define "pgvigil.poolerSettings" -}}
 {{- $settings := dict }}
-{{- if include "pgvigil.tls" . }}
+{{- if include "pgvigil.certificates" . }}
 {{- $settings = dict "client_tls_sslmode" (ternary "prefer" "require" (empty (include "pgvigil.tls" .)))
     "client_tls_cert_file" "/etc/pgvigil/tls/tls.crt" "client_tls_key_file" "/etc/pgvigil/tls/tls.key"
     "server_tls_ca_file" "/etc/pgvigil/tls/ca.crt" }}
 {{- end }}
-{{- if include "pgvigil.tls" . }}{{ $_ := set $settings "server_tls_sslmode" "verify-ca" }}{{ end }}
+{{- if include "pgvigil.tls" . }}{{ $_ := set $settings "server_tls_sslmode" "verify-ca" }}
+{{- else if (((include "pgvigil.settings" . | fromYaml).postgresql).parameters).ssl_cert_file }}
+{{- $_ := set $settings "server_tls_sslmode" "prefer" }}
+{{- end }}
 {{- range $name, $value := .Values.pooler.parameters }}
 {{- if regexMatch "^(auth_(dbname|file|hba_file|user)|conffile|listen_(addr|port)|pidfile|pool_mode|unix_socket_(dir|mode)|user)$" $name }}
 {{- fail (printf "pooler.parameters.%s: this setting is managed by pgvigil; remove it" $name) }}
@@ -38,7 +41,7 @@ password_file: /etc/pgvigil/pooler-password/password
 hold_timeout: {{ .Values.pooler.holdTimeout | default 30 | int }}
 stop_delay: {{ include "pgvigil.poolerStopDelay" . }}
 stop_timeout: {{ .Values.pooler.stopTimeout | default 20 | int }}
-{{- if include "pgvigil.tls" . }}
+{{- if include "pgvigil.certificates" . }}
 rest: {cacert: /etc/pgvigil/tls/ca.crt}
 {{- end }}
 pgbouncer:

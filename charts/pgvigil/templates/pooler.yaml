@@ -104,7 +104,7 @@ spec:
             - {name: run, mountPath: /run/pgvigil-pooler}
             - {name: config, mountPath: /etc/pgvigil/pooler, readOnly: true}
             {{- include "pgvigil.poolerPasswordMount" . | nindent 12 }}
-            {{- if include "pgvigil.tls" . }}
+            {{- if include "pgvigil.certificates" . }}
             - {name: tls, mountPath: /etc/pgvigil/tls, readOnly: true}
             {{- end }}
       volumes:
@@ -113,7 +113,7 @@ spec:
         - name: config
           configMap: {name: {{ $name }}}
         {{- include "pgvigil.poolerPasswordVolume" . | nindent 8 }}
-        {{- if include "pgvigil.tls" . }}
+        {{- if include "pgvigil.certificates" . }}
         - name: tls
           projected:
             defaultMode: 0444

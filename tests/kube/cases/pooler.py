@@ -183,8 +183,8 @@ def pooler_enabled_later(context):
         return writer.exec("psql", uri, "-Atc", "select ssl from pg_stat_ssl where pid = pg_backend_pid()") == "t"
     assert server_uses_tls()
     pooler = release.pods("pooler")[0]["metadata"]["name"]
-    assert "server_tls_sslmode = verify-ca" in release.in_container(pooler, "pooler", "cat",
-                                                                    "/run/pgvigil-pooler/pgbouncer.ini")
+    settings = release.in_container(pooler, "pooler", "cat", "/run/pgvigil-pooler/pgbouncer.ini")
+    assert "server_tls_sslmode = verify-ca" in settings
     purposes = run("openssl", "x509", "-noout", "-purpose", stdin=release.secret(f"{release.name}-pooler-tls", "tls.crt"))
     assert "SSL client : No" in purposes, "etcd would accept the pooler's certificate"
 

@@ -111,6 +111,21 @@ START_TEST(uris_follow_the_password_and_keep_their_options)
 }
 END_TEST
 
+START_TEST(an_existing_secret_gets_the_pooler_uris)
+{
+    struct login_defaults defaults = { "db", "ns", 5432, "app", "app", "old" };
+    auto_json json_t *data = login_secret_news(NULL, &defaults);
+    defaults.pooler = true;
+    auto_json json_t *news = login_secret_news(data, &defaults);
+    ck_assert_uint_eq(json_object_size(news), 3);
+    json_object_update(data, news);
+    defaults.password = "new";
+    auto_json json_t *rotated = login_secret_news(data, &defaults);
+    ck_assert_str_eq(json_string_value(json_object_get(rotated, "pooler-uri")),
+                     "postgresql://app:new@db-pooler.ns.svc:5432/app");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("roles_file");
@@ -121,6 +136,7 @@ int main(void)
                         sizeof(adoptions) / sizeof(adoptions[0]));
     tcase_add_test(tcase, a_rollout_waits_for_the_primary_only_if_something_is_declared);
     tcase_add_test(tcase, uris_follow_the_password_and_keep_their_options);
+    tcase_add_test(tcase, an_existing_secret_gets_the_pooler_uris);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

@@ -13,6 +13,7 @@ static const struct pooler_answer answer = {
     .conn_url = "postgres://a:5432/postgres",
     .database = "postgres",
     .login_ready = true,
+    .verified_tls = true,
     .report = { POOLER_SERVER_PRIMARY, 1234567890123, 42 },
     .n_members = 2,
     .members = { { "b", "http://b:8008/patroni", "10.0.0.2" },
@@ -37,9 +38,10 @@ START_TEST(a_later_version_is_understood)
     json_object_set_new(json, "server", json_string("hibernating"));
     json_object_set_new(json, "more", json_true());
     json_object_del(json, "login_ready");
+    json_object_del(json, "verified_tls");
     ck_assert_int_eq(pooler_answer_from_json(json, &copy, NULL), ERR_OK);
     ck_assert_int_eq(copy.report.server, POOLER_SERVER_UNKNOWN);
-    ck_assert(!copy.login_ready);
+    ck_assert(!copy.login_ready && !copy.verified_tls);
 }
 END_TEST
 

@@ -111,6 +111,15 @@ START_TEST(only_a_new_leader_replaces_the_server)
 }
 END_TEST
 
+START_TEST(verification_is_never_turned_off)
+{
+    seen[A].server.verified_tls = true;
+    ck_assert_int_eq(pass(0), TARGET_READDRESSED);
+    report(B, POOLER_SERVER_PRIMARY, 11, 0);
+    ck_assert(follow.target.verified_tls);
+}
+END_TEST
+
 /* P2 */
 START_TEST(every_hold_ends)
 {
@@ -152,6 +161,7 @@ int main(void)
     tcase_add_test(tests, a_stale_primary_cannot_win);
     tcase_add_test(tests, revisions_start_again_in_a_new_etcd);
     tcase_add_test(tests, only_a_new_leader_replaces_the_server);
+    tcase_add_test(tests, verification_is_never_turned_off);
     tcase_add_test(tests, every_hold_ends);
     tcase_add_test(tests, a_new_agent_waits_for_news_but_not_for_ever);
     suite_add_tcase(suite, tests);
