@@ -300,7 +300,7 @@ def pooler_access(context):
     assert primary.rest("/pgvigil/pooler")[1]["server"] == "primary"
     assert primary.rest("/pgvigil/pooler?name=stranger")[0] == 401
     assert primary.rest("/pgvigil/pooler?name=a%20b")[0] == 400
-    assert primary.metric("pgvigil_poolers") == 1
+    wait_for("the only registration", lambda: primary.metric("pgvigil_poolers") == 1, 5)
     assert primary.exec("curl", "-so/dev/null", "-w%{http_code}", "-XPOST", "-u", f"pgvigil_pooler:{PASSWORD}",
                         f"http://{primary.ip}:8008/reload") == "401"
 
