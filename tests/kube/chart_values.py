@@ -467,6 +467,16 @@ def superuser_access(release):
 
 
 @check
+def superuser_keeps_its_password(release):
+    """Lines that pgvigil's own used to shadow do not let the superuser in without a password."""
+    lines = ["host all postgres 10.0.0.0 255.0.0.0 trust", "host all app all trust", "host all postgres all md5",
+             "hostssl a,b all ::1/128 ident map=x"]
+    hba = settings(render(release, {"postgresql": {"hba": lines}}))["postgresql"]["pg_hba"]
+    assert hba[4:] == ["host all postgres 10.0.0.0 255.0.0.0 scram-sha-256", *lines[:3],
+                       "hostssl a,b postgres ::1/128 scram-sha-256", lines[3]], hba
+
+
+@check
 def existing_secret(release):
     """The controller may read the user's Secret but not write it, and naming one replaces no member."""
     objects = render(release, {"existingSecret": "mine"})

@@ -26,15 +26,43 @@
     {{- end }}
 {{- end }}
 
+{{/* A line of pg_hba.conf for TCP connections to a database as JSON: {fields, users}. Both are empty for other lines. */}}
+{{- define "pgvigil.hostLine" -}}
+{{- $fields := regexFindAll "(\"[^\"]*\"|[^\\s\"])+" (regexReplaceAll ",\\s+" (regexReplaceAll "#.*" . "") ",") -1 }}
+{{- if and (ge (len $fields) 3) (hasPrefix "host" (first $fields)) (ne (index $fields 1) "replication") }}
+{{- toJson (dict "fields" $fields "users" (index $fields 2 | replace "\"" "" | splitList ",")) }}
+{{- else }}
+{{- toJson (dict "fields" list "users" list) }}
+{{- end }}
+{{- end }}
+
 {{/* Not empty if a line of postgresql.hba for TCP connections to a database names the user postgres. The user's lines then
      decide alone about remote superuser access. */}}
 {{- define "pgvigil.ownSuperuserRule" -}}
 {{- range .Values.postgresql.hba }}
-{{- $fields := regexFindAll "(\"[^\"]*\"|[^\\s\"])+" (regexReplaceAll ",\\s+" (regexReplaceAll "#.*" . "") ",") -1 }}
-{{- if and (ge (len $fields) 3) (hasPrefix "host" (first $fields)) (ne (index $fields 1) "replication") }}
-{{- if has "postgres" (index $fields 2 | replace "\"" "" | splitList ",") }}true{{ end }}
+{{- if has "postgres" (include "pgvigil.hostLine" . | fromJson).users }}true{{ end }}
 {{- end }}
 {{- end }}
+
+{{/* The lines after those of the members, as a JSON list; .type is host or hostssl. The user's lines can restrict the
+     superuser, but not waive its password: a trust or ident line that matches it is preceded by one that asks for it. */}}
+{{- define "pgvigil.clientHba" -}}
+{{- $own := include "pgvigil.ownSuperuserRule" .root }}
+{{- $lines := ternary (list (printf "%s all postgres all scram-sha-256" .type)) list (empty $own) }}
+{{- range .root.Values.postgresql.hba | default (list (printf "%s all all all scram-sha-256" .type)) }}
+{{- $line := include "pgvigil.hostLine" . | fromJson }}
+{{- if and $own (or (has "postgres" $line.users) (has "all" $line.users)) }}
+{{- $type := ternary "hostssl" (first $line.fields) (and (eq $.type "hostssl") (eq (first $line.fields) "host")) }}
+{{- /* The address is one field, or two with a mask. */}}
+{{- range $at, $field := $line.fields }}
+{{- if and (has $at (list 4 5)) (has (trimAll "\"" $field) (list "trust" "ident")) }}
+{{- $lines = append $lines (printf "%s %s postgres %s scram-sha-256" $type (index $line.fields 1) (slice $line.fields 3 $at | join " ")) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- $lines = append $lines . }}
+{{- end }}
+{{- toJson $lines }}
 {{- end }}
 
 {{- define "pgvigil.refuseCredentials" -}}

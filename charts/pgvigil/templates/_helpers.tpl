@@ -93,10 +93,7 @@ service/{{ .Release.Namespace }}
 {{- $all := ternary "hostssl" "host" (ne (include "pgvigil.tls" .) "") -}}
 {{- $hba := list "local all postgres peer" "local all all scram-sha-256"
     (printf "%s replication replicator all scram-sha-256" $all) (printf "%s all rewinder all scram-sha-256" $all) -}}
-{{- if not (include "pgvigil.ownSuperuserRule" .) -}}
-{{- $hba = append $hba (printf "%s all postgres all scram-sha-256" $all) -}}
-{{- end -}}
-{{- $hba = concat $hba (default (list (printf "%s all all all scram-sha-256" $all)) .Values.postgresql.hba) -}}
+{{- $hba = concat $hba (include "pgvigil.clientHba" (dict "root" . "type" $all) | fromJsonArray) -}}
 {{- $parameters := deepCopy .Values.postgresql.parameters -}}
 {{- if include "pgvigil.tls" . -}}
 {{- $dir := include "pgvigil.tlsDir" . -}}
