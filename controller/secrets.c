@@ -51,6 +51,7 @@ struct secrets {
     bool changed;               /* since this round began */
     bool wrote;                 /* the current one is being written */
     bool can_rotate;            /* every member follows <release>-credentials */
+    bool upgrading;             /* a member did not, and the members have not been ready since */
     char problem[ERR_TEXT_MAX]; /* of the user's Secret, as last reported */
     struct mono problem_at;
 };
@@ -115,6 +116,20 @@ static bool pods_can_rotate(const struct secrets *secrets)
             return false;
     }
     return true;
+}
+
+/* A sidecar that starts with a new superuser password cannot tell that it is new, so one must run first. */
+static bool data_pods_are_ready(const struct pods *pods)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < pods->n; i++) {
+        if (pods->pod[i].component != COMPONENT_DATA)
+            continue;
+        if (!pods->pod[i].ready)
+            return false;
+        n++;
+    }
+    return n > 0;
 }
 
 static void say_invalid(struct secrets *secrets, enum kind kind, const char *problem)
@@ -566,7 +581,9 @@ static void watch_passwords(struct secrets *secrets)
 void secrets_see_pods(struct secrets *secrets)
 {
     bool could = secrets->can_rotate;
-    secrets->can_rotate = pods_can_rotate(secrets);
+    secrets->upgrading = !pods_can_rotate(secrets) ||
+                         (secrets->upgrading && !data_pods_are_ready(secrets->spec.pods));
+    secrets->can_rotate = !secrets->upgrading;
     if (secrets->can_rotate && !could && existing_name(secrets)[0] != '\0')
         on_changed(secrets);
 }

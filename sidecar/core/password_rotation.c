@@ -8,7 +8,7 @@ enum password_move password_move(const struct password_facts *facts)
         return PASSWORD_FOLLOW;
     if (facts->changed && (facts->from_file || facts->has_previous))
         return PASSWORD_SET;
-    if (!facts->from_file)
+    if (!facts->from_file || facts->foreign)
         return PASSWORD_LEAVE;
     return facts->differs_ms >= PASSWORD_PATIENCE_MS ? PASSWORD_SET : PASSWORD_WAIT;
 }

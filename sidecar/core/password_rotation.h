@@ -14,6 +14,7 @@ struct password_facts {
     bool in_force;      /* the server has the configured password */
     bool changed;       /* the configured password is not the accepted one, or none was accepted */
     bool has_previous;  /* the server still has the accepted password */
+    bool foreign;       /* the superuser of existing data, never seen with a configured password */
     int64_t differs_ms; /* how long this member has seen the mismatch as the primary */
 };
 

@@ -13,6 +13,7 @@
 #include "sidecar/postgres/passwords/role_password.h"
 
 enum {
+    SUPERUSER = 0, /* its index in login_at */
     ROLES = 3,
     QUERY_MS = 5000,
     SOON_MS = 1000,     /* a rotation is in progress */
@@ -35,6 +36,7 @@ struct passwords {
     struct accepted *accepted;
     struct role_state roles[ROLES];
     bool leads;
+    bool new_data;            /* this sidecar has initialized or restored the data */
     struct mono due;          /* of the next comparison; MONO_NEVER: none is needed */
     struct mono pending_from; /* the configuration last changed */
     struct mono stalled_from; /* the standby last streamed, or switched passwords */
@@ -188,7 +190,14 @@ static enum password_move decide(struct passwords *passwords, size_t at, const c
 {
     const struct config_login *login = login_at(passwords, at);
     struct role_state *state = &passwords->roles[at];
-    const char *role = login->username, *previous = previous_of(passwords, login);
+    const char *role = login->username;
+    /* Members work without the superuser's password, so an administrator may have replaced it long ago.
+     * The first configured one is only recorded, as the one that a change is measured against. */
+    bool foreign = at == SUPERUSER && !passwords->new_data &&
+                   accepted_verifier(passwords->accepted, role) == NULL;
+    if (foreign && accepted_password(passwords->accepted, role) == NULL)
+        accepted_put(passwords->accepted, role, login->password, NULL);
+    const char *previous = previous_of(passwords, login);
     bool in_force = state->set || is_in_force(passwords, login, stored);
     if (in_force || !passwords->leads)
         state->differs_since = (struct mono){ 0 };
@@ -198,6 +207,7 @@ static enum password_move decide(struct passwords *passwords, size_t at, const c
         .leads = passwords->leads,
         .from_file = login->password_file != NULL,
         .in_force = in_force,
+        .foreign = foreign,
         .changed = !text_equal(accepted_password(passwords->accepted, role), login->password),
         .has_previous = passwords->leads && previous != NULL &&
                         password_matches(role, previous, stored) == PASSWORD_SAME,
@@ -236,6 +246,11 @@ static void report_mismatch(struct passwords *passwords, size_t at, enum passwor
             "passwords: role %s has neither the previous nor the new configured password, so it is "
             "left unchanged; run ALTER ROLE, or use password_file to let pgvigil set it",
             login->username);
+    else if (login->password_file != NULL)
+        log_warn(
+            "passwords: role %s has another password than the one in %s; it is kept until that file "
+            "changes",
+            login->username, login->password_file);
 }
 
 /* Appends to `sql` what the role needs. */
@@ -368,6 +383,7 @@ void passwords_take_config(struct postgres *postgres, struct config *config)
 void passwords_forget(struct passwords *passwords)
 {
     accepted_clear(passwords->accepted);
+    passwords->new_data = true;
     start_over(passwords, 0);
 }
 
