@@ -86,7 +86,7 @@ struct pg_op {
     op_fn *versioned;     /* of pg_ask_version and pg_match_source */
     int source_major;
     bool old_source; /* see pg_retry_older_source */
-    op_fn *restored;      /* of restore_run */
+    op_fn *restored; /* of restore_run */
     unsigned checks;
 };
 
