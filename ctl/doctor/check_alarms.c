@@ -19,6 +19,8 @@ static const struct known_alarm {
     { "plaintext", "alarms", LEVEL_WARNING, "Turn TLS on for all members" },
     { "probe-failing", "alarms", LEVEL_CRITICAL, "Correct the cause in the PostgreSQL log" },
     { "bootstrap-failed", "alarms", LEVEL_WARNING, "Correct the post_bootstrap script" },
+    { "password-failed", "alarms", LEVEL_WARNING,
+      "Correct the cause, or restore the previous password" },
     { "reconcile-failed", "alarms", LEVEL_WARNING, "Correct the declared role or database" },
     { "reinit-required", "alarms", LEVEL_CRITICAL,
       "Replace the member's data with \"pgvigilctl reinit MEMBER\"" },

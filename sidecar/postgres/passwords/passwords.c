@@ -40,6 +40,7 @@ struct passwords {
     struct mono due;          /* of the next comparison; MONO_NEVER: none is needed */
     struct mono pending_from; /* the configuration last changed */
     struct mono stalled_from; /* the standby last streamed, or switched passwords */
+    unsigned failed_writes;   /* in a row */
     char complaint[ERR_TEXT_MAX];
 };
 
@@ -305,6 +306,24 @@ static void report_failure(struct passwords *passwords, const struct session_ans
     start_over(passwords, RETRY_MS);
 }
 
+/* A single failure may be a lock or a shutdown. */
+static void count_failed_write(struct passwords *passwords, const char *cause)
+{
+    if (++passwords->failed_writes >= 2)
+        alarm_raise(
+            &passwords->pg->alarms, ALARM_PASSWORD_FAILED,
+            "could not set the passwords of pgvigil's roles: %s. They stay as they are; correct "
+            "the cause, or restore the previous password. It is retried automatically",
+            cause);
+}
+
+static void forget_failures(struct passwords *passwords)
+{
+    passwords->complaint[0] = '\0';
+    passwords->failed_writes = 0;
+    alarm_clear(&passwords->pg->alarms, ALARM_PASSWORD_FAILED);
+}
+
 /* `after_write` is NULL for the rows that follow a write, so that one round writes at most once. */
 static void take_rows(struct passwords *passwords, const struct session_answer *answer,
                       session_done_fn *after_write)
@@ -324,7 +343,7 @@ static void take_rows(struct passwords *passwords, const struct session_answer *
         add_read_sql(passwords, &sql); /* in the same transaction: the verifiers are ours */
         query(passwords, text_str(&sql), after_write);
     } else {
-        passwords->complaint[0] = '\0';
+        forget_failures(passwords);
         if (mono_diff(passwords->due, now_of(passwords)) > SOON_MS)
             session_close(passwords->session);
     }
@@ -332,6 +351,8 @@ static void take_rows(struct passwords *passwords, const struct session_answer *
 
 static void on_written(void *arg, const struct session_answer *answer)
 {
+    if (answer->code != ERR_OK)
+        count_failed_write(arg, answer->err->text);
     take_rows(arg, answer, NULL);
 }
 
@@ -348,6 +369,7 @@ void passwords_observe(struct passwords *passwords, const struct view *view)
     follow_stream(passwords, view);
     if (leads != passwords->leads || view->pg.state != PG_UP) {
         passwords->leads = leads;
+        forget_failures(passwords);
         start_over(passwords, SOON_MS);
     }
     if (session_busy(passwords->session) || mono_before(view->now, passwords->due))

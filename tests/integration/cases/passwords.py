@@ -197,6 +197,35 @@ def password_rotation_failover(context):
     context.settle()
 
 
+def local_superuser_needs_no_password(node, config):
+    if not node.witness:
+        config["postgresql"]["pg_hba"][:0] = ["local all postgres trust"]
+        config["postgresql"]["use_unix_socket"] = True
+
+
+@case("password-by-hand")
+def password_by_hand(context):
+    """A superuser password from before an upgrade stays until its file changes; a blocked change raises an alarm."""
+    cluster = up_with_files(context, edit=local_superuser_needs_no_password)
+    primary = cluster.leader()
+    primary.sql("alter role postgres password 'by-hand'")
+    PASSWORDS["postgres"] = "by-hand"
+    primary.exec("rm", os.path.join(os.path.dirname(path_of(primary, "postgres")), "passwords.json"))
+    restart_sidecar(primary)
+    wait_for("the sidecar notices", lambda: "it is kept until that file changes" in primary.logs(), 30, 0.5)
+    assert logs_in(primary, "postgres", "by-hand")
+
+    blocker = psycopg2.connect(host=primary.ip, port=primary.pg_port, user="postgres", password="by-hand")
+    try:
+        blocker.cursor().execute("lock table pg_authid in share mode")
+        write_files(primary, {"postgres": "from-file"})
+        wait_for("the alarm", lambda: "password-failed" in primary.alarms(), 45, 0.5)
+    finally:
+        blocker.close()
+    wait_in_force(primary, {"postgres": "from-file"})
+    wait_for("the alarm is cleared", lambda: "password-failed" not in primary.alarms(), 20, 0.5)
+
+
 @case("password-in-yaml")
 def password_in_yaml(context):
     """A changed password in the YAML file is set, also in strict mode without a standby; one set by hand stays."""
