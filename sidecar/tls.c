@@ -105,7 +105,8 @@ static bool apply_to_config(const struct sidecar *sidecar, struct config *config
         .offer = ours && tls_offers(&tls->state, &tls->view),
         .verify = ours && tls->state.stage >= TLS_STAGE_VERIFIED,
         .enforce = ours && tls->state.stage == TLS_STAGE_ON,
-        .http = tls->state.rest == TLS_REST_HTTP,
+        .http =
+            tls->state.rest < TLS_REST_HTTPS, /* others take https as proof that all can use it */
         .report = { .stage = tls->state.stage, .rest = tls->view.rest },
     };
     memcpy(use.report.ca, tls->certificate.ca, sizeof(use.report.ca));

@@ -12,7 +12,7 @@ enum { TLS_STEADY_MS = 3000 /* for PostgreSQL to reload, and for others to read 
 
 /* Of a REST API that has a certificate, in order. */
 enum tls_rest {
-    TLS_REST_UNKNOWN, /* etcd has not been read: plaintext may only read */
+    TLS_REST_UNKNOWN, /* etcd has not been read: publishes http, which may only read */
     TLS_REST_HTTP,    /* accepts both; publishes http, since some member cannot use HTTPS */
     TLS_REST_HTTPS,   /* accepts both; publishes https */
     TLS_REST_CLOSED,  /* refuses plaintext */
