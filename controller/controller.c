@@ -247,6 +247,7 @@ static void build_store(struct controller *controller, struct http_tls *tls)
         .tls = tls,
         .user = options->etcd_user,
         .password = options->etcd_password,
+        .managed = options->etcd_negotiates,
     };
     controller->etcd = etcd_new(controller->loop, controller->etcd_http, &config);
     const struct store_spec store = { .loop = controller->loop,

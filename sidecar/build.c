@@ -100,7 +100,8 @@ static void build_etcd_client(struct sidecar *sidecar)
     const struct etcd_config etcd_config = { .endpoints = endpoints,
                                              .tls = sidecar->etcd_tls,
                                              .user = config->etcd.username,
-                                             .password = config->etcd.password };
+                                             .password = config->etcd.password,
+                                             .managed = !config->etcd.external };
     sidecar->etcd = etcd_new(sidecar->loop, sidecar->http, &etcd_config);
 }
 

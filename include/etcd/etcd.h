@@ -82,6 +82,7 @@ struct etcd_config {
     const struct http_tls *tls;   /* borrowed, must outlive the client; NULL: plain or system's */
     const char *user;             /* NULL: no authentication */
     const char *password;
+    bool managed; /* pgvigil runs this etcd, so it has no users */
 };
 
 /* `http` is borrowed and must outlive the client. */

@@ -319,6 +319,13 @@ static void on_line(void *arg, const char *line, size_t len)
     settle(call, &outcome, json, &error);
 }
 
+/* With --client-cert-auth, etcd logs "ignoring common name" for each request that has this header. Only
+ * an etcd with users needs it, to tell that the gateway's certificate is not the caller's. */
+const char *accept_header(const struct etcd *etcd)
+{
+    return etcd->managed ? "Accept:" : "Accept: */*";
+}
+
 static void send_to(struct etcd_call *call, int endpoint)
 {
     struct etcd *etcd = call->etcd;
@@ -331,7 +338,7 @@ static void send_to(struct etcd_call *call, int endpoint)
     auto_text struct text authorization = text_new(LIMIT_HTTP_HEADER);
     if (etcd->token != NULL && !call->login)
         text_addf(&authorization, "Authorization: %s", etcd->token);
-    const char *headers[] = { "Content-Type: application/json",
+    const char *headers[] = { "Content-Type: application/json", accept_header(etcd),
                               authorization.len > 0 ? authorization.data : NULL, NULL };
     call->endpoint = endpoint;
     call->tried |= 1U << endpoint;

@@ -10,6 +10,7 @@ struct etcd *etcd_new(struct loop *loop, struct http *http, const struct etcd_co
     etcd->loop = loop;
     etcd->http = http;
     etcd->tls = config->tls;
+    etcd->managed = config->managed;
     etcd->current = ETCD_ANY;
     etcd_set_endpoints(etcd, config->endpoints);
     etcd_set_login(etcd, config->user, config->password);

@@ -68,6 +68,7 @@ struct etcd {
     struct http *http;
     const struct http_tls *tls;
     struct endpoint endpoints[LIMIT_ENDPOINTS];
+    bool managed;
     int current;
     char *user;
     char *password;
@@ -95,6 +96,8 @@ struct call_spec {
 
 /* The caller sets done and arg before it returns to the loop. */
 struct etcd_call *call_start(struct etcd *etcd, const struct call_spec *spec, struct etcd_how how);
+/* The Accept header of every request. */
+const char *accept_header(const struct etcd *etcd);
 bool login_needed(const struct etcd *etcd);
 void login_forget(struct etcd *etcd);
 

@@ -215,7 +215,8 @@ static void send_request(struct etcd_watch *watch)
     auto_text struct text authorization = text_new(LIMIT_HTTP_HEADER);
     if (etcd->token != NULL)
         text_addf(&authorization, "Authorization: %s", etcd->token);
-    const char *headers[] = { "Content-Type: application/json", "Grpc-Metadata-hasleader: true",
+    const char *headers[] = { "Content-Type: application/json", accept_header(etcd),
+                              "Grpc-Metadata-hasleader: true",
                               authorization.len > 0 ? authorization.data : NULL, NULL };
     watch->http = http_start(etcd->http,
                              &(struct http_request){ .method = "POST",

@@ -117,6 +117,7 @@ def default(context):
     release, _ = context.up()
     assert_secure(release)
     assert release.event("Plaintext") is None
+    assert "ignoring common name" not in release.kubectl("logs", f"{release.name}-0", "-c", "etcd")
     return postmaster_killed(context)
 
 
