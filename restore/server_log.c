@@ -48,5 +48,5 @@ bool server_log_read(struct server_log *log, const char *line)
         read_failure(log, message + strlen("FATAL:  "));
     else if (own == NULL && log->external[0] == '\0' && (message = strstr(line, "ERROR: ")) != NULL)
         (void)text_copy(log->external, sizeof(log->external), message + strlen("ERROR: "));
-    return true;
+    return strstr(line, "skipping missing configuration file") == NULL;
 }

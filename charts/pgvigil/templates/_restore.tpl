@@ -106,6 +106,6 @@ effect on it; to restore, install a release under another name. A restore that h
 
 To follow the restore, or to see why it failed:
 
-  kubectl -n {{ .Release.Namespace }} logs -f --prefix -c sidecar -l app.kubernetes.io/instance={{ $name }},app.kubernetes.io/component=data | grep restore
+  kubectl -n {{ .Release.Namespace }} logs -f --tail=-1 --prefix -c sidecar -l app.kubernetes.io/instance={{ $name }},app.kubernetes.io/component=data | grep restore
 {{- end }}
 {{- end }}

@@ -50,6 +50,8 @@ static void on_line(struct pg_op *op, const char *line)
     if (text_starts_with(line, error_prefix))
         return;
     log_info("restore: %s", line);
+    if (!text_starts_with(line, "restoring ") && !text_starts_with(line, "replaying "))
+        return;
     postgres_set_progress(op->pg, line, -1);
     postgres_changed(op->pg);
 }

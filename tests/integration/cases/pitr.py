@@ -287,7 +287,7 @@ def restore_corrected(context):
     (busy,) = wait_for(
         "recovery", lambda: [n for n in cluster.data if n.exec("ls", "/tmp/waiting", check=False)], 90, 0.3
     )
-    assert "replaying WAL" in json.dumps(busy.rest("/patroni")[1]), "no progress is shown"
+    wait_for("progress in the status", lambda: "replaying WAL" in json.dumps(busy.rest("/patroni")[1]), 10)
     assert_no_cluster()
     busy.kill()
     attempt({"latest": True, "waldir": wal})
