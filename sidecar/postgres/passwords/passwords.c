@@ -13,6 +13,7 @@
 #include "sidecar/postgres/passwords/role_password.h"
 
 enum {
+    SUPERUSER = 0, /* its index in login_at */
     ROLES = 3,
     QUERY_MS = 5000,
     SOON_MS = 1000,     /* a rotation is in progress */
@@ -35,9 +36,11 @@ struct passwords {
     struct accepted *accepted;
     struct role_state roles[ROLES];
     bool leads;
+    bool new_data;            /* this sidecar has initialized or restored the data */
     struct mono due;          /* of the next comparison; MONO_NEVER: none is needed */
     struct mono pending_from; /* the configuration last changed */
     struct mono stalled_from; /* the standby last streamed, or switched passwords */
+    unsigned failed_writes;   /* in a row */
     char complaint[ERR_TEXT_MAX];
 };
 
@@ -188,7 +191,14 @@ static enum password_move decide(struct passwords *passwords, size_t at, const c
 {
     const struct config_login *login = login_at(passwords, at);
     struct role_state *state = &passwords->roles[at];
-    const char *role = login->username, *previous = previous_of(passwords, login);
+    const char *role = login->username;
+    /* Members work without the superuser's password, so an administrator may have replaced it long ago.
+     * The first configured one is only recorded, as the one that a change is measured against. */
+    bool foreign = at == SUPERUSER && !passwords->new_data &&
+                   accepted_verifier(passwords->accepted, role) == NULL;
+    if (foreign && accepted_password(passwords->accepted, role) == NULL)
+        accepted_put(passwords->accepted, role, login->password, NULL);
+    const char *previous = previous_of(passwords, login);
     bool in_force = state->set || is_in_force(passwords, login, stored);
     if (in_force || !passwords->leads)
         state->differs_since = (struct mono){ 0 };
@@ -198,6 +208,7 @@ static enum password_move decide(struct passwords *passwords, size_t at, const c
         .leads = passwords->leads,
         .from_file = login->password_file != NULL,
         .in_force = in_force,
+        .foreign = foreign,
         .changed = !text_equal(accepted_password(passwords->accepted, role), login->password),
         .has_previous = passwords->leads && previous != NULL &&
                         password_matches(role, previous, stored) == PASSWORD_SAME,
@@ -236,6 +247,11 @@ static void report_mismatch(struct passwords *passwords, size_t at, enum passwor
             "passwords: role %s has neither the previous nor the new configured password, so it is "
             "left unchanged; run ALTER ROLE, or use password_file to let pgvigil set it",
             login->username);
+    else if (login->password_file != NULL)
+        log_warn(
+            "passwords: role %s has another password than the one in %s; it is kept until that file "
+            "changes",
+            login->username, login->password_file);
 }
 
 /* Appends to `sql` what the role needs. */
@@ -290,6 +306,24 @@ static void report_failure(struct passwords *passwords, const struct session_ans
     start_over(passwords, RETRY_MS);
 }
 
+/* A single failure may be a lock or a shutdown. */
+static void count_failed_write(struct passwords *passwords, const char *cause)
+{
+    if (++passwords->failed_writes >= 2)
+        alarm_raise(
+            &passwords->pg->alarms, ALARM_PASSWORD_FAILED,
+            "could not set the passwords of pgvigil's roles: %s. They stay as they are; correct "
+            "the cause, or restore the previous password. It is retried automatically",
+            cause);
+}
+
+static void forget_failures(struct passwords *passwords)
+{
+    passwords->complaint[0] = '\0';
+    passwords->failed_writes = 0;
+    alarm_clear(&passwords->pg->alarms, ALARM_PASSWORD_FAILED);
+}
+
 /* `after_write` is NULL for the rows that follow a write, so that one round writes at most once. */
 static void take_rows(struct passwords *passwords, const struct session_answer *answer,
                       session_done_fn *after_write)
@@ -309,7 +343,7 @@ static void take_rows(struct passwords *passwords, const struct session_answer *
         add_read_sql(passwords, &sql); /* in the same transaction: the verifiers are ours */
         query(passwords, text_str(&sql), after_write);
     } else {
-        passwords->complaint[0] = '\0';
+        forget_failures(passwords);
         if (mono_diff(passwords->due, now_of(passwords)) > SOON_MS)
             session_close(passwords->session);
     }
@@ -317,6 +351,8 @@ static void take_rows(struct passwords *passwords, const struct session_answer *
 
 static void on_written(void *arg, const struct session_answer *answer)
 {
+    if (answer->code != ERR_OK)
+        count_failed_write(arg, answer->err->text);
     take_rows(arg, answer, NULL);
 }
 
@@ -333,6 +369,7 @@ void passwords_observe(struct passwords *passwords, const struct view *view)
     follow_stream(passwords, view);
     if (leads != passwords->leads || view->pg.state != PG_UP) {
         passwords->leads = leads;
+        forget_failures(passwords);
         start_over(passwords, SOON_MS);
     }
     if (session_busy(passwords->session) || mono_before(view->now, passwords->due))
@@ -368,6 +405,7 @@ void passwords_take_config(struct postgres *postgres, struct config *config)
 void passwords_forget(struct passwords *passwords)
 {
     accepted_clear(passwords->accepted);
+    passwords->new_data = true;
     start_over(passwords, 0);
 }
 
