@@ -473,6 +473,24 @@ static void tell_own(const struct secrets *secrets)
     secrets->spec.fn(secrets->spec.arg, &own);
 }
 
+static void check_pooler_certificate(struct secrets *secrets, const json_t *data)
+{
+    const char *cert = value(data, "tls.crt");
+    const char *members = value(secrets->data[KIND_SERVER], "tls.crt");
+    struct pki_facts own, theirs;
+    if (cert == NULL || !pki_read_facts(cert, &own))
+        say_invalid(
+            secrets, KIND_POOLER_TLS,
+            "not found, or tls.crt is not a certificate. The poolers need it to start; provide "
+            "a certificate with the extended key usage serverAuth alone");
+    else if (own.for_clients && members != NULL && pki_read_facts(members, &theirs) &&
+             strcmp(own.issuer, theirs.issuer) == 0)
+        say_invalid(
+            secrets, KIND_POOLER_TLS,
+            "etcd would accept this certificate from a pooler; reissue it with the extended "
+            "key usage serverAuth alone");
+}
+
 static void take_data(struct secrets *secrets, enum kind kind, const json_t *data)
 {
     auto_json json_t *before = secrets->data[kind];
@@ -492,6 +510,9 @@ static void take_data(struct secrets *secrets, enum kind kind, const json_t *dat
         return;
     if (kind == KIND_EXISTING)
         check_existing(secrets);
+    if (kind == KIND_POOLER_TLS && (news || first) &&
+        (data != NULL || options->certificates == CERTIFICATES_GIVEN))
+        check_pooler_certificate(secrets, data);
     if (kind != KIND_CREDENTIALS || data == NULL || !news)
         return;
     if (before != NULL)
@@ -546,7 +567,7 @@ static bool is_wanted(const struct secrets *secrets, enum kind kind)
     case KIND_POOLER:
         return makes && options->pooler;
     case KIND_POOLER_TLS:
-        return makes && options->pooler && options->certificates == CERTIFICATES_MAKE;
+        return makes && options->pooler && options->certificates != CERTIFICATES_OFF;
     case KIND_MAX:
         break;
     }

@@ -206,6 +206,7 @@ bool pki_read_facts(const char *pem, struct pki_facts *ret_facts)
                                     sizeof(facts.common_name));
     (void)X509_NAME_get_text_by_NID(X509_get_issuer_name(cert), NID_commonName, facts.issuer,
                                     sizeof(facts.issuer));
+    facts.for_clients = X509_check_purpose(cert, X509_PURPOSE_SSL_CLIENT, 0) == 1;
     *ret_facts = facts;
     return true;
 }

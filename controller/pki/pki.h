@@ -32,6 +32,7 @@ struct pki_facts {
     char common_name[256];
     char issuer[256]; /* its common name */
     struct wall from, until;
+    bool for_clients; /* its key usage allows client authentication */
 };
 bool pki_read_facts(const char *cert, struct pki_facts *ret_facts);
 

@@ -32,6 +32,16 @@ def pooler_has_no_cluster_credentials(release):
 
 
 @check
+def pooler_cannot_reach_etcd(release):
+    objects = render(release, ON)
+    ports = [[port["port"] for port in rule["ports"]] for rule in one(objects, "NetworkPolicy", "shop-pooler")["spec"]["egress"]]
+    assert ports[0] == [5432, 8008] and all(2379 not in rule for rule in ports)
+    members, poolers = one(objects, "NetworkPolicy", "shop")["spec"]["ingress"][:2]
+    assert members["from"][0]["podSelector"]["matchExpressions"][0]["operator"] == "NotIn"
+    assert [port["port"] for port in poolers["ports"]] == [5432, 8008]
+
+
+@check
 def pooler_pods_outlast_changes(release):
     before = render(release, ON)
     after = render(release, {

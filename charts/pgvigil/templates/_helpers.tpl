@@ -93,7 +93,9 @@ service/{{ .Release.Namespace }}
 {{- $all := ternary "hostssl" "host" (ne (include "pgvigil.tls" .) "") -}}
 {{- $hba := list "local all postgres peer" "local all all scram-sha-256"
     (printf "%s replication replicator all scram-sha-256" $all) (printf "%s all rewinder all scram-sha-256" $all) -}}
-{{- if include "pgvigil.pooler" . }}{{ $hba = append $hba (printf "%s postgres pgvigil_pooler all scram-sha-256" $all) }}{{ end -}}
+{{- if include "pgvigil.pooler" . -}}
+{{- $hba = concat $hba (list (printf "%s postgres pgvigil_pooler all scram-sha-256" $all) "host all pgvigil_pooler all reject") -}}
+{{- end -}}
 {{- $hba = concat $hba (include "pgvigil.clientHba" (dict "root" . "type" $all) | fromJsonArray) -}}
 {{- $parameters := deepCopy .Values.postgresql.parameters -}}
 {{- if include "pgvigil.tls" . -}}

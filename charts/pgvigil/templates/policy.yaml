@@ -45,7 +45,18 @@ spec:
     - from:
         - podSelector:
             matchLabels: {{ include "pgvigil.selector" . | nindent 14 }}
+            {{- if include "pgvigil.pooler" . }}
+            matchExpressions:
+              - {key: app.kubernetes.io/component, operator: NotIn, values: [pooler]}
+            {{- end }}
       ports: {{ include "pgvigil.memberPorts" . | nindent 8 }}
+    {{- if include "pgvigil.pooler" . }}
+    - from:
+        - podSelector: {{ include "pgvigil.components" (dict "root" . "components" (list "pooler")) | nindent 12 }}
+      ports:
+        - {port: 5432}
+        - {port: 8008}
+    {{- end }}
     - ports:
         - {port: 5432}
       {{- with .Values.networkPolicy.clients }}

@@ -90,6 +90,17 @@ START_TEST(what_cannot_be_used)
 }
 END_TEST
 
+START_TEST(a_poolers_certificate_is_not_for_clients)
+{
+    const struct pki_leaf pooler = { "db-pooler", "DNS:db-pooler", true, .server_only = true };
+    struct pki_facts facts;
+    ck_assert(pki_read_facts(leaf.cert, &facts) && facts.for_clients);
+    pki_pair_done(&leaf);
+    ck_assert_int_eq(pki_make_leaf(ca.cert, ca.key, &pooler, clock_wall(), &leaf, NULL), ERR_OK);
+    ck_assert(pki_read_facts(leaf.cert, &facts) && !facts.for_clients);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("pki");
@@ -99,6 +110,7 @@ int main(void)
     tcase_add_test(tcase, another_ca_or_another_name_is_due);
     tcase_add_test(tcase, odd_names_are_not_due_for_ever);
     tcase_add_test(tcase, what_cannot_be_used);
+    tcase_add_test(tcase, a_poolers_certificate_is_not_for_clients);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
