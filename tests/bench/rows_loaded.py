@@ -22,7 +22,7 @@ LOAD_SECONDS = {100: 35, 10: 10}   # by scale, before the fault; at scale 10 mos
 FULL_SCALE = 100                   # the one with rows for the pooler and for PostgreSQL alone
 FAULTS = {"switchover": rows_gap.switchover, "crash": rows_gap.postmaster_killed}
 MANAGERS = {"": "pgvigil", "patroni-": "Patroni", "bare-": "PostgreSQL alone"}   # by the prefix of their rows
-MEASURES = {"gap": "write gap", "multihost": "the same for a multi-host URL", "sync": "until a synchronous standby"}
+MEASURES = {"gap": "write gap", "multihost": "write gap with a multi-host URL", "sync": "until a synchronous standby"}
 SHARES = {"gap": 6, "sync": 2}     # the goals: at most one in so many of Patroni's time
 
 
@@ -219,9 +219,24 @@ class Loaded:
                                                for runs in found.values()) + " |")
         print()
 
+    def summary(self, scale):
+        names = [f"load{scale}-{fault}-{measure}" for measure in MEASURES for fault in FAULTS]
+        managers = [who for who in MANAGERS if any(self.samples.values(who + name) for name in names)]
+        if not managers:
+            return
+        print(f"| Scale {scale} (median; worst in brackets) | " + " | ".join(MANAGERS[who] for who in managers) + " |")
+        print("|---" * (len(managers) + 1) + "|")
+        for name in names:
+            _, fault, measure = name.split("-")
+            values = [self.samples.values(who + name) for who in managers]
+            print(f"| {fault.capitalize()}: {MEASURES[measure]} | "
+                  + " | ".join(f"{median(one):.2f} s ({one[-1]:.2f} s)" if one else "" for one in values) + " |")
+        print()
+
     def report(self):
-        """The breakdowns, and a chart of the run with the median gap."""
+        """The tables of docs/benchmarks.md, and a chart of the run with the median gap."""
         for scale in LOAD_SECONDS:
+            self.summary(scale)
             for fault in FAULTS:
                 self.breakdown(scale, fault)
         rows = {"pgvigil": "load100-switchover-gap", "pgvigil with the pooler": "load100-pooler-pause",
