@@ -26,6 +26,7 @@ struct snapshot {
 
 enum {
     FRESH_MS = 30,
+    HANDOVER_FRESH_MS = 5,
     SETTLED_MS = 2000, /* a look at Postgres, and a cycle, each second */
     SILENT_MS = 5000,  /* one look at the server came to nothing, and the next has not ended */
 };
@@ -228,11 +229,24 @@ const struct api_state *snapshot_known(struct snapshot *shot)
     return &shot->state;
 }
 
+/* A position that moves starts no cycle, but a primary that hands over waits for this standby's. */
+static void freshen_positions(struct snapshot *shot)
+{
+    const struct pg_facts *facts = postgres_facts(shot->spec.postgres);
+    bool awaited = view_failover_due(shot->spec.machine->view);
+    bool same = shot->state.postgres.role == facts->role &&
+                shot->spec.machine->view->pg.timeline.tli == facts->timeline;
+    if (facts->queryable && facts->in_recovery && same) {
+        shot->state.postgres.received = facts->received;
+        shot->state.postgres.replayed = facts->replayed;
+    }
+    if (mono_diff(clock_mono(), facts->answered_at) > (awaited ? HANDOVER_FRESH_MS : FRESH_MS))
+        postgres_look(shot->spec.postgres);
+}
+
 const struct api_state *snapshot_newest(struct snapshot *shot)
 {
-    struct postgres *postgres = shot->spec.postgres;
-    if (postgres != NULL &&
-        mono_diff(clock_mono(), postgres_facts(postgres)->answered_at) > FRESH_MS)
-        postgres_look(postgres);
+    if (shot->spec.postgres != NULL)
+        freshen_positions(shot);
     return snapshot_known(shot);
 }

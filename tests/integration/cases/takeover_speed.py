@@ -28,13 +28,14 @@ def crash_without_divergence(context):
     assert evidence.planned(old, "find end of WAL") and not evidence.planned(old, "pg_rewind"), f"{old} was rewound"
     assert old.sql("select count(*) from kept") == [(1000,)]
 
+    context.load()
     assert checkpointed(cluster) is new
     for pid in new.pids(r"^postgres: .*walsender"):
         os.kill(pid, signal.SIGSTOP)
     new.sql("delete from kept", options="-c synchronous_commit=local")
     os.kill(new.postmaster(), signal.SIGKILL)
     cluster.wait_leader(30, other_than=new)
-    cluster.wait_sync(60, new)
+    context.settle()
     assert evidence.planned(new, "pg_rewind"), f"{new} was not rewound"
     assert new.sql("select count(*) from kept") == [(1000,)]
     return "followed without a rewind, then rewound"
