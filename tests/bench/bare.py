@@ -45,12 +45,12 @@ class BareNode(Node):
 
     def add_standby(self, standby):
         wait_for(f"{standby} has caught up", lambda: self.sql(
-            "select from pg_stat_replication where state = 'streaming' "
+            "select pid from pg_stat_replication where state = 'streaming' "
             "and pg_current_wal_flush_lsn() - flush_lsn < 16 * 1024 * 1024"), 600, 0.1)
         self.sql(f"alter system set synchronous_standby_names = '{standby.name}'")
         self.sql("select pg_reload_conf()")
         wait_for(f"{standby} is synchronous", lambda: self.sql(
-            "select from pg_stat_replication where sync_state = 'sync'"), 60)
+            "select pid from pg_stat_replication where sync_state = 'sync'"), 60)
         standby.sql("select 1")
 
 

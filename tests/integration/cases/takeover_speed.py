@@ -52,7 +52,7 @@ def switchover_before_exit(context):
     docker("exec", "-d", cluster.witness.container, "pg_receivewal", "-D", "/tmp", "-d",
            f"host={old.ip} user=postgres password={PASSWORDS['postgres']}")
     wait_for("the consumer streams",
-             lambda: len(old.sql("select from pg_stat_replication where state = 'streaming'")) == 2, 20)
+             lambda: len(old.sql("select pid from pg_stat_replication where state = 'streaming'")) == 2, 20)
     assert cluster.witness.signal(r"^\S*pg_receivewal", signal.SIGSTOP) == 1  # its WAL sender keeps the postmaster
     assert old.rest("/switchover", "POST", {"leader": old.name, "candidate": new.name}, timeout=30)[0] == 200
     context.settle()
