@@ -75,14 +75,22 @@ static bool is_shut_down(const struct view *view)
     return view_is_inert(view) && view->pg.shutdown_at != LSN_NONE;
 }
 
-/* A WAL sender goes on until its standby has everything, so the stop is not cut short before that. */
+static bool is_silent(const struct peer *peer)
+{
+    return peer == NULL || (peer->asked && !peer->answered);
+}
+
+/* The stop is not cut short while the successor reports that it is behind. If it does not answer,
+ * AWAIT_RECEIVED bounds the wait: a stalled WAL consumer could keep the postmaster for a ttl. */
 static enum await stopped(const struct view *view, const struct step *step)
 {
     if (!view->guard.tree_alive || !step->until_inert)
         return when(!view->guard.tree_alive);
     if (step->kind == STEP_KILL_TREE)
         return when(view_is_inert(view));
-    return when(is_shut_down(view) && has_shutdown_record(view, step->names.name[0]));
+    const char *successor = step->names.name[0];
+    return when(is_shut_down(view) &&
+                (has_shutdown_record(view, successor) || is_silent(view_peer(view, successor))));
 }
 
 static enum await received(const struct view *view, const struct step *step)

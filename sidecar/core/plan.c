@@ -26,6 +26,7 @@ enum {
     KILL_MS = 60000,
     RECEIVED_MS = 1000,
     REPLAY_MS = 5000,
+    REPLAY_IN_GRACE_MS = 1000, /* G2: the checkpoint needs the rest */
     OUT_MS = 2000,
     REACH_MS = 8000, /* a tool that connects, for 5 s at most: its own words say more */
     SYNC_MS = 3000,  /* commits wait while the set grows */
@@ -247,7 +248,8 @@ static void add_await_replay(struct plan *plan, const struct view *view, const c
 {
     if (!await_replay_lags(view, successor))
         return;
-    add_named(plan, STEP_AWAIT_REPLAY, REPLAY_MS, successor);
+    int64_t wait_ms = view->guard.stop_requested ? REPLAY_IN_GRACE_MS : REPLAY_MS;
+    add_named(plan, STEP_AWAIT_REPLAY, wait_ms, successor);
     plan->steps[plan->n - 1].optional = true;
 }
 
@@ -260,8 +262,10 @@ static void add_succession(struct plan *plan, const struct view *view,
     struct step *stop = &plan->steps[plan->n];
     names_add(&successor, name);
     add_hurried_stop(plan, &successor);
-    /* The control file of a server that has not answered yet may tell of the previous shutdown. */
-    stop[0].until_inert = stop[1].until_inert = view->pg.state == PG_UP && !view->guard.lifted;
+    /* The control file of a server that has not answered yet may tell of the previous shutdown.
+     * An asynchronous standby has every commit only once its WAL sender has exited. */
+    stop[0].until_inert = stop[1].until_inert =
+        view->pg.state == PG_UP && !view->guard.lifted && sync_in_force(&view->store.sync);
     struct step *received = add(plan, STEP_AWAIT_RECEIVED, RECEIVED_MS);
     received->optional = true;
     received->names = view->store.sync.standbys;
@@ -458,10 +462,10 @@ static void plan_settle(struct plan *plan, const struct view *view)
 {
     if (view->pg.slots_differ)
         add(plan, STEP_SLOTS, QUICK_MS);
-    if (!checkpoint_is_due(view))
-        return;
-    add_optional(plan, STEP_WRITE_HISTORY, QUICK_MS);
-    add(plan, STEP_CHECKPOINT, CHECKPOINT_MS);
+    if (!view->pg.checkpointed)
+        add_optional(plan, STEP_WRITE_HISTORY, QUICK_MS);
+    if (checkpoint_is_due(view))
+        add(plan, STEP_CHECKPOINT, CHECKPOINT_MS);
 }
 
 static void plan_one_step(struct plan *plan, const struct decision *decision)

@@ -37,7 +37,8 @@ bool rule_stop_release(const struct view *view, struct decision *decision)
  * node has its address they are refused at once, and try again; then they would wait for an answer. */
 static bool succession_is_new(const struct view *view)
 {
-    return view->pg.was_primary && mono_diff(view->now, view->pg.state_since) < SUCCESSION_MS &&
+    bool may_have_led = view->pg.was_primary || view->pg.dir == DATA_DIR_UNKNOWN;
+    return may_have_led && mono_diff(view->now, view->pg.state_since) < SUCCESSION_MS &&
            (view->store.leader_exists || view_ready_successor(view) != NULL);
 }
 

@@ -1,5 +1,8 @@
-/* Notices that a primary in fast shutdown has finished its shutdown checkpoint (G1). It writes no WAL after
- * that, but with large shared buffers it takes several hundred milliseconds more to exit. */
+/* Notices that a primary in fast shutdown has finished its shutdown checkpoint (G1). Nothing commits after
+ * that, but with large shared buffers it takes several hundred milliseconds more to exit.
+ *
+ * The checkpoint that ends crash recovery also writes "shut down". So this runs only after the shutdown
+ * signal, from when the postmaster admits no client. */
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>

@@ -91,6 +91,11 @@ START_TEST(a_handover_goes_on_when_the_successor_has_the_shutdown_checkpoint)
     view.pg.shutdown_at = b->position;
     expect(&plan.steps[1], STEP_STOP_FAST, AWAIT_NOT_YET);
     expect(&plan.steps[3], STEP_AWAIT_RECEIVED, AWAIT_NOT_YET);
+    b->asked = true;
+    b->answered = false;
+    expect(&plan.steps[1], STEP_STOP_FAST, AWAIT_YES);
+    expect(&plan.steps[3], STEP_AWAIT_RECEIVED, AWAIT_NOT_YET);
+    b->answered = true;
     b->position += 120;
     expect(&plan.steps[1], STEP_STOP_FAST, AWAIT_YES);
     expect(&plan.steps[2], STEP_KILL_TREE, AWAIT_YES);
@@ -125,6 +130,31 @@ START_TEST(the_control_file_of_a_starting_server_is_not_believed)
 }
 END_TEST
 
+START_TEST(an_asynchronous_handover_waits_for_the_exit)
+{
+    view_of_leader(&view);
+    view.policy.sync_on = false;
+    view.store.sync = (struct sync_state){ .exists = false };
+    view.pg.ssn = view.pg.ssn_disk = SSN_EMPTY;
+    view_ask_failover(&view, "a", "b");
+    const struct plan plan = planned();
+    ck_assert(plan.steps[1].hurry && !plan.steps[1].until_inert);
+}
+END_TEST
+
+/* G2: the plan ends before the data directory has been inspected. */
+START_TEST(a_former_primary_stays_for_the_takeover)
+{
+    view_of_lost_postmaster(&view);
+    released();
+    view.guard.stop_requested = true;
+    view.pg = (struct pg_view){ .state = PG_DOWN, .state_since = view.now };
+    DECIDES(&view, "stopped", ACT_WAIT);
+    view.pg.dir = DATA_DIR_VALID; /* it was a standby */
+    DECIDES(&view, "stopped", ACT_STOPPED);
+}
+END_TEST
+
 START_TEST(a_successor_first_catches_up_with_replay)
 {
     view_of_leader(&view);
@@ -135,6 +165,8 @@ START_TEST(a_successor_first_catches_up_with_replay)
     ck_assert(plan.steps[0].optional && plan.steps[1].hurry);
     expect(&plan.steps[0], STEP_AWAIT_REPLAY, AWAIT_NOT_YET);
     ck_assert(plan_gives_way(ACT_HANDOVER, STEP_AWAIT_REPLAY, ACT_SYNC_SHRINK));
+    view.guard.stop_requested = true;
+    ck_assert_int_eq(planned().steps[0].deadline_ms, 1000);
     sender->replay = sender->flush - (7 << 20);
     expect(&plan.steps[0], STEP_AWAIT_REPLAY, AWAIT_YES);
     sender->replay = LSN_NONE;
@@ -181,7 +213,7 @@ START_TEST(the_first_checkpoint_waits_for_a_standby)
     promoted(CHECKPOINT_POSTPONED_MS - 1);
     DECIDES(&view, "idle", ACT_WAIT);
     view.pg.slots_differ = true;
-    PLANS(&view, ACT_SETTLE, "member slots");
+    PLANS(&view, ACT_SETTLE, "member slots, write history?");
     promoted(CHECKPOINT_POSTPONED_MS);
     PLANS(&view, ACT_SETTLE, "write history?, checkpoint");
     promoted(1000);
@@ -222,6 +254,8 @@ int main(void)
     tcase_add_test(tests, a_handover_goes_on_when_the_successor_has_the_shutdown_checkpoint);
     tcase_add_test(tests, a_server_that_is_shut_down_is_left_to_exit);
     tcase_add_test(tests, the_control_file_of_a_starting_server_is_not_believed);
+    tcase_add_test(tests, an_asynchronous_handover_waits_for_the_exit);
+    tcase_add_test(tests, a_former_primary_stays_for_the_takeover);
     tcase_add_test(tests, a_successor_first_catches_up_with_replay);
     tcase_add_test(tests, a_stopping_primary_wakes_its_standby_but_keeps_it);
     tcase_add_test(tests, checkpoints_repeat_while_they_shrink);
