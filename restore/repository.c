@@ -4,6 +4,7 @@
 
 #include "base/clean.h"
 #include "base/clock.h"
+#include "base/mem.h"
 #include "restore/child.h"
 #include "restore/say.h"
 #include "json/json.h"
@@ -41,9 +42,20 @@ static void say_percent(struct listener *listener, const char *line)
     say("restoring files (%.*s%%)", (int)strcspn(begin, ".%"), begin);
 }
 
-static int on_line(void *arg, const char *line)
+/* pgBackRest quotes a configuration line that it cannot parse, which may hold a credential. */
+static void cut_quoted_line(char *line)
+{
+    char *place = strstr(line, " at line ");
+    if (place != NULL)
+        place[strcspn(place, ":")] = '\0';
+}
+
+static int on_line(void *arg, const char *printed)
 {
     struct listener *listener = arg;
+    char line[LIMIT_LOG_LINE];
+    (void)text_copy(line, sizeof(line), printed);
+    cut_quoted_line(line);
     const char *error = strstr(line, "ERROR: ");
     if (strstr(line, "DETAIL: ") != NULL)
         say_percent(listener, line);
@@ -67,6 +79,12 @@ static enum err_code run(struct command_line *command, const char *input, struct
     enum err_code code = child_run(&spec, &status, err);
     if (code != ERR_OK || status == 0)
         return code;
+    /* An error in the configuration precedes the log options and goes to standard output. */
+    const char *early = output != NULL ? strstr(text_str(output), "ERROR: ") : NULL;
+    if (early != NULL) {
+        auto_free char *line = mem_strndup(early, strcspn(early, "\n"));
+        (void)on_line(&listener, line);
+    }
     return err_set(err, ERR_SYSTEM, "pgbackrest exited with status %d: %s", status,
                    listener.error[0] != '\0' ? listener.error : listener.last);
 }

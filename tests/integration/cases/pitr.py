@@ -229,6 +229,11 @@ def restore_targets(context):
     ):
         said = program.restore(outside, ok=False)
         assert WINDOW.search(said), f"{outside}: {said}"
+    program.node.exec("sh", "-c", "mkdir /tmp/typo && cat >/tmp/typo/pgbackrest.conf", stdin="repo1-cipher-pass=hidden")
+    typo = program.node.exec(
+        "pgvigil-restore", "verify", "--stanza=demo", "--scratch=/tmp", "--config-path=/tmp/typo", check=False
+    )
+    assert "line 1" in typo and "hidden" not in typo, typo
     program.node.exec("sh", "-c", "mkdir /tmp/used && echo data >/tmp/used/file")
     program.run("restore", "--datadir=/tmp/used", "--latest", ok=False)
     assert program.node.exec("sh", "-c", "cat /tmp/used/*") == "data"
