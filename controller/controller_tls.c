@@ -30,12 +30,16 @@ static enum err_code check_secret(const struct controller *controller, const cha
 static enum err_code check_given(const struct controller *controller, const struct secrets_own *own,
                                  struct err *err)
 {
-    char first[LIMIT_PATH], second[LIMIT_PATH];
+    char first[LIMIT_PATH], second[LIMIT_PATH], witness[LIMIT_PATH];
+    bool managed = controller->options->etcd_negotiates;
     const char *release = controller->options->release, *domain = text_str(&controller->domain);
     (void)snprintf(first, sizeof(first), "%s-0%s", release, domain);
     (void)snprintf(second, sizeof(second), "%s-1%s", release, domain);
+    (void)snprintf(witness, sizeof(witness), "%s-witness%s", release, domain);
+    const char *const hosts[] = { first, second, managed ? witness : NULL, NULL };
     const struct certificate_needs as_server = { .server = true,
-                                                 .hosts = (const char *[]){ first, second, NULL } };
+                                                 .client = managed,
+                                                 .hosts = hosts };
     const struct certificate_needs as_client = { .client = true };
     struct http_tls_pem server = own->server;
     struct http_tls_pem client = { .ca = own->ca, .cert = own->cert, .key = own->key };

@@ -42,6 +42,7 @@ struct secrets {
     bool missing;           /* in this round */
     json_t *data[KIND_MAX]; /* as last read */
     bool read[KIND_MAX];
+    bool orphans_said;
     char complaint[ERR_TEXT_MAX];
     bool throttled; /* the timer is waiting out a Retry-After */
     struct wall oldest_pod;
@@ -362,12 +363,35 @@ static bool is_foreign(const struct secrets *secrets, const json_t *data)
            strcmp(leaf.issuer, ca.common_name) != 0 && strcmp(leaf.issuer, text_str(&name)) != 0;
 }
 
-static json_t *missing_leaf(const struct secrets *secrets, const json_t *data)
+/* Running members trust only the CA that they started with, so certificates from a CA that replaced a
+ * lost one would break every new connection. */
+static bool is_orphaned(struct secrets *secrets, const json_t *data, const char *ca)
+{
+    const char *trusted = value(data, "ca.crt"), *release = secrets->spec.options->release;
+    if (!secrets->spec.options->keeps_foreign || value(data, "tls.crt") == NULL ||
+        trusted == NULL || strstr(trusted, ca) != NULL)
+        return false;
+    if (secrets->orphans_said)
+        return true;
+    secrets->orphans_said = true;
+    auto_text struct text line = text_new(LIMIT_LOG_LINE);
+    text_addf(
+        &line,
+        "%s-ca is not the CA of the certificates in use, so they are not renewed. Restore it, "
+        "or delete %s-server and %s-client and then all pods at once",
+        release, release, release);
+    log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "CertificateAuthority" }, "secrets: %s",
+             text_str(&line));
+    secrets->spec.say(secrets->spec.arg, "CertificateAuthority", true, text_str(&line));
+    return true;
+}
+
+static json_t *missing_leaf(struct secrets *secrets, const json_t *data)
 {
     bool server = secrets->kind == KIND_SERVER;
     const char *ca = value(secrets->data[KIND_CA], "tls.crt");
     const char *ca_key = value(secrets->data[KIND_CA], "tls.key");
-    if (ca == NULL || ca_key == NULL || is_foreign(secrets, data))
+    if (ca == NULL || ca_key == NULL || is_foreign(secrets, data) || is_orphaned(secrets, data, ca))
         return json_object();
     auto_text struct text names = text_new(LIMIT_HTTP_HEADER);
     auto_text struct text name = text_new(LIMIT_PATH);

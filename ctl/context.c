@@ -51,7 +51,7 @@ static enum err_code load_tls(struct ctl *ctl, struct err *err)
         store.ca = config->etcd.cacert;
         store.cert = config->etcd.cert;
         store.key = config->etcd.key;
-        store.may_be_missing = negotiates(config) && config->tls.mode == CONFIG_TLS_AUTO;
+        store.may_be_missing = negotiates(config);
     }
     enum err_code code = http_tls_load(&rest, &ctl->tls, err);
     if (code == ERR_OK)

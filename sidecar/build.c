@@ -61,7 +61,7 @@ static enum err_code build_tls(struct sidecar *sidecar, struct err *err)
         .key = config->etcd.key,
         .remedy = "etcd's certificate must be issued by the configured CA (etcd3.cacert or "
                   "pgvigil.etcd.ca) and have that host in subjectAltName.",
-        .may_be_missing = config->tls.mode == CONFIG_TLS_AUTO && !config->etcd.external,
+        .may_be_missing = config->tls.mode != CONFIG_TLS_OFF && !config->etcd.external,
     };
     if (etcd_files.ca != NULL || etcd_files.cert != NULL) {
         enum err_code code = http_tls_load(&etcd_files, &sidecar->etcd_tls, err);

@@ -121,6 +121,18 @@ def default(context):
     return postmaster_killed(context)
 
 
+@case("tls-ca-lost")
+def ca_lost(context):
+    """Deleting the CA's Secret raises a warning and leaves the certificates in use alone."""
+    release, _ = context.up()
+    context.installed = None
+    before, began = release.secret(f"{release.name}-server", "tls.crt"), time.time()
+    release.kubectl("delete", "secret", f"{release.name}-ca")
+    wait_for("the Event CertificateAuthority", lambda: release.event("CertificateAuthority", began), 120, 2)
+    assert release.secret(f"{release.name}-server", "tls.crt") == before
+    assert_secure(release)
+
+
 @case("tls-changes")
 def changes(context):
     """On a default installation tls.mode=off is refused and rolled back; make moves port 8008 to HTTPS."""
