@@ -2,7 +2,7 @@
 import math
 from itertools import pairwise
 
-STEP, BEFORE, AFTER = 0.1, 2, 10   # seconds of one point, and around the request
+STEP, BEFORE, AFTER = 0.1, 2, 12   # seconds of one point, and around the request
 WIDTH, HEIGHT, LEFT, RIGHT, TOP, BOTTOM = 820, 380, 64, 20, 64, 48
 LOWEST, HIGHEST = 0.001, 10        # seconds, on a logarithmic axis
 COLOURS = ["#0072b2", "#009e73", "#d55e00"]
@@ -43,7 +43,8 @@ def axes():
 
 def line(points, colour):
     """A wait is drawn for as long as it lasted."""
-    corners = [f"{x_of(min(x, AFTER))},{y_of(wait)}" for at, wait in points for x in (at, at + max(wait, STEP))]
+    spans = pairwise([*points, [AFTER, 0]])
+    corners = [f"{x_of(x)},{y_of(wait)}" for (at, wait), (until, _) in spans for x in (at, until)]
     return f'<polyline points="{" ".join(corners)}" fill="none" stroke="{colour}" stroke-width="1.6"/>'
 
 
