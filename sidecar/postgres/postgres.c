@@ -364,7 +364,7 @@ static void fill_running(const struct postgres *postgres, struct pg_view *pg)
                     : look->found.control_known ? look->found.control.system_id
                                                 : 0;
     pg->replay_held = postgres_replay_held(postgres);
-    pg->follow_stuck = is_stuck(postgres);
+    pg->follow_stuck = is_stuck(postgres) && !pg->streaming;
     pg->wal_missing = postgres->upstream.wal_missing;
     pg->archive = (probe->answered || pg->wal_missing) && postgres_reads_archive(postgres);
 }

@@ -8,7 +8,6 @@
 #include "sidecar/postgres/steps/op.h"
 
 enum { PROMOTING_MS = 200, CALM_MS = 2000, ASK_MS = 2000, BYPASS_MS = 30000 };
-enum { STEADY_MS = 3000, REFUSALS_MAX = 3 };
 
 /* A promotion runs the command several times, so there the time adds up until replay advances. */
 static void on_found(void *arg, const struct tool_result *result)
@@ -37,21 +36,11 @@ static void end_bypass(struct postgres *postgres, struct view *view, bool health
     conf_compare(postgres);
 }
 
-/* Recovery reads the backup repository only while the upstream lacks the WAL that comes next.
- * A standby that asks for removed WAL appears to stream for a moment on each attempt. */
-static void use_repository(struct postgres *postgres, struct view *view, bool advanced)
+/* Recovery reads the backup repository only while the upstream lacks the WAL that comes next. */
+static void use_repository(struct postgres *postgres, struct view *view, bool healthy)
 {
     struct restore_watch *watch = &postgres->restore;
-    const struct pg_view *pg = &view->pg;
-    bool up = pg->state == PG_UP, streams = up && pg->streaming;
-    watch->refusals += !streams && watch->streaming_since.ms != 0;
-    mono_keep_since(&watch->streaming_since, streams, view->now);
-    bool healthy =
-        (up && !pg->in_recovery) || mono_is_so_for(watch->streaming_since, view->now, STEADY_MS);
-    if (healthy || advanced)
-        watch->refusals = 0;
-    bool wanted =
-        !healthy && (watch->from_repository || pg->wal_missing || watch->refusals >= REFUSALS_MAX);
+    bool wanted = (watch->from_repository || view->pg.wal_missing) && !healthy;
     if (!postgres->parts.config->backup.enabled || wanted == watch->from_repository)
         return;
     watch->from_repository = wanted;
@@ -67,10 +56,11 @@ void restore_watch_update(struct postgres *postgres, struct view *view)
 {
     struct restore_watch *watch = &postgres->restore;
     const struct pg_view *pg = &view->pg;
-    lsn_t replayed = probe_state(postgres->probe)->facts.replayed;
-    bool healthy = pg->state == PG_UP && (!pg->in_recovery || pg->streaming);
+    const struct probe_state *probe = probe_state(postgres->probe);
+    lsn_t replayed = probe->facts.replayed;
+    bool streams = pg->streaming && probe->not_streaming_since.ms == MONO_NEVER.ms;
+    bool healthy = pg->state == PG_UP && (!pg->in_recovery || streams);
     bool recovers = (pg->state == PG_UP || pg->state == PG_STARTING) && pg->in_recovery && !healthy;
-    bool advanced = replayed != watch->replayed;
     int64_t pace_ms = view->lease.owns_key ? PROMOTING_MS : CALM_MS;
     if (!recovers || replayed != watch->replayed) {
         watch->tool = tool_call_free(watch->tool);
@@ -82,7 +72,7 @@ void restore_watch_update(struct postgres *postgres, struct view *view)
     watch->promoting = view->lease.owns_key;
     watch->needed &= !healthy;
     watch->ask_at = mono_min(watch->ask_at, mono_add(view->now, pace_ms));
-    use_repository(postgres, view, advanced);
+    use_repository(postgres, view, healthy);
     if (watch->bypassed)
         end_bypass(postgres, view, healthy);
     if (watch->needed && !watch->promoting)

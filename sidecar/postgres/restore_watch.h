@@ -18,8 +18,6 @@ struct restore_watch {
     struct mono useless_at; /* when a bypass that has not helped ends */
     bool needed;            /* a bypass did not help: do not repeat it, except to promote */
     bool from_repository;   /* recovery may read the backup repository; see settings/backup.h */
-    struct mono streaming_since; /* 0: it does not stream */
-    unsigned refusals;           /* streams in a row that ended without advancing replay */
 };
 
 /* Once per cycle, after view->pg is filled. Sets view->pg.restore_stalled_ms. */

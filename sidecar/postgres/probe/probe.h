@@ -37,7 +37,9 @@ struct probe_state {
     unsigned settings_round; /* counts answers; 0: none yet */
     size_t n_settings;       /* those of the command line, and those that wait for a restart */
     struct probe_setting settings[PROBE_SETTINGS_MAX];
-    struct mono not_streaming_since;   /* standby; MONO_NEVER while it streams */
+    struct mono not_streaming_since;   /* standby; MONO_NEVER once a stream works */
+    lsn_t stream_lost_at;              /* the replay position at that time */
+    struct mono stream_seen_since;     /* 0: the last round saw none */
     struct mono shown_streaming_until; /* MONO_NEVER while it streams; 0: it never did */
     char trouble[512];                 /* why it cannot be asked; "" */
 };

@@ -7,7 +7,7 @@
 #include "base/text.h"
 #include "json/json.h"
 
-enum { SHOWN_STREAMING_MS = 1000 };
+enum { SHOWN_STREAMING_MS = 1000, STEADY_STREAM_MS = 2000 };
 
 const char *const probe_hello_sql =
     "SELECT current_setting('server_version_num'),"
@@ -282,6 +282,22 @@ static void read_primary(const PGresult *result, struct probe_round *round)
     round->next.not_streaming_since = MONO_NEVER;
 }
 
+/* The receiver reports "streaming" for a moment on each attempt that the upstream refuses, for example
+ * because it has removed the WAL. A stream works once replay has advanced or it has lasted. */
+static void follow_stream(struct probe_state *next, bool has_upstream, struct mono now)
+{
+    const struct pg_facts *facts = &next->facts;
+    mono_keep_since(&next->stream_seen_since, facts->streaming, now);
+    bool works = mono_is_so_for(next->stream_seen_since, now, STEADY_STREAM_MS) ||
+                 (facts->streaming && facts->replayed != next->stream_lost_at);
+    if (works || !has_upstream) {
+        next->not_streaming_since = MONO_NEVER;
+    } else if (!facts->streaming && next->not_streaming_since.ms == MONO_NEVER.ms) {
+        next->not_streaming_since = now;
+        next->stream_lost_at = facts->replayed;
+    }
+}
+
 static void read_standby(const PGresult *result, struct mono now, struct probe_round *round)
 {
     struct pg_facts *facts = &round->next.facts;
@@ -308,10 +324,7 @@ static void read_standby(const PGresult *result, struct mono now, struct probe_r
     else if (shown_until->ms == MONO_NEVER.ms)
         *shown_until = mono_add(now, SHOWN_STREAMING_MS);
     facts->shown_streaming = mono_before(now, *shown_until);
-    if (facts->streaming || strcmp(column(result, COL_CONNINFO), "t") != 0)
-        round->next.not_streaming_since = MONO_NEVER;
-    else if (round->next.not_streaming_since.ms == MONO_NEVER.ms)
-        round->next.not_streaming_since = now;
+    follow_stream(&round->next, strcmp(column(result, COL_CONNINFO), "t") == 0, now);
 }
 
 static void clear_round(struct probe_round *round)
