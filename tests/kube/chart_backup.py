@@ -52,6 +52,7 @@ def backup_repositories(release):
     role = {"eks.amazonaws.com/role-arn": "arn:aws:iam::111122223333:role/r"}
     objects = render(release, {"backup": {**S3, "s3": {"bucket": "b"}, "serviceAccount": {"annotations": role}}})
     account = one(objects, "ServiceAccount", pods(objects)["data"]["spec"]["serviceAccountName"])
+    assert pods(objects)["data"]["spec"]["serviceAccount"] == account["metadata"]["name"]
     assert account["metadata"]["annotations"] == role and not secret_files(objects)
     assert options(objects)["repo1-s3-key-type"] == "web-id"
 

@@ -70,6 +70,8 @@ spec:
   automountServiceAccountToken: false
   {{- if include "pgvigil.usesPgbackrest" . }}
   serviceAccountName: {{ include "pgvigil.dataAccount" . }}
+  {{- /* The API server restores a removed serviceAccountName from this alias, unless the same update removes both. */}}
+  serviceAccount: {{ include "pgvigil.dataAccount" . }}
   {{- end }}
   enableServiceLinks: false
   terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
