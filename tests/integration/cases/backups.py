@@ -10,7 +10,7 @@ from lab.cluster import DATA, wait_for
 from lab.docker import docker, run
 from lab.s3 import S3
 
-from . import case, now, unharmed, within
+from . import case, now, within
 from .archive import roles, small_wal, wait_quiet, write_segments
 from .browser import Browser, build_image
 from .order import restart
@@ -230,15 +230,23 @@ def s3_down(context):
     wait_for("both alarms", lambda: {"backup-failing", "archive-failing"} <= set(old.alarms()), 100, 1)
     assert old.metric("pgvigil_archive_lag_seconds") >= 5
     assert backup.report(old)["recoverable_until"] <= time.time() - (now() - began) + 1
-    unharmed(context.writer, old, postmaster, began)
+    assert not [at for at, node in context.writer.failures if node == old.name and at > began]
+    assert old.postmaster() == postmaster
+    pause = context.writer.gap(began)
 
     for node in cluster.data:
         node.cut([s3])
     gap = switch_over(context, old, new)
     write_segments(new, 1)
-    new.signal("^\\S*/?postgres .*(-D|data)", 9)
+    killed = now()
+    new.kill()
+    cluster.wait_leader(30, other_than=new)
     context.writer.wait_writes(30)
-    cluster.wait_sync(60)
+    outage = context.writer.gap(killed)
+    assert "restore_command has blocked" not in old.logs()
+    new.start()
+    backup.start(new)
+    cluster.wait_sync(90, standby=new)
     wait_for("two minutes", lambda: now() - began > 120, 130, 1)
     s3.start()
     for node in cluster.data:
@@ -248,7 +256,9 @@ def s3_down(context):
     wait_quiet(old, new)
     assert [b["type"] for b in backup.report(cluster.wait_leader())["backups"]] == ["full"]
     restores_every_row(context)
-    return within("write gap of the switchover", gap, 2.0)
+    return "; ".join((within("longest pause while S3 is down", pause, 1.0),
+                      within("write gap of the switchover", gap, 2.0),
+                      within("write gap of the failover", outage, cluster.ttl + 1)))
 
 
 @case("backup-standby-catches-up")

@@ -1,11 +1,12 @@
 """Backups of a Helm release."""
 import json
+import math
 
 from kubelab import s3 as s3_server
 from kubelab.cluster import wait_for
 from kubelab.release import container_status, is_ready
 
-from . import case
+from . import case, worst_gap
 from .mistakes import wait_rolled_out
 from .plugin import output, plugin
 
@@ -20,7 +21,7 @@ def listed(release):
 
 
 def roll(context, **values):
-    """An upgrade that replaces the data pods with one switchover, under load. The new primary."""
+    """An upgrade that replaces the data pods with one switchover, under load. (new primary, write gap)."""
     release = context.release
     context.begin_watch()
     began = context.load().now()
@@ -28,8 +29,9 @@ def roll(context, **values):
     release.upgrade(**values)
     wait_for("new data pods", lambda: not release.uids() & before, 240, 1)
     wait_rolled_out(release)
-    context.settle(began, timeout=240)
-    return release.primary()
+    since, until = context.writer.gap(began)
+    context.settle(began, bound=math.inf, timeout=240)  # the case checks the gaps last
+    return release.primary(), until - since
 
 
 @case("backup-s3", own=True)
@@ -41,7 +43,7 @@ def backup_s3(context):
         secret(release, "s3", AWS_ACCESS_KEY_ID=s3.key, AWS_SECRET_ACCESS_KEY="not-the-secret")
         secret(release, "s3-ca", **{"ca.crt": s3.certificate})
         secret(release, "key", passphrase="demo passphrase with $ and '\n")
-        primary = roll(context, backup={
+        primary, enabling = roll(context, backup={
             "enabled": True, "encryption": {"secret": "key"},
             "s3": {"bucket": s3.bucket, "endpoint": f"https://{s3.endpoint}", "secret": "s3", "caSecret": "s3-ca"}})
         assert "403" in wait_for("the Event", lambda: release.event("BackupFailing"), 60, 1)
@@ -65,8 +67,11 @@ def backup_s3(context):
         assert is_ready(pod) and container_status(pod, "backup")["restartCount"] == 0 and release.uids() == pods
 
         before = set(s3.objects(folder))
-        primary = roll(context, backup={"enabled": False})
+        primary, disabling = roll(context, backup={"enabled": False})
         assert release.sql("show archive_mode", primary) == ["off"] and before <= set(s3.objects(folder))
+        words = f"write gaps: {enabling:.2f} s to enable, {disabling:.2f} s to disable"
+        assert max(enabling, disabling) <= worst_gap(release), words
+        return words
     finally:
         s3.remove()
         context.installed = None
