@@ -73,7 +73,9 @@ static enum err_code run_on_server(struct agent *agent, const char *command, con
     set_variable("PGPASSFILE", agent_text(agent->orders, "pgpass"));
     set_variable("PGSSLCERT", login->sslcert);
     set_variable("PGSSLKEY", login->sslkey);
-    const char *const args[] = { command, option, path, port, user, NULL };
+    /* A resumed backup reuses the directory to which a former primary may still be writing. */
+    const char *resume = strcmp(command, "backup") == 0 ? "--no-resume" : NULL;
+    const char *const args[] = { command, option, path, port, user, resume, NULL };
     return pgbackrest_run(&(struct pgbackrest_call){ .loop = agent->loop,
                                                      .config = &agent->config->backup,
                                                      .args = args,
@@ -112,7 +114,8 @@ static enum err_code read_catalog(struct agent *agent, json_t **ret_catalog, str
     if (code != ERR_OK)
         return code;
     return output_catalog(info, strtoull(agent_text(agent->orders, "role.system_id"), NULL, 10),
-                          (lsn_t)agent_number(agent->orders, "archived_since"), ret_catalog, err);
+                          (lsn_t)agent_number(agent->orders, "archived_since"),
+                          agent_value(agent->orders, "history"), ret_catalog, err);
 }
 
 /* A backup that a former primary did not finish has a directory, but is not in the catalog. */
@@ -154,6 +157,12 @@ static void read_verification(struct agent *agent)
         json_object_del(agent->status, "verification");
 }
 
+static int64_t last_stop(json_t *catalog)
+{
+    const json_t *backups = agent_value(catalog, "backups");
+    return agent_number(json_array_get(backups, json_array_size(backups) - 1), "stop");
+}
+
 enum err_code agent_read_repository(struct agent *agent, struct err *err)
 {
     bool primary = json_is_true(agent_value(agent->orders, "role.primary"));
@@ -170,6 +179,10 @@ enum err_code agent_read_repository(struct agent *agent, struct err *err)
         code = find_interrupted(agent, catalog, err);
     if (code != ERR_OK)
         return code;
+    /* The configuration has returned to an earlier repository, which lacks the WAL since then. */
+    if (primary && last_stop(catalog) < last_stop(agent_value(agent->status, "catalog")) &&
+        backup_type_parse(agent_text(agent->status, "interrupted")) == BACKUP_NONE)
+        json_object_set_new(agent->status, "interrupted", json_string("incr"));
     json_object_set_new(catalog, "time", json_integer(agent_now_s()));
     json_object_set(agent->status, "catalog", catalog);
     read_verification(agent);

@@ -31,6 +31,16 @@ static bool ends_cause(const char *line)
            text_starts_with(line, "P0") || line[0] == '[' || text_starts_with(line, "---");
 }
 
+/* pgBackRest quotes a configuration line that it cannot parse, and that may hold a credential. */
+static void cut_quoted_line(struct text *cause)
+{
+    const char *place = strstr(text_str(cause), " at line ");
+    if (place == NULL)
+        return;
+    cause->len = (size_t)(place - cause->data) + strcspn(place, ":");
+    cause->data[cause->len] = '\0';
+}
+
 enum err_code output_error(const char *output, struct err *err)
 {
     auto_text struct text cause = text_new(LIMIT_PROCESS_OUTPUT);
@@ -42,6 +52,7 @@ enum err_code output_error(const char *output, struct err *err)
         text_addf(&cause, "%s%.*s", cause.len > 0 ? " " : "", (int)len, line);
         line += len + strspn(line + len, "\n ");
     } while (!ends_cause(line) && cause.len < CAUSE_MAX);
+    cut_quoted_line(&cause);
     while (cause.len > 0 && strchr(":. ", cause.data[cause.len - 1]) != NULL)
         cause.data[--cause.len] = '\0';
     code = code != NULL ? code + strlen("<Code>") : "";
@@ -83,16 +94,30 @@ static json_t *entry_of(const json_t *backup)
                      bounded(at(backup, "lsn", "stop"), LSN_TEXT_MAX));
 }
 
+/* After a failover to a standby that lagged, a backup can end on a branch that the cluster has left. */
+static bool is_abandoned(const json_t *backup, lsn_t stop, json_t *history)
+{
+    char timeline[sizeof("00000001")];
+    const char *oldest = json_object_iter_key(json_object_iter(history));
+    (void)text_copy(timeline, sizeof(timeline), text_of(at(backup, "archive", "stop")));
+    if (oldest == NULL || strcmp(timeline, oldest) < 0)
+        return false;
+    return stop > (lsn_t)json_integer_value(json_object_get(history, timeline));
+}
+
 /* Retention may have removed the WAL that follows an old backup, and archiving may have been off. */
-static bool starts_window(const json_t *backup, const json_t *archive, lsn_t archived_since)
+static bool starts_window(const json_t *backup, const json_t *archive, lsn_t archived_since,
+                          json_t *history)
 {
     lsn_t stop;
     const char *oldest = text_of(json_object_get(archive, "min"));
     return lsn_parse(text_of(at(backup, "lsn", "stop")), &stop) && stop >= archived_since &&
-           oldest[0] != '\0' && strcmp(oldest, text_of(at(backup, "archive", "start"))) <= 0;
+           !is_abandoned(backup, stop, history) && oldest[0] != '\0' &&
+           strcmp(oldest, text_of(at(backup, "archive", "start"))) <= 0;
 }
 
-static json_t *summarize(const json_t *stanza, const json_t *database, lsn_t archived_since)
+static json_t *summarize(const json_t *stanza, const json_t *database, lsn_t archived_since,
+                         json_t *history)
 {
     const json_t *id = json_object_get(database, "id"), *archive = NULL;
     json_t *list = json_array(), *newest = json_object(), *item;
@@ -108,7 +133,7 @@ static json_t *summarize(const json_t *stanza, const json_t *database, lsn_t arc
         json_t *entry = entry_of(item);
         json_object_set(newest, text_of(json_object_get(entry, "type")), entry);
         if (json_object_get(catalog, "recoverable_from") == NULL &&
-            starts_window(item, archive, archived_since))
+            starts_window(item, archive, archived_since, history))
             json_object_set(catalog, "recoverable_from", json_object_get(entry, "stop"));
         json_array_append_new(list, entry);
         if (++count > BACKUP_LISTED_MAX)
@@ -119,7 +144,7 @@ static json_t *summarize(const json_t *stanza, const json_t *database, lsn_t arc
 }
 
 enum err_code output_catalog(const json_t *info, uint64_t system_id, lsn_t archived_since,
-                             json_t **ret_catalog, struct err *err)
+                             json_t *history, json_t **ret_catalog, struct err *err)
 {
     const json_t *stanza = json_array_get(info, 0), *repo;
     size_t i;
@@ -142,7 +167,7 @@ enum err_code output_catalog(const json_t *info, uint64_t system_id, lsn_t archi
                        ") and is left unchanged. Choose another path (the chart's backup.path, or "
                        "repo1-path), or restore from it",
                        theirs, system_id);
-    *ret_catalog = summarize(stanza, database, archived_since);
+    *ret_catalog = summarize(stanza, database, archived_since, history);
     return ERR_OK;
 }
 

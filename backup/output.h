@@ -13,9 +13,10 @@ int output_percent(const char *line);
 enum err_code output_error(const char *output, struct err *err);
 
 /* Summarizes the JSON of `pgbackrest info` as the key "catalog" of the status. `archived_since` is where
- * uninterrupted archiving began. Errors: ERR_NOT_FOUND (no stanza), ERR_CONFLICT (the repository is
- * another cluster's), ERR_REFUSED. */
+ * uninterrupted archiving began. `history` maps the primary's timelines, oldest first and named as in WAL
+ * files, to the LSN where each ends; it may be NULL. Errors: ERR_NOT_FOUND (no stanza), ERR_CONFLICT (the
+ * repository is another cluster's), ERR_REFUSED. */
 enum err_code output_catalog(const json_t *info, uint64_t system_id, lsn_t archived_since,
-                             json_t **ret_catalog, struct err *err);
+                             json_t *history, json_t **ret_catalog, struct err *err);
 /* The known keys of a verification's result, with bounded texts. New reference; NULL if it is not one. */
 json_t *output_verification(const json_t *result);

@@ -17,7 +17,7 @@ static struct due next_of_type(const struct due_input *input, enum backup_type t
     if (at_s <= input->now_s)
         return (struct due){ type, at_s, "it is scheduled" };
     if (type == input->interrupted)
-        return (struct due){ type, input->now_s, "the last one was interrupted" };
+        return (struct due){ type, input->now_s, "the last one was interrupted or is gone" };
     if (type == BACKUP_INCR && !input->continuous)
         return (struct due){ type, input->now_s, "WAL archiving began after the last one" };
     return (struct due){ type, at_s, "it is scheduled" };

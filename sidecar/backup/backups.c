@@ -1,6 +1,7 @@
 #include "sidecar/backup/backups.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <strings.h>
 
 #include "base/clean.h"
@@ -160,6 +161,25 @@ static void announce(struct backups *backups)
 
 /* ---- the orders ---- */
 
+/* As output_catalog takes it. NULL: not known. */
+static json_t *history_of(const struct backups *backups)
+{
+    const struct timeline *timeline = &backups->view->pg.timeline;
+    char name[sizeof("00000001")];
+    if (!is_primary(backups) || timeline->tli == 0)
+        return NULL;
+    json_t *history = json_object();
+    for (uint32_t i = 0; i <= timeline->n; i++) {
+        bool former = i < timeline->n;
+        (void)snprintf(name, sizeof(name), "%08X",
+                       former ? timeline->entries[i].tli : timeline->tli);
+        json_object_set_new(
+            history, name,
+            json_integer(former ? (json_int_t)timeline->entries[i].switch_at : INT64_MAX));
+    }
+    return history;
+}
+
 static void send_orders(struct backups *backups)
 {
     const struct place *place = &backups->pg->place;
@@ -167,12 +187,12 @@ static void send_orders(struct backups *backups)
         return;
     mailbox_set_orders(
         backups->mailbox,
-        json_pack("{s:b,s:O,s:I,s:s,s:s,s:i,s:s,s:s,s:O*}", "archive_stuck",
+        json_pack("{s:b,s:O,s:I,s:s,s:s,s:i,s:s,s:s,s:O*,s:o*}", "archive_stuck",
                   archiver_lag_s(backups->pg->archiver) >= STUCK_S, "role", backups->role,
                   "archived_since", (json_int_t)backups->archived_since, "data_dir", place->data,
                   "host", place->local_host, "port", place->port, "pgpass", place->pgpass, "user",
                   backups->pg->parts.config->postgresql.superuser.username, "request",
-                  backups->request));
+                  backups->request, "history", history_of(backups)));
 }
 
 static void on_polled(void *arg)
@@ -219,6 +239,22 @@ static void set_role(struct backups *backups, bool primary)
     make_report(backups);
 }
 
+/* archive_ignore_before accepts that earlier WAL is lost, so no earlier backup leads to the present. */
+static lsn_t accepted_gap_end(const struct backups *backups, uint64_t segment_size)
+{
+    const struct pg_view *pg = &backups->view->pg;
+    const char *name = backups->pg->parts.settings->archive_ignore_before;
+    struct wal_file file;
+    lsn_t end = LSN_NONE;
+    if (name == NULL || !wal_file_parse(name, segment_size, &file))
+        return LSN_NONE;
+    for (uint32_t i = 0; i < pg->timeline.n && pg->timeline.entries[i].tli < file.tli; i++)
+        end = pg->timeline.entries[i].switch_at;
+    if (file.segment != WAL_HISTORY && file.segment <= pg->position / segment_size)
+        end = file.segment * segment_size;
+    return end;
+}
+
 static void follow_archive(struct backups *backups, const struct archive_ledger *ledger)
 {
     const struct view *view = backups->view;
@@ -227,7 +263,9 @@ static void follow_archive(struct backups *backups, const struct archive_ledger 
     if (size == 0)
         return;
     const struct wal_moment now = { view->pg.position / size, (clock_wall().ms - age_ms) / 1000 };
-    backups->archived_since = ledger->since <= now.segment ? ledger->since * size : LSN_NONE;
+    lsn_t began = ledger->since <= now.segment ? ledger->since * size : LSN_NONE;
+    lsn_t gap_end = accepted_gap_end(backups, size);
+    backups->archived_since = gap_end > began ? gap_end : began;
     archive_clock_update(&backups->clock, now, ledger_oldest_needed(ledger));
 }
 

@@ -22,37 +22,55 @@ START_TEST(errors_omit_headers_and_bodies)
     ck_assert_ptr_nonnull(strstr(err.text, "403"));
     ck_assert_ptr_nonnull(strstr(err.text, "InvalidAccessKeyId"));
     ck_assert_ptr_null(strstr(err.text, "hidden"));
+    output_error("ERROR: [029]: missing '=' in key/value at line 7: repo1-cipher-pass hidden\n",
+                 &err);
+    ck_assert_ptr_nonnull(strstr(err.text, "line 7"));
+    ck_assert_ptr_null(strstr(err.text, "hidden"));
 }
 END_TEST
 
-/* Backup i stops at the time 100 + i and the LSN i, and starts in the WAL file i. */
+/* Backup i stops at the time 100 + i and the LSN i, and starts in the WAL file i. The first two
+ * are on timeline 1, the third on 2, and the others on 3. */
 static json_t *info_of(int backups, const char *oldest_wal)
 {
     json_t *list = json_array();
     for (int i = 1; i <= backups; i++)
-        json_array_append_new(list, json_pack("{s:s,s:{s:i},s:{s:i},s:{s:o},s:{s:o}}", "type",
+        json_array_append_new(list, json_pack("{s:s,s:{s:i},s:{s:i},s:{s:o},s:{s:o,s:o}}", "type",
                                               i == 1 ? "full" : "incr", "database", "id", 1,
                                               "timestamp", "stop", 100 + i, "lsn", "stop",
                                               json_sprintf("0/%X", (unsigned)i), "archive", "start",
-                                              json_sprintf("%04d", i)));
+                                              json_sprintf("%04d", i), "stop",
+                                              json_sprintf("%08d0000", i < 3    ? 1
+                                                                       : i == 3 ? 2
+                                                                                : 3)));
     return json_pack("[{s:[{s:i,s:i}],s:[{s:{s:i},s:s}],s:o}]", "db", "id", 1, "system-id", 42,
                      "archive", "database", "id", 1, "min", oldest_wal, "backup", list);
 }
 
-static json_int_t window_start(const char *oldest_wal, lsn_t archived_since)
+static json_int_t window_start(const char *oldest_wal, lsn_t archived_since, const char *timelines)
 {
+    auto_json json_t *history = json_loads(timelines, 0, NULL);
     auto_json json_t *info = info_of(5, oldest_wal);
     auto_json json_t *catalog = NULL;
-    ck_assert_int_eq(output_catalog(info, 42, archived_since, &catalog, NULL), ERR_OK);
+    ck_assert_int_eq(output_catalog(info, 42, archived_since, history, &catalog, NULL), ERR_OK);
     return json_integer_value(json_object_get(catalog, "recoverable_from"));
 }
 
 START_TEST(the_window_needs_continuous_wal)
 {
-    ck_assert_int_eq(window_start("0001", 0), 101);
-    ck_assert_int_eq(window_start("0003", 0), 103);
-    ck_assert_int_eq(window_start("0001", 4), 104);
-    ck_assert_int_eq(window_start("0001", 6), 0);
+    ck_assert_int_eq(window_start("0001", 0, ""), 101);
+    ck_assert_int_eq(window_start("0003", 0, ""), 103);
+    ck_assert_int_eq(window_start("0001", 4, ""), 104);
+    ck_assert_int_eq(window_start("0001", 6, ""), 0);
+}
+END_TEST
+
+START_TEST(the_window_skips_abandoned_branches)
+{
+    ck_assert_int_eq(window_start("0001", 0, "{\"00000001\": 1, \"00000003\": 9}"), 101);
+    ck_assert_int_eq(window_start("0002", 0, "{\"00000001\": 1, \"00000003\": 9}"), 104);
+    ck_assert_int_eq(window_start("0002", 0, "{\"00000001\": 1, \"00000004\": 9}"), 0);
+    ck_assert_int_eq(window_start("0001", 0, "{\"00000003\": 9}"), 101);
 }
 END_TEST
 
@@ -60,8 +78,8 @@ START_TEST(a_long_list_is_cut_but_keeps_the_full_backup)
 {
     auto_json json_t *info = info_of(BACKUP_LISTED_MAX + 10, "0001");
     auto_json json_t *catalog = NULL;
-    ck_assert_int_eq(output_catalog(info, 43, 0, &catalog, NULL), ERR_CONFLICT);
-    ck_assert_int_eq(output_catalog(info, 42, 0, &catalog, NULL), ERR_OK);
+    ck_assert_int_eq(output_catalog(info, 43, 0, NULL, &catalog, NULL), ERR_CONFLICT);
+    ck_assert_int_eq(output_catalog(info, 42, 0, NULL, &catalog, NULL), ERR_OK);
     ck_assert_uint_eq(json_array_size(json_object_get(catalog, "backups")), BACKUP_LISTED_MAX);
     ck_assert_ptr_nonnull(json_object_get(json_object_get(catalog, "newest"), "full"));
 }
@@ -74,6 +92,7 @@ int main(void)
     tcase_add_test(tests, reads_progress);
     tcase_add_test(tests, errors_omit_headers_and_bodies);
     tcase_add_test(tests, the_window_needs_continuous_wal);
+    tcase_add_test(tests, the_window_skips_abandoned_branches);
     tcase_add_test(tests, a_long_list_is_cut_but_keeps_the_full_backup);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
