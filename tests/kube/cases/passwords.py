@@ -61,6 +61,8 @@ def password_rotation(context):
 
     put(release, {"superuser-password": SECOND["superuser-password"]})
     version = release.get("secret", SECRET)["metadata"]["resourceVersion"]
+    wait_for("the controller to read it", lambda: release.secret("db-credentials", "superuser-password")
+             == SECOND["superuser-password"].rstrip("\n"), 20, 0.5)
     release.kubectl("delete", "secret", "db-credentials")
     wait_for("a new Secret", lambda: release.secret("db-credentials", "rewind-password"), 20, 0.5)
     now = {key: release.secret("db-credentials", key) for key in ROLES}
