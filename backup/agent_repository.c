@@ -73,9 +73,7 @@ static enum err_code run_on_server(struct agent *agent, const char *command, con
     set_variable("PGPASSFILE", agent_text(agent->orders, "pgpass"));
     set_variable("PGSSLCERT", login->sslcert);
     set_variable("PGSSLKEY", login->sslkey);
-    /* A resumed backup reuses the directory to which a former primary may still be writing. */
-    const char *resume = strcmp(command, "backup") == 0 ? "--no-resume" : NULL;
-    const char *const args[] = { command, option, path, port, user, resume, NULL };
+    const char *const args[] = { command, option, path, port, user, NULL };
     return pgbackrest_run(&(struct pgbackrest_call){ .loop = agent->loop,
                                                      .config = &agent->config->backup,
                                                      .args = args,
