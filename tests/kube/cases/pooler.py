@@ -1,6 +1,7 @@
 """The connection pooler."""
 import base64
 import contextlib
+import itertools
 import os
 import re
 import time
@@ -36,15 +37,22 @@ class Pgbench(Client):
         self.result = None
 
     def _container(self, name, argv):
-        script = 'pgbench -i -q "$URI" && exec pgbench -c 16 -M prepared -T 3600 "$URI"'
+        # With a scale below the number of clients, they queue for the rows of pgbench_branches.
+        script = 'pgbench -i -q -I dtGvp -s 16 "$URI" && exec pgbench -c 16 -M prepared -T 3600 "$URI"'
         return {**super()._container(name, [""]), "image": postgres_image(), "command": ["sh", "-c", script],
                 "env": [from_app_secret(self.release, "URI", "pooler-uri")]}
+
+    def start(self):
+        super().start()
+        wait_for("pgbench's tables", lambda: "starting vacuum...end" in self.release.kubectl("logs", self.name), 300,
+                 pause=1)
+        return self
 
     def rows(self):
         return int(self.release.sql("select count(*) from pgbench_history", database="app")[0])
 
     def wait_transactions(self):
-        before = int(wait_for("pgbench's tables", lambda: str(self.rows()), 60, pause=1))
+        before = self.rows()
         wait_for("pgbench's transactions", lambda: self.rows() > before + 200, 60, pause=1)
 
     def finish(self):
@@ -247,4 +255,9 @@ def pooler_node_lost(context):
         wait_for("every client to write", lambda: len({line[2] for line in writer.lines(promoted) if line[0] == "A"}) == 4, 30)
     finally:
         docker("start", context.machine.container(node))
-    return context.settle(began, 10 + 3, timeout=300)
+    acks = [(float(line[1]), line[2]) for line in writer.lines(began - 5) if line[0] == "A"]
+    gaps = {lane: max(b - a for a, b in itertools.pairwise(at for at, each in acks if each == lane))
+            for lane in {lane for _, lane in acks}}
+    words = context.settle(began, 10 + 3, timeout=300)
+    assert max(gaps.values()) <= 10 + 3, f"the write gap of each client: {gaps}; {words}"
+    return words
