@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/clean.h"
-#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "controller/credentials.h"
@@ -13,50 +12,12 @@
 #include "controller/kube/secret.h"
 #include "controller/kube/secret_watch.h"
 #include "controller/login_secret.h"
-#include "controller/pki/authority.h"
-#include "controller/pki/pki.h"
+#include "controller/secrets_internal.h"
 
 enum {
     REPEAT_MS = 1800000, /* Events are kept for an hour */
     AGAIN_MS = 60000,    /* all is there */
     SOON_MS = 1000,      /* something is missing */
-};
-
-/* In this order: our passwords follow the user's, and a certificate needs the CA. */
-enum kind {
-    KIND_EXISTING,
-    KIND_CREDENTIALS,
-    KIND_APP,
-    KIND_CA,
-    KIND_SERVER,
-    KIND_CLIENT,
-    KIND_POOLER,
-    KIND_POOLER_TLS,
-    KIND_MAX
-};
-
-struct secrets {
-    struct secrets_spec spec;
-    bool active;
-    struct source *timer;
-    struct kube_secret *current;
-    enum kind kind;         /* of the current one */
-    bool missing;           /* in this round */
-    json_t *data[KIND_MAX]; /* as last read */
-    bool read[KIND_MAX];
-    bool orphans_said;
-    char complaint[ERR_TEXT_MAX];
-    bool throttled; /* the timer is waiting out a Retry-After */
-    struct wall oldest_pod;
-    enum authority_move ca_said;
-    struct kube_secret_watch *watches[KIND_APP + 1];
-    struct kube_refresh *refresh;
-    bool changed;               /* since this round began */
-    bool wrote;                 /* the current one is being written */
-    bool can_rotate;            /* every member follows <release>-credentials */
-    bool upgrading;             /* a member did not, and the members have not been ready since */
-    char problem[ERR_TEXT_MAX]; /* of the user's Secret, as last reported */
-    struct mono problem_at;
 };
 
 static const struct {
@@ -75,11 +36,6 @@ static const struct {
 
 static void next(struct secrets *secrets);
 
-static const char *value(const json_t *data, const char *key)
-{
-    return json_string_value(json_object_get(data, key));
-}
-
 /* ---- passwords -------------------------------------------------------------------------------- */
 
 static const char *existing_name(const struct secrets *secrets)
@@ -87,7 +43,7 @@ static const char *existing_name(const struct secrets *secrets)
     return secrets->spec.options->existing_secret;
 }
 
-static void name_of(const struct secrets *secrets, enum kind kind, struct text *to)
+void secrets_name_of(const struct secrets *secrets, enum kind kind, struct text *to)
 {
     if (kind == KIND_EXISTING)
         text_add(to, existing_name(secrets));
@@ -99,7 +55,7 @@ static void name_of(const struct secrets *secrets, enum kind kind, struct text *
 static bool existing_is_own(const struct secrets *secrets)
 {
     auto_text struct text own = text_new(LIMIT_PATH);
-    name_of(secrets, KIND_CREDENTIALS, &own);
+    secrets_name_of(secrets, KIND_CREDENTIALS, &own);
     return text_equal(text_str(&own), existing_name(secrets));
 }
 
@@ -137,11 +93,11 @@ static bool data_pods_are_ready(const struct pods *pods)
     return n > 0;
 }
 
-static void say_invalid(struct secrets *secrets, enum kind kind, const char *problem)
+void secrets_say_invalid(struct secrets *secrets, enum kind kind, const char *problem)
 {
     auto_text struct text line = text_new(LIMIT_LOG_LINE);
     text_add(&line, kind == KIND_EXISTING ? "existingSecret " : "Secret ");
-    name_of(secrets, kind, &line);
+    secrets_name_of(secrets, kind, &line);
     text_addf(&line, ": %s", problem);
     log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "SecretInvalid" }, "secrets: %s",
              text_str(&line));
@@ -160,7 +116,7 @@ static void check_existing(struct secrets *secrets)
     (void)text_copy(secrets->problem, sizeof(secrets->problem), text_str(&problem));
     secrets->problem_at = now;
     if (problem.len > 0)
-        say_invalid(secrets, KIND_EXISTING, text_str(&problem));
+        secrets_say_invalid(secrets, KIND_EXISTING, text_str(&problem));
 }
 
 static json_t *missing_credentials(struct secrets *secrets, const json_t *data)
@@ -178,7 +134,7 @@ static json_t *missing_credentials(struct secrets *secrets, const json_t *data)
         text_add(
             &problem,
             ". The previous or a generated password was put there; set a valid one, or remove the key to get a new one");
-        say_invalid(secrets, KIND_CREDENTIALS, text_str(&problem));
+        secrets_say_invalid(secrets, KIND_CREDENTIALS, text_str(&problem));
     }
     return news;
 }
@@ -221,222 +177,6 @@ static void announce_rotation(struct secrets *secrets, const json_t *before, con
     secrets->spec.say(secrets->spec.arg, "PasswordChanged", false, text_str(&line));
 }
 
-/* ---- certificates ----------------------------------------------------------------------------- */
-
-static void own_name(const struct secrets *secrets, struct text *to)
-{
-    text_addf(to, "pgvigil %s", secrets->spec.options->release);
-}
-
-static json_t *make_ca(const struct secrets *secrets, const char *cert_key, const char *key_key)
-{
-    struct pki_pair pair;
-    struct err err;
-    auto_text struct text name = text_new(LIMIT_PATH);
-    own_name(secrets, &name);
-    if (pki_make_ca(text_str(&name), clock_wall(), &pair, &err) != ERR_OK) {
-        log_error("secrets: %s", err.text);
-        return json_object();
-    }
-    json_t *json = json_pack("{s:s,s:s}", cert_key, pair.cert, key_key, pair.key);
-    pki_pair_done(&pair);
-    return json;
-}
-
-/* `name` lives as long as what is returned. */
-static struct authority authority_of(const json_t *data, const char *name)
-{
-    return (struct authority){ .cert = value(data, "tls.crt"),
-                               .next = value(data, "next.crt"),
-                               .previous = value(data, "previous.crt"),
-                               .own_name = name };
-}
-
-/* Once for each state, and again by the next controller that is active. */
-static void say_ca(struct secrets *secrets, enum authority_move move, const char *text)
-{
-    if (secrets->ca_said == move)
-        return;
-    secrets->ca_said = move;
-    auto_text struct text line = text_new(LIMIT_LOG_LINE);
-    text_addf(&line, "%s-ca: %s", secrets->spec.options->release, text);
-    log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "CertificateAuthority" }, "secrets: %s",
-             text_str(&line));
-    secrets->spec.say(secrets->spec.arg, "CertificateAuthority", move != AUTHORITY_PROMOTE,
-                      text_str(&line));
-}
-
-/* The one that was prepared signs from now on. */
-static json_t *promoted(const json_t *data)
-{
-    return json_pack("{s:O,s:O,s:O}", "previous.crt", json_object_get(data, "tls.crt"), "tls.crt",
-                     json_object_get(data, "next.crt"), "tls.key",
-                     json_object_get(data, "next.key"));
-}
-
-static json_t *renewed_ca(struct secrets *secrets, const json_t *data)
-{
-    auto_text struct text name = text_new(LIMIT_PATH);
-    own_name(secrets, &name);
-    const struct authority authority = authority_of(data, text_str(&name));
-    enum authority_move move = authority_move(&authority, clock_wall(), secrets->oldest_pod);
-    switch (move) {
-    case AUTHORITY_KEEP:
-        break;
-    case AUTHORITY_PREPARE:
-        say_ca(
-            secrets, move,
-            "a third of the CA's lifetime is left. The next CA was added to ca.crt and starts signing when a sixth is left; update ca.crt on clients that verify the server");
-        return make_ca(secrets, "next.crt", "next.key");
-    case AUTHORITY_PROMOTE:
-        say_ca(secrets, move,
-               "a sixth of the CA's lifetime is left; the next CA now signs certificates");
-        return promoted(data);
-    case AUTHORITY_WAIT:
-        say_ca(
-            secrets, move,
-            "a sixth of the CA's lifetime is left, but etcd in pods older than the next CA does not trust it yet. Delete those pods one at a time, the primary last");
-        break;
-    case AUTHORITY_ENDS:
-        say_ca(
-            secrets, move,
-            "a sixth of the CA's lifetime is left, and the controller did not create it; renew it before it expires");
-        break;
-    }
-    return json_object();
-}
-
-static json_t *missing_ca(struct secrets *secrets, const json_t *data)
-{
-    if (value(data, "tls.crt") == NULL || value(data, "tls.key") == NULL)
-        return make_ca(secrets, "tls.crt", "tls.key");
-    return renewed_ca(secrets, data);
-}
-
-/* "x", "x.ns", "x.ns.svc" and with the cluster's domain, after an optional "*.". */
-static void add_service(const struct secrets *secrets, struct text *to, const char *host)
-{
-    const char *ns = secrets->spec.ns;
-    text_addf(to, ",DNS:%s.%s,DNS:%s.%s.svc,DNS:%s.%s.svc.%s", host, ns, host, ns, host, ns,
-              secrets->spec.options->cluster_domain);
-}
-
-static void add_given_names(const struct secrets *secrets, struct text *to)
-{
-    auto_free char *more = mem_strdup(secrets->spec.options->certificate_names);
-    char *rest = more;
-    char *name;
-    while ((name = strsep(&rest, ", ")) != NULL)
-        if (name[0] != '\0')
-            text_addf(to, text_is_address(name) ? ",IP:%s" : ",DNS:%s", name);
-}
-
-static void server_names(const struct secrets *secrets, struct text *to)
-{
-    const char *release = secrets->spec.options->release;
-    static const char *const suffixes[] = { "", "-primary", "-replicas" };
-    text_add(to, "DNS:localhost,IP:127.0.0.1,IP:::1");
-    for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]); i++) {
-        auto_text struct text host = text_new(LIMIT_PATH);
-        text_addf(&host, "%s%s", release, suffixes[i]);
-        text_addf(to, ",DNS:%s", text_str(&host));
-        add_service(secrets, to, text_str(&host));
-    }
-    auto_text struct text pods = text_new(LIMIT_PATH);
-    text_addf(&pods, "*.%s", release);
-    add_service(secrets, to, text_str(&pods));
-    add_given_names(secrets, to);
-}
-
-static void pooler_names(const struct secrets *secrets, struct text *to)
-{
-    auto_text struct text host = text_new(LIMIT_PATH);
-    text_addf(&host, "%s-pooler", secrets->spec.options->release);
-    text_addf(to, "DNS:%s", text_str(&host));
-    add_service(secrets, to, text_str(&host));
-    add_given_names(secrets, to);
-}
-
-static json_t *make_leaf(const char *ca, const char *ca_key, const struct pki_leaf *leaf)
-{
-    struct pki_pair pair;
-    struct err err;
-    if (pki_make_leaf(ca, ca_key, leaf, clock_wall(), &pair, &err) != ERR_OK) {
-        log_error("secrets: %s", err.text);
-        return json_object();
-    }
-    json_t *json = json_pack("{s:s,s:s}", "tls.crt", pair.cert, "tls.key", pair.key);
-    pki_pair_done(&pair);
-    return json;
-}
-
-/* A release that had no certificates may have a Secret of this name for a purpose of its own. */
-static bool is_foreign(const struct secrets *secrets, const json_t *data)
-{
-    struct pki_facts leaf, ca;
-    const char *cert = value(data, "tls.crt"), *ca_cert = value(secrets->data[KIND_CA], "tls.crt");
-    auto_text struct text name = text_new(LIMIT_PATH);
-    own_name(secrets, &name);
-    return secrets->spec.options->keeps_foreign && cert != NULL && ca_cert != NULL &&
-           pki_read_facts(cert, &leaf) && pki_read_facts(ca_cert, &ca) &&
-           strcmp(leaf.issuer, ca.common_name) != 0 && strcmp(leaf.issuer, text_str(&name)) != 0;
-}
-
-/* Running members trust only the CA that they started with, so certificates from a CA that replaced a
- * lost one would break every new connection. */
-static bool is_orphaned(struct secrets *secrets, const json_t *data, const char *ca)
-{
-    const char *trusted = value(data, "ca.crt"), *release = secrets->spec.options->release;
-    if (!secrets->spec.options->keeps_foreign || value(data, "tls.crt") == NULL ||
-        trusted == NULL || strstr(trusted, ca) != NULL)
-        return false;
-    if (secrets->orphans_said)
-        return true;
-    secrets->orphans_said = true;
-    auto_text struct text line = text_new(LIMIT_LOG_LINE);
-    text_addf(
-        &line,
-        "%s-ca is not the CA of the certificates in use, so they are not renewed. Restore it, "
-        "or delete %s-server and %s-client and then all pods at once",
-        release, release, release);
-    log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "CertificateAuthority" }, "secrets: %s",
-             text_str(&line));
-    secrets->spec.say(secrets->spec.arg, "CertificateAuthority", true, text_str(&line));
-    return true;
-}
-
-static json_t *missing_leaf(struct secrets *secrets, const json_t *data)
-{
-    bool pooler = secrets->kind == KIND_POOLER_TLS;
-    bool server = secrets->kind == KIND_SERVER || pooler;
-    const char *ca = value(secrets->data[KIND_CA], "tls.crt");
-    const char *ca_key = value(secrets->data[KIND_CA], "tls.key");
-    if (ca == NULL || ca_key == NULL || is_foreign(secrets, data) || is_orphaned(secrets, data, ca))
-        return json_object();
-    auto_text struct text names = text_new(LIMIT_HTTP_HEADER);
-    auto_text struct text name = text_new(LIMIT_PATH);
-    if (pooler)
-        pooler_names(secrets, &names);
-    else if (server)
-        server_names(secrets, &names);
-    text_addf(&name, "%s-%s", secrets->spec.options->release, kinds[secrets->kind].suffix);
-    const struct pki_leaf leaf = { .common_name = text_str(&name),
-                                   .names = server ? text_str(&names) : NULL,
-                                   .server = server,
-                                   .server_only = pooler };
-    const char *cert = value(data, "tls.crt");
-    bool due = cert == NULL || value(data, "tls.key") == NULL ||
-               pki_leaf_is_due(cert, ca, &leaf, clock_wall());
-    json_t *news = due ? make_leaf(ca, ca_key, &leaf) : json_object();
-    const struct authority authority = authority_of(secrets->data[KIND_CA], "");
-    auto_text struct text bundle = text_new(LIMIT_FILE);
-    authority_bundle(&authority, clock_wall(), &bundle);
-    const char *trusted = value(data, "ca.crt");
-    if (trusted == NULL || strcmp(trusted, text_str(&bundle)) != 0)
-        json_object_set_new(news, "ca.crt", json_string(text_str(&bundle)));
-    return news;
-}
-
 /* ---- one after the other ---------------------------------------------------------------------- */
 
 static json_t *on_missing(void *arg, const json_t *data)
@@ -453,7 +193,7 @@ static json_t *on_missing(void *arg, const json_t *data)
         news = missing_app(secrets, data);
         break;
     case KIND_CA:
-        news = missing_ca(secrets, data);
+        news = secrets_missing_ca(secrets, data);
         break;
     case KIND_POOLER:
         if (value(data, "password") == NULL)
@@ -463,7 +203,7 @@ static json_t *on_missing(void *arg, const json_t *data)
     case KIND_SERVER:
     case KIND_CLIENT:
         if (secrets->spec.options->certificates == CERTIFICATES_MAKE)
-            news = missing_leaf(secrets, data);
+            news = secrets_missing_leaf(secrets, data);
         break;
     case KIND_EXISTING: /* never written */
     case KIND_MAX:
@@ -488,31 +228,13 @@ static void tell_own(const struct secrets *secrets)
                     .key = value(server, "tls.key") },
         .given = secrets->read[KIND_SERVER] && secrets->read[KIND_CLIENT] &&
                  (secrets->spec.options->certificates == CERTIFICATES_GIVEN ||
-                  is_foreign(secrets, server) || is_foreign(secrets, client)),
+                  secrets_is_foreign(secrets, server) || secrets_is_foreign(secrets, client)),
         .ca = value(client, "ca.crt"),
         .cert = value(client, "tls.crt"),
         .key = value(client, "tls.key"),
         .rest_password = value(secrets->data[KIND_CREDENTIALS], CREDENTIALS_REST_KEY),
     };
     secrets->spec.fn(secrets->spec.arg, &own);
-}
-
-static void check_pooler_certificate(struct secrets *secrets, const json_t *data)
-{
-    const char *cert = value(data, "tls.crt");
-    const char *members = value(secrets->data[KIND_SERVER], "tls.crt");
-    struct pki_facts own, theirs;
-    if (cert == NULL || !pki_read_facts(cert, &own))
-        say_invalid(
-            secrets, KIND_POOLER_TLS,
-            "not found, or tls.crt is not a certificate. The poolers need it to start; provide "
-            "a certificate with the extended key usage serverAuth alone");
-    else if (own.for_clients && members != NULL && pki_read_facts(members, &theirs) &&
-             strcmp(own.issuer, theirs.issuer) == 0)
-        say_invalid(
-            secrets, KIND_POOLER_TLS,
-            "etcd would accept this certificate from a pooler; reissue it with the extended "
-            "key usage serverAuth alone");
 }
 
 static void take_data(struct secrets *secrets, enum kind kind, const json_t *data)
@@ -536,7 +258,7 @@ static void take_data(struct secrets *secrets, enum kind kind, const json_t *dat
         check_existing(secrets);
     if (kind == KIND_POOLER_TLS && (news || first) &&
         (data != NULL || options->certificates == CERTIFICATES_GIVEN))
-        check_pooler_certificate(secrets, data);
+        secrets_check_pooler_certificate(secrets, data);
     if (kind != KIND_CREDENTIALS || data == NULL || !news)
         return;
     if (before != NULL)
@@ -553,7 +275,7 @@ static void on_done(void *arg, const json_t *data, const struct err *err)
     secrets->current = kube_secret_free(secrets->current);
     if (err != NULL) {
         auto_text struct text name = text_new(LIMIT_PATH);
-        name_of(secrets, kind, &name);
+        secrets_name_of(secrets, kind, &name);
         if (strcmp(secrets->complaint, err->text) != 0)
             log_warn("secrets: %s: %s; will retry", text_str(&name), err->text);
         (void)text_copy(secrets->complaint, sizeof(secrets->complaint), err->text);
@@ -609,7 +331,7 @@ static void next(struct secrets *secrets)
         return;
     }
     auto_text struct text name = text_new(LIMIT_PATH);
-    name_of(secrets, secrets->kind, &name);
+    secrets_name_of(secrets, secrets->kind, &name);
     const struct kube_secret_spec spec = { .kube = secrets->spec.kube,
                                            .ns = secrets->spec.ns,
                                            .name = text_str(&name),
@@ -648,7 +370,7 @@ static void watch_passwords(struct secrets *secrets)
                             [KIND_APP] = spec->options->app_database[0] != '\0' };
     for (enum kind kind = KIND_EXISTING; kind <= KIND_APP; kind++) {
         auto_text struct text name = text_new(LIMIT_PATH);
-        name_of(secrets, kind, &name);
+        secrets_name_of(secrets, kind, &name);
         if (wanted[kind])
             secrets->watches[kind] = kube_secret_watch_new(spec->loop, spec->kube, spec->ns,
                                                            text_str(&name), on_changed, secrets);

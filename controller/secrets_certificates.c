@@ -1,0 +1,242 @@
+/* What the Secrets with the CA and the certificates lack, and checks of those that the user provides. */
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "controller/pki/pki.h"
+#include "controller/secrets_internal.h"
+
+static void own_name(const struct secrets *secrets, struct text *to)
+{
+    text_addf(to, "pgvigil %s", secrets->spec.options->release);
+}
+
+static json_t *make_ca(const struct secrets *secrets, const char *cert_key, const char *key_key)
+{
+    struct pki_pair pair;
+    struct err err;
+    auto_text struct text name = text_new(LIMIT_PATH);
+    own_name(secrets, &name);
+    if (pki_make_ca(text_str(&name), clock_wall(), &pair, &err) != ERR_OK) {
+        log_error("secrets: %s", err.text);
+        return json_object();
+    }
+    json_t *json = json_pack("{s:s,s:s}", cert_key, pair.cert, key_key, pair.key);
+    pki_pair_done(&pair);
+    return json;
+}
+
+/* `name` lives as long as what is returned. */
+static struct authority authority_of(const json_t *data, const char *name)
+{
+    return (struct authority){ .cert = value(data, "tls.crt"),
+                               .next = value(data, "next.crt"),
+                               .previous = value(data, "previous.crt"),
+                               .own_name = name };
+}
+
+/* Once for each state, and again by the next controller that is active. */
+static void say_ca(struct secrets *secrets, enum authority_move move, const char *text)
+{
+    if (secrets->ca_said == move)
+        return;
+    secrets->ca_said = move;
+    auto_text struct text line = text_new(LIMIT_LOG_LINE);
+    text_addf(&line, "%s-ca: %s", secrets->spec.options->release, text);
+    log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "CertificateAuthority" }, "secrets: %s",
+             text_str(&line));
+    secrets->spec.say(secrets->spec.arg, "CertificateAuthority", move != AUTHORITY_PROMOTE,
+                      text_str(&line));
+}
+
+/* The one that was prepared signs from now on. */
+static json_t *promoted(const json_t *data)
+{
+    return json_pack("{s:O,s:O,s:O}", "previous.crt", json_object_get(data, "tls.crt"), "tls.crt",
+                     json_object_get(data, "next.crt"), "tls.key",
+                     json_object_get(data, "next.key"));
+}
+
+static json_t *renewed_ca(struct secrets *secrets, const json_t *data)
+{
+    auto_text struct text name = text_new(LIMIT_PATH);
+    own_name(secrets, &name);
+    const struct authority authority = authority_of(data, text_str(&name));
+    enum authority_move move = authority_move(&authority, clock_wall(), secrets->oldest_pod);
+    switch (move) {
+    case AUTHORITY_KEEP:
+        break;
+    case AUTHORITY_PREPARE:
+        say_ca(
+            secrets, move,
+            "a third of the CA's lifetime is left. The next CA was added to ca.crt and starts signing when a sixth is left; update ca.crt on clients that verify the server");
+        return make_ca(secrets, "next.crt", "next.key");
+    case AUTHORITY_PROMOTE:
+        say_ca(secrets, move,
+               "a sixth of the CA's lifetime is left; the next CA now signs certificates");
+        return promoted(data);
+    case AUTHORITY_WAIT:
+        say_ca(
+            secrets, move,
+            "a sixth of the CA's lifetime is left, but etcd in pods older than the next CA does not trust it yet. Delete those pods one at a time, the primary last");
+        break;
+    case AUTHORITY_ENDS:
+        say_ca(
+            secrets, move,
+            "a sixth of the CA's lifetime is left, and the controller did not create it; renew it before it expires");
+        break;
+    }
+    return json_object();
+}
+
+json_t *secrets_missing_ca(struct secrets *secrets, const json_t *data)
+{
+    if (value(data, "tls.crt") == NULL || value(data, "tls.key") == NULL)
+        return make_ca(secrets, "tls.crt", "tls.key");
+    return renewed_ca(secrets, data);
+}
+
+/* "x", "x.ns", "x.ns.svc" and with the cluster's domain, after an optional "*.". */
+static void add_service(const struct secrets *secrets, struct text *to, const char *host)
+{
+    const char *ns = secrets->spec.ns;
+    text_addf(to, ",DNS:%s.%s,DNS:%s.%s.svc,DNS:%s.%s.svc.%s", host, ns, host, ns, host, ns,
+              secrets->spec.options->cluster_domain);
+}
+
+static void add_given_names(const struct secrets *secrets, struct text *to)
+{
+    auto_free char *more = mem_strdup(secrets->spec.options->certificate_names);
+    char *rest = more;
+    char *name;
+    while ((name = strsep(&rest, ", ")) != NULL)
+        if (name[0] != '\0')
+            text_addf(to, text_is_address(name) ? ",IP:%s" : ",DNS:%s", name);
+}
+
+static void server_names(const struct secrets *secrets, struct text *to)
+{
+    const char *release = secrets->spec.options->release;
+    static const char *const suffixes[] = { "", "-primary", "-replicas" };
+    text_add(to, "DNS:localhost,IP:127.0.0.1,IP:::1");
+    for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]); i++) {
+        auto_text struct text host = text_new(LIMIT_PATH);
+        text_addf(&host, "%s%s", release, suffixes[i]);
+        text_addf(to, ",DNS:%s", text_str(&host));
+        add_service(secrets, to, text_str(&host));
+    }
+    auto_text struct text pods = text_new(LIMIT_PATH);
+    text_addf(&pods, "*.%s", release);
+    add_service(secrets, to, text_str(&pods));
+    add_given_names(secrets, to);
+}
+
+static void pooler_names(const struct secrets *secrets, struct text *to)
+{
+    auto_text struct text host = text_new(LIMIT_PATH);
+    text_addf(&host, "%s-pooler", secrets->spec.options->release);
+    text_addf(to, "DNS:%s", text_str(&host));
+    add_service(secrets, to, text_str(&host));
+    add_given_names(secrets, to);
+}
+
+static json_t *make_leaf(const char *ca, const char *ca_key, const struct pki_leaf *leaf)
+{
+    struct pki_pair pair;
+    struct err err;
+    if (pki_make_leaf(ca, ca_key, leaf, clock_wall(), &pair, &err) != ERR_OK) {
+        log_error("secrets: %s", err.text);
+        return json_object();
+    }
+    json_t *json = json_pack("{s:s,s:s}", "tls.crt", pair.cert, "tls.key", pair.key);
+    pki_pair_done(&pair);
+    return json;
+}
+
+/* A release that had no certificates may have a Secret of this name for a purpose of its own. */
+bool secrets_is_foreign(const struct secrets *secrets, const json_t *data)
+{
+    struct pki_facts leaf, ca;
+    const char *cert = value(data, "tls.crt"), *ca_cert = value(secrets->data[KIND_CA], "tls.crt");
+    auto_text struct text name = text_new(LIMIT_PATH);
+    own_name(secrets, &name);
+    return secrets->spec.options->keeps_foreign && cert != NULL && ca_cert != NULL &&
+           pki_read_facts(cert, &leaf) && pki_read_facts(ca_cert, &ca) &&
+           strcmp(leaf.issuer, ca.common_name) != 0 && strcmp(leaf.issuer, text_str(&name)) != 0;
+}
+
+/* Running members trust only the CA that they started with, so certificates from a CA that replaced a
+ * lost one would break every new connection. */
+static bool is_orphaned(struct secrets *secrets, const json_t *data, const char *ca)
+{
+    const char *trusted = value(data, "ca.crt"), *release = secrets->spec.options->release;
+    if (!secrets->spec.options->keeps_foreign || value(data, "tls.crt") == NULL ||
+        trusted == NULL || strstr(trusted, ca) != NULL)
+        return false;
+    if (secrets->orphans_said)
+        return true;
+    secrets->orphans_said = true;
+    auto_text struct text line = text_new(LIMIT_LOG_LINE);
+    text_addf(
+        &line,
+        "%s-ca is not the CA of the certificates in use, so they are not renewed. Restore it, "
+        "or delete %s-server and %s-client and then all pods at once",
+        release, release, release);
+    log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "CertificateAuthority" }, "secrets: %s",
+             text_str(&line));
+    secrets->spec.say(secrets->spec.arg, "CertificateAuthority", true, text_str(&line));
+    return true;
+}
+
+json_t *secrets_missing_leaf(struct secrets *secrets, const json_t *data)
+{
+    bool pooler = secrets->kind == KIND_POOLER_TLS;
+    bool server = secrets->kind == KIND_SERVER || pooler;
+    const char *ca = value(secrets->data[KIND_CA], "tls.crt");
+    const char *ca_key = value(secrets->data[KIND_CA], "tls.key");
+    if (ca == NULL || ca_key == NULL || secrets_is_foreign(secrets, data) ||
+        is_orphaned(secrets, data, ca))
+        return json_object();
+    auto_text struct text names = text_new(LIMIT_HTTP_HEADER);
+    auto_text struct text name = text_new(LIMIT_PATH);
+    if (pooler)
+        pooler_names(secrets, &names);
+    else if (server)
+        server_names(secrets, &names);
+    secrets_name_of(secrets, secrets->kind, &name);
+    const struct pki_leaf leaf = { .common_name = text_str(&name),
+                                   .names = server ? text_str(&names) : NULL,
+                                   .server = server,
+                                   .server_only = pooler };
+    const char *cert = value(data, "tls.crt");
+    bool due = cert == NULL || value(data, "tls.key") == NULL ||
+               pki_leaf_is_due(cert, ca, &leaf, clock_wall());
+    json_t *news = due ? make_leaf(ca, ca_key, &leaf) : json_object();
+    const struct authority authority = authority_of(secrets->data[KIND_CA], "");
+    auto_text struct text bundle = text_new(LIMIT_FILE);
+    authority_bundle(&authority, clock_wall(), &bundle);
+    const char *trusted = value(data, "ca.crt");
+    if (trusted == NULL || strcmp(trusted, text_str(&bundle)) != 0)
+        json_object_set_new(news, "ca.crt", json_string(text_str(&bundle)));
+    return news;
+}
+
+void secrets_check_pooler_certificate(struct secrets *secrets, const json_t *data)
+{
+    const char *cert = value(data, "tls.crt");
+    const char *members = value(secrets->data[KIND_SERVER], "tls.crt");
+    struct pki_facts own, theirs;
+    if (cert == NULL || !pki_read_facts(cert, &own))
+        secrets_say_invalid(
+            secrets, KIND_POOLER_TLS,
+            "not found, or tls.crt is not a certificate. The poolers need it to start; provide "
+            "a certificate with the extended key usage serverAuth alone");
+    else if (own.for_clients && members != NULL && pki_read_facts(members, &theirs) &&
+             strcmp(own.issuer, theirs.issuer) == 0)
+        secrets_say_invalid(
+            secrets, KIND_POOLER_TLS,
+            "etcd would accept this certificate from a pooler; reissue it with the extended "
+            "key usage serverAuth alone");
+}
