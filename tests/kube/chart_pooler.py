@@ -19,6 +19,7 @@ def pooler_objects(release):
     assert kinds == {"ConfigMap", "Service", "Deployment", "PodDisruptionBudget", "NetworkPolicy", "PodMonitor"}, kinds
     assert settings(objects)["pooler_pause_timeout"] == 2
     assert agent_config(objects)["pgbouncer"]["settings"]["client_tls_sslmode"] == "require"
+    assert agent_config(objects)["pgbouncer"]["settings"]["client_tls_ca_file"] == "/etc/pgvigil/tls/ca.crt"
 
 
 @check

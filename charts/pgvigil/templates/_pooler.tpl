@@ -5,13 +5,14 @@
 {{- end }}
 
 {{/* PgBouncer's settings. With tls.mode auto, a cluster may not have TLS yet; the agent then verifies the primary once
-     that reports its certificate in use. A certificate of the user's cannot be verified with the release's CA. */}}
+     that reports its certificate in use. A certificate of the user's cannot be verified with the release's CA.
+     Without client_tls_ca_file, PgBouncer parses the system's CAs at every reload, which lengthens each handover. */}}
 {{- define "pgvigil.poolerSettings" -}}
 {{- $settings := dict }}
 {{- if include "pgvigil.certificates" . }}
 {{- $settings = dict "client_tls_sslmode" (ternary "prefer" "require" (empty (include "pgvigil.tls" .)))
     "client_tls_cert_file" "/etc/pgvigil/tls/tls.crt" "client_tls_key_file" "/etc/pgvigil/tls/tls.key"
-    "server_tls_ca_file" "/etc/pgvigil/tls/ca.crt" }}
+    "client_tls_ca_file" "/etc/pgvigil/tls/ca.crt" "server_tls_ca_file" "/etc/pgvigil/tls/ca.crt" }}
 {{- end }}
 {{- if include "pgvigil.tls" . }}{{ $_ := set $settings "server_tls_sslmode" "verify-ca" }}
 {{- else if (((include "pgvigil.settings" . | fromYaml).postgresql).parameters).ssl_cert_file }}
