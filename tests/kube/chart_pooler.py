@@ -1,7 +1,6 @@
 """Checks of the rendered objects for the pooler. tests/kube/render runs them."""
 
 import yaml
-
 from chart_values import EVERYTHING, NODES, PREFERRED, chart_copy, check, one, pods, refused, render, settings
 
 ON = {"pooler": {"enabled": True}}
@@ -35,7 +34,8 @@ def pooler_has_no_cluster_credentials(release):
 @check
 def pooler_cannot_reach_etcd(release):
     objects = render(release, ON)
-    ports = [[port["port"] for port in rule["ports"]] for rule in one(objects, "NetworkPolicy", "shop-pooler")["spec"]["egress"]]
+    egress = one(objects, "NetworkPolicy", "shop-pooler")["spec"]["egress"]
+    ports = [[port["port"] for port in rule["ports"]] for rule in egress]
     assert ports[0] == [5432, 8008] and all(2379 not in rule for rule in ports)
     members, poolers = one(objects, "NetworkPolicy", "shop")["spec"]["ingress"][:2]
     assert members["from"][0]["podSelector"]["matchExpressions"][0]["operator"] == "NotIn"
@@ -47,7 +47,8 @@ def pooler_pods_outlast_changes(release):
     before = render(release, ON)
     after = render(release, {
         "postgres": {"image": "postgres:17.99-trixie"}, "postgresql": {"parameters": {"max_connections": 300}},
-        "replicas": 3, "pooler": {"enabled": True, "pauseTimeout": 9, "holdTimeout": 60, "hba": ["host all all all md5"],
+        "replicas": 3, "pooler": {"enabled": True, "pauseTimeout": 9, "holdTimeout": 60,
+                                  "hba": ["host all all all md5"],
                                   "parameters": {"default_pool_size": 1000000, "auth_query": "select 'a: #b'"}}})
     assert pods(before)["pooler"] == pods(after)["pooler"]
     assert agent_config(after)["pgbouncer"]["settings"]["auth_query"] == "select 'a: #b'"

@@ -193,7 +193,8 @@ def pooler_enabled_later(context):
     pooler = release.pods("pooler")[0]["metadata"]["name"]
     settings = release.in_container(pooler, "pooler", "cat", "/run/pgvigil-pooler/pgbouncer.ini")
     assert "server_tls_sslmode = verify-ca" in settings
-    purposes = run("openssl", "x509", "-noout", "-purpose", stdin=release.secret(f"{release.name}-pooler-tls", "tls.crt"))
+    certificate = release.secret(f"{release.name}-pooler-tls", "tls.crt")
+    purposes = run("openssl", "x509", "-noout", "-purpose", stdin=certificate)
     assert "SSL client : No" in purposes, "etcd would accept the pooler's certificate"
 
     def verifier():
@@ -252,7 +253,8 @@ def pooler_node_lost(context):
     try:
         release.wait_primary(other_than=primary, timeout=90)
         promoted = writer.now()
-        wait_for("every client to write", lambda: len({line[2] for line in writer.lines(promoted) if line[0] == "A"}) == 4, 30)
+        wait_for("every client to write",
+                 lambda: len({line[2] for line in writer.lines(promoted) if line[0] == "A"}) == 4, 30)
     finally:
         docker("start", context.machine.container(node))
     acks = [(float(line[1]), line[2]) for line in writer.lines(began - 5) if line[0] == "A"]
