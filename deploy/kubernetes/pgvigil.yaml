@@ -367,7 +367,7 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     helm.sh/chart: pgvigil-0.2.0
   annotations:
-    pgvigil/revision: "d932f05bfa41c159"
+    pgvigil/revision: "8ecb5d815f188f66"
     pgvigil/tls: "auto"
     pgvigil/bootstrap: "fe2fcd7f1bbc5463"
 data:
@@ -403,7 +403,7 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     helm.sh/chart: pgvigil-0.2.0
 data:
-  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"d932f05bfa41c159\",\"roles\":[]}"
+  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"8ecb5d815f188f66\",\"roles\":[]}"
 
 ---
 # Source: pgvigil/templates/rbac.yaml
@@ -694,7 +694,7 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     helm.sh/chart: pgvigil-0.2.0
   annotations: 
-    pgvigil/revision: d932f05bfa41c159
+    pgvigil/revision: 8ecb5d815f188f66
     pgvigil/template: d10e93b0ce203cf3
 spec:
   replicas: 1
@@ -881,7 +881,7 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     helm.sh/chart: pgvigil-0.2.0
   annotations:
-    pgvigil/revision: "d932f05bfa41c159"
+    pgvigil/revision: "8ecb5d815f188f66"
 spec:
   serviceName: db
   replicas: 2
@@ -1031,7 +1031,7 @@ spec:
             - {name: tmp, mountPath: /tmp, subPath: sidecar}
             - {name: socket, mountPath: /var/run/postgresql}
             - {name: config, mountPath: /etc/pgvigil/pgvigil.yml, subPath: data.yml, readOnly: true}
-            - {name: roles, mountPath: /etc/pgvigil/roles, readOnly: true}
+            - {name: pgvigil-roles, mountPath: /etc/pgvigil/roles, readOnly: true}
             - {name: data, mountPath: /var/lib/postgresql/data}
             - {name: etcd, mountPath: /var/lib/etcd}
             - {name: run, mountPath: /etc/passwd, subPath: passwd, readOnly: true}
@@ -1082,7 +1082,7 @@ spec:
             defaultMode: 0444
         - name: config
           configMap: {name: db-config}
-        - name: roles
+        - name: pgvigil-roles
           secret: {secretName: db-roles, defaultMode: 0440, optional: true}
         - name: app
           secret: {secretName: db-app, defaultMode: 0440}

@@ -66,7 +66,7 @@
 {{- end }}
 
 {{- define "pgvigil.refuseCredentials" -}}
-{{- range $suffix := list "app" "roles" "ca" "server" "client" }}
+{{- range $suffix := list "app" "roles" "ca" "server" "client" "pooler" "pooler-tls" }}
 {{- if eq (toString $.Values.existingSecret) (printf "%s-%s" (include "pgvigil.fullname" $) $suffix) }}
 {{- fail (printf "existingSecret=%s: the controller writes to the Secret of that name; give yours another name" $.Values.existingSecret) }}
 {{- end }}

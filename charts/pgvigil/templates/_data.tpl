@@ -120,7 +120,7 @@ spec:
         - {name: socket, mountPath: /var/run/postgresql}
         {{- /* Pinned by subPath on purpose: a change replaces the pods one at a time instead of reaching all at once. */}}
         - {name: config, mountPath: /etc/pgvigil/pgvigil.yml, subPath: data.yml, readOnly: true}
-        - {name: roles, mountPath: /etc/pgvigil/roles, readOnly: true}
+        - {name: pgvigil-roles, mountPath: /etc/pgvigil/roles, readOnly: true}
         - {name: data, mountPath: /var/lib/postgresql/data}
         - {name: etcd, mountPath: /var/lib/etcd}
         {{- if .Values.storage.wal.size }}
@@ -199,7 +199,7 @@ spec:
     {{- end }}
     - name: config
       configMap: {name: {{ include "pgvigil.fullname" . }}-config}
-    - name: roles
+    - name: pgvigil-roles
       secret: {secretName: {{ include "pgvigil.fullname" . }}-roles, defaultMode: 0440, optional: true}
     {{- if .Values.postgresql.database }}
     - name: app

@@ -2,7 +2,9 @@
 {{- define "pgvigil.refuse" -}}
 {{- include "pgvigil.refuseNames" . }}
 {{- include "pgvigil.refuseCredentials" . }}
-{{- range $part := list "postgres" "sidecar" "etcd" "controller" }}
+{{- $parts := list "postgres" "sidecar" "etcd" "controller" }}
+{{- if (.Values.pooler).image }}{{ $parts = append $parts "pooler" }}{{ end }}
+{{- range $part := $parts }}
 {{- $image := get (get $.Values $part) "image" }}
 {{- $tag := regexFind ":[^:/]+$" $image }}
 {{- /* Of the official image only 17.12-trixie says which Debian it is. */}}
@@ -67,7 +69,7 @@
 {{- fail (printf "postgresql.database=%s: this is a system database; choose another name or leave it empty" .) }}
 {{- end }}
 {{- $owner := $.Values.postgresql.owner | default . }}
-{{- if regexMatch "^(postgres|replicator|rewinder|public|none|pg_.*)$" $owner }}
+{{- if or (regexMatch "^(postgres|replicator|rewinder|public|none|pg_.*)$" $owner) (and (include "pgvigil.pooler" $) (eq $owner "pgvigil_pooler")) }}
 {{- fail (printf "postgresql.owner=%s: this role name is reserved; choose another" $owner) }}
 {{- end }}
 {{- end }}
@@ -77,8 +79,14 @@
 {{- if and $replicas.loadBalancerSourceRanges (ne ($replicas.type | default .Values.service.type) "LoadBalancer") }}
 {{- fail "service.replicas.loadBalancerSourceRanges: requires service.replicas.type=LoadBalancer" }}
 {{- end }}
+{{- with and (include "pgvigil.pooler" .) .Values.pooler.service }}
+{{- if and .loadBalancerSourceRanges (ne (toString .type) "LoadBalancer") }}
+{{- fail "pooler.service.loadBalancerSourceRanges: requires pooler.service.type=LoadBalancer; for other types, restrict clients with networkPolicy.clients" }}
+{{- end }}
+{{- end }}
 {{- include "pgvigil.refuseLabels" . }}
-{{- include "pgvigil.refuseInitContainers" . }}
+{{- include "pgvigil.refuseContainers" . }}
+{{- include "pgvigil.refuseMounts" . }}
 {{- include "pgvigil.refuseStrict" . }}
 {{- include "pgvigil.refuseRename" . }}
 {{- include "pgvigil.refuseStorage" . }}
@@ -102,14 +110,29 @@
 {{- end }}
 {{- end }}
 
-{{- define "pgvigil.refuseInitContainers" -}}
+{{- define "pgvigil.refuseContainers" -}}
 {{- $taken := list "prepare" "etcd" "sidecar" "postgres" }}
-{{- range .Values.extraContainers }}{{ $taken = append $taken .name }}{{ end }}
-{{- range .Values.extraInitContainers }}
+{{- if include "pgvigil.external" . }}{{ $taken = without $taken "etcd" }}{{ end }}
+{{- if include "pgvigil.usesPgbackrest" . }}{{ $taken = append $taken "pgbackrest" }}{{ end }}
+{{- if include "pgvigil.backup" . }}{{ $taken = append $taken "backup" }}{{ end }}
+{{- range $key := list "extraContainers" "extraInitContainers" }}
+{{- range get $.Values $key | default list }}
 {{- if has .name $taken }}
-{{- fail (printf "extraInitContainers: the name %q is used by another container of the data pods; choose another" .name) }}
+{{- fail (printf "%s: the name %q is used by another container of the data pods; choose another" $key .name) }}
 {{- end }}
 {{- $taken = append $taken .name }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* A release that ran a pgBackRest of its own is likely to use these paths. */}}
+{{- define "pgvigil.refuseMounts" -}}
+{{- range .Values.postgres.extraVolumeMounts }}
+{{- $path := printf "%s/" (clean (toString .mountPath)) }}
+{{- if or (and (include "pgvigil.backup" $) (hasPrefix "/etc/pgbackrest/" $path))
+    (and (include "pgvigil.usesPgbackrest" $) (hasPrefix "/opt/pgbackrest/" $path)) }}
+{{- fail (printf "postgres.extraVolumeMounts: the chart mounts pgBackRest and its configuration at %s; remove this mount, and set pgBackRest's options in backup.options" .mountPath) }}
+{{- end }}
 {{- end }}
 {{- end }}
 

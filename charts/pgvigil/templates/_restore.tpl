@@ -23,7 +23,7 @@ restore:
   program: /opt/pgbackrest/bin/pgvigil-restore
   bin: /opt/pgbackrest/bin/pgbackrest
   config_path: {{ include "pgvigil.repositoryDir" (dict "name" "restore") }}
-  stanza: {{ .Values.restore.source.stanza | default "db" | quote }}
+  stanza: {{ (.Values.restore.source).stanza | default "db" | quote }}
   {{- range $key, $value := $section }}
   {{ $key }}: {{ toJson $value }}
   {{- end }}
@@ -31,20 +31,20 @@ restore:
 
 {{/* A pod cannot name one claim in two volumes. */}}
 {{- define "pgvigil.restoreSharesClaim" -}}
-{{- $claim := (.Values.restore.source.volume).existingClaim }}
+{{- $claim := ((.Values.restore.source).volume).existingClaim }}
 {{- if and $claim (include "pgvigil.backup" .) }}
 {{- if eq $claim (include "pgvigil.repositoryClaim" (dict "root" . "repo" .Values.backup)) }}true{{ end }}
 {{- end }}
 {{- end }}
 
 {{- define "pgvigil.restoreMounts" -}}
-{{- $mounts := include "pgvigil.repositoryMounts" (dict "root" . "repo" .Values.restore.source "name" "restore" "readOnly" true) }}
+{{- $mounts := include "pgvigil.repositoryMounts" (dict "root" . "repo" (.Values.restore.source | default dict) "name" "restore" "readOnly" true) }}
 {{- if include "pgvigil.restoreSharesClaim" . }}{{ $mounts = replace "repository-restore" "repository-backup" $mounts }}{{ end }}
 {{- $mounts }}
 {{- end }}
 
 {{- define "pgvigil.restoreVolumes" -}}
-{{- $source := .Values.restore.source }}
+{{- $source := .Values.restore.source | default dict }}
 {{- if include "pgvigil.restoreSharesClaim" . }}{{ $source = omit $source "volume" }}{{ end }}
 {{- include "pgvigil.repositoryVolumes" (dict "root" . "repo" $source "name" "restore") }}
 {{- end }}

@@ -104,6 +104,7 @@
 {{- range list "credentials" "app" "ca" "server" "client" "roles" "pooler" "pooler-tls" -}}
 {{- $_ := set $secrets (printf "%s-%s" (include "pgvigil.fullname" $) .) true -}}
 {{- end -}}
+{{- with .Values.existingSecret }}{{ $_ := set $secrets . true }}{{ end -}}
 {{- include "pgvigil.refuseDeclaredNames" (dict "path" "roles" "list" .Values.roles) -}}
 {{- range $role := .Values.roles -}}
 {{- if or (has .name $own) (has .name (list "public" "none")) (regexMatch "^(pg|pgvigil)_" .name) -}}

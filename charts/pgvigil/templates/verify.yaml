@@ -2,6 +2,12 @@
 {{- $verify := .Values.backup.verify }}
 {{- $repository := dict "root" . "repo" .Values.backup "name" "backup" }}
 {{- $parameters := (include "pgvigil.settings" . | fromYaml).postgresql.parameters }}
+{{- /* backup.extraEnv takes precedence. Server-side apply refuses a name that occurs twice. */}}
+{{- $overridden := dict }}
+{{- range .Values.backup.extraEnv }}{{ $_ := set $overridden .name true }}{{ end }}
+{{- $env := list }}
+{{- range .Values.postgres.extraEnv }}{{ if not (hasKey $overridden .name) }}{{ $env = append $env . }}{{ end }}{{ end }}
+{{- $env = concat $env (.Values.backup.extraEnv | default list) }}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -60,8 +66,8 @@ spec:
                 {{- with ($parameters).shared_preload_libraries }}
                 - {{ printf "--preload=%s" . | quote }}
                 {{- end }}
-              {{- with concat (.Values.postgres.extraEnv | default list) (.Values.backup.extraEnv | default list) }}
-              env: {{ toYaml (uniq .) | nindent 16 }}
+              {{- with $env }}
+              env: {{ toYaml . | nindent 16 }}
               {{- end }}
               terminationMessagePolicy: FallbackToLogsOnError
               securityContext: {{ include "pgvigil.security" . | nindent 16 }}
