@@ -22,7 +22,8 @@ def phases(fault, old, new, since, committed, synchronous):
     """{phase: seconds}, in order. The last two arguments are seconds after `since`, when the fault began. A phase
     whose end was not logged counts towards the next one."""
     olds, news = server_log(old, since), server_log(new, since)
-    started = first(olds, "starting PostgreSQL", committed)
+    # The last start: Patroni first tries a crashed primary as a standby, and rewinds it afterwards.
+    started = max((at for at, message in olds if "starting PostgreSQL" in message), default=None)
     ends = []
     if fault == "switchover":
         shutdown = first(olds, "checkpoint starting: shutdown")
