@@ -336,6 +336,7 @@ enum err_code sidecar_new(struct loop *loop, const struct sidecar_options *optio
     sidecar_tls_start(sidecar);
     sidecar_watch_certificates(sidecar);
     sidecar_take_passwords(sidecar, config);
+    sidecar_watch_passwords(sidecar, config);
     sidecar_urgent(sidecar);
     *ret_sidecar = sidecar;
     return ERR_OK;

@@ -7,12 +7,6 @@
 
 enum { PREVIOUS_REST_PASSWORD_MS = 90000 }; /* a kubelet updates a Secret volume within this time */
 
-static void on_password_files(void *arg)
-{
-    log_info("passwords: a password file has changed; reloading the configuration");
-    sidecar_reload(arg);
-}
-
 static void keep_rest_passwords(const struct config *former, struct config *config, struct mono now)
 {
     const struct config_restapi *was = &former->restapi;
@@ -39,6 +33,4 @@ void sidecar_take_passwords(struct sidecar *sidecar, struct config *config)
         failsafe_round_set_login(sidecar->failsafe, ctl->username, ctl->password,
                                  ctl->previous_password);
     }
-    password_watch_free(sidecar->password_files);
-    sidecar->password_files = password_watch_new(sidecar->loop, config, on_password_files, sidecar);
 }

@@ -8,6 +8,18 @@
 
 enum { CERTIFICATES_MS = 60000 };
 
+static void on_password_files(void *arg)
+{
+    log_info("passwords: a password file has changed; reloading the configuration");
+    sidecar_reload(arg);
+}
+
+void sidecar_watch_passwords(struct sidecar *sidecar, const struct config *config)
+{
+    password_watch_free(sidecar->password_files);
+    sidecar->password_files = password_watch_new(sidecar->loop, config, on_password_files, sidecar);
+}
+
 static void use_config(struct sidecar *sidecar, struct config *config)
 {
     struct config *former = sidecar->config;
@@ -21,6 +33,7 @@ static void use_config(struct sidecar *sidecar, struct config *config)
     else
         log_error("reload: %s; keeping the previous tags", err.text);
     sidecar_take_passwords(sidecar, config);
+    sidecar_watch_passwords(sidecar, config);
     sidecar_tls_reload(sidecar, config);
     sidecar->config = config;
     if (sidecar->postgres != NULL)

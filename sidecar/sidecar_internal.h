@@ -84,6 +84,7 @@ struct sidecar {
 
 /* reload.c */
 void sidecar_watch_certificates(struct sidecar *sidecar);
+void sidecar_watch_passwords(struct sidecar *sidecar, const struct config *config);
 
 /* passwords.c: before `config` comes into use, and once for the first one. */
 void sidecar_take_passwords(struct sidecar *sidecar, struct config *config);

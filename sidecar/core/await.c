@@ -138,15 +138,21 @@ static enum await poolers_paused(const struct view *view, const struct plan_memo
                 view->pg.state != PG_UP);
 }
 
+static enum await directory_made(const struct view *view, const struct step *step)
+{
+    if (step->kind == STEP_INITDB)
+        return when(view->pg.dir == DATA_DIR_FRESH && view->pg.system_id != 0);
+    return when(view->pg.dir == DATA_DIR_VALID);
+}
+
 enum await step_await(const struct view *view, const struct step *step,
                       const struct plan_memory *memory)
 {
     switch (step->kind) {
     case STEP_INITDB:
-        return when(view->pg.dir == DATA_DIR_FRESH && view->pg.system_id != 0);
     case STEP_ADOPT_NEW:
     case STEP_BASE_BACKUP:
-        return when(view->pg.dir == DATA_DIR_VALID);
+        return directory_made(view, step);
     case STEP_GUARD_DEADLINE:
         return guard_deadline(view);
     case STEP_GUARD_LIFT:

@@ -24,7 +24,7 @@ struct look {
     struct tool_call *tool;
     struct source *timer; /* looks again while Postgres is down */
     bool dir_known;
-    bool looked; /* at least once since the sidecar started */
+    bool looked;            /* at least once since the sidecar started */
     struct findings found;  /* by the last look that came to its end */
     struct findings coming; /* by the one that is under way: decisions need all of it at once */
     char trouble[512];      /* why pg_control could not be read; "" */

@@ -10,11 +10,10 @@
 #include "sidecar/postgres/context.h"
 #include "sidecar/postgres/passwords/accepted.h"
 #include "sidecar/postgres/passwords/own_roles.h"
+#include "sidecar/postgres/passwords/passwords_internal.h"
 #include "sidecar/postgres/passwords/role_password.h"
 
 enum {
-    SUPERUSER = 0, /* its index in login_at */
-    ROLES = 3,
     QUERY_MS = 5000,
     SOON_MS = 1000,     /* a rotation is in progress */
     RETRY_MS = 5000,    /* after an error */
@@ -23,72 +22,12 @@ enum {
     SQL_MAX = 1 << 14,
 };
 
-struct role_state {
-    bool try_new;              /* offer the configured password although it is not accepted yet */
-    bool reported;             /* the mismatch was logged */
-    bool set;                  /* the last statement set it */
-    struct mono differs_since; /* as the primary; 0: it does not differ */
-};
-
-struct passwords {
-    struct postgres *pg;
-    struct session *session;
-    struct accepted *accepted;
-    struct role_state roles[ROLES];
-    bool leads;
-    bool new_data;            /* this sidecar has initialized or restored the data */
-    struct mono due;          /* of the next comparison; MONO_NEVER: none is needed */
-    struct mono pending_from; /* the configuration last changed */
-    struct mono stalled_from; /* the standby last streamed, or switched passwords */
-    unsigned failed_writes;   /* in a row */
-    char complaint[ERR_TEXT_MAX];
-};
-
 static struct mono now_of(const struct passwords *passwords)
 {
     return loop_now(passwords->pg->parts.loop);
 }
 
-/* NULL: it has no password, or it is the same role as an earlier login. */
-static const struct config_login *login_at(const struct passwords *passwords, size_t at)
-{
-    const struct config_postgresql *pg = &passwords->pg->parts.config->postgresql;
-    const struct config_login *const logins[ROLES] = { &pg->superuser, &pg->replication,
-                                                       &pg->rewind };
-    if (logins[at]->username == NULL || logins[at]->password == NULL)
-        return NULL;
-    for (size_t i = 0; i < at; i++)
-        if (logins[i]->password != NULL && text_equal(logins[i]->username, logins[at]->username))
-            return NULL;
-    return logins[at];
-}
-
-/* The accepted password while the configured one is another; else NULL. */
-static const char *previous_of(const struct passwords *passwords, const struct config_login *login)
-{
-    if (login == NULL || login->username == NULL || login->password == NULL)
-        return NULL;
-    const char *accepted = accepted_password(passwords->accepted, login->username);
-    return text_equal(accepted, login->password) ? NULL : accepted;
-}
-
 /* ---- the password that is offered to other members ---- */
-
-void passwords_apply(const struct passwords *passwords, struct conf_files *files)
-{
-    struct config_postgresql pg = passwords->pg->parts.config->postgresql;
-    struct config_login *const logins[ROLES] = { &pg.superuser, &pg.replication, &pg.rewind };
-    for (size_t at = 0; at < ROLES; at++) {
-        const struct config_login *login = login_at(passwords, at);
-        const char *previous = previous_of(passwords, login);
-        if (previous == NULL || passwords->roles[at].try_new)
-            continue;
-        for (size_t i = 0; i < ROLES; i++)
-            if (text_equal(logins[i]->username, login->username))
-                logins[i]->password = (char *)(uintptr_t)previous;
-    }
-    conf_render_pgpass(&pg, files);
-}
 
 static bool names_role(const char *output, const struct config_login *login)
 {
@@ -104,10 +43,10 @@ static void switch_passwords(struct passwords *passwords, const char *output)
 {
     bool named = false, switched = false;
     for (size_t at = 0; at < ROLES; at++)
-        named |= names_role(output, login_at(passwords, at));
+        named |= names_role(output, passwords_login(passwords, at));
     for (size_t at = 0; at < ROLES; at++) {
-        const struct config_login *login = login_at(passwords, at);
-        if (previous_of(passwords, login) == NULL || (named && !names_role(output, login)))
+        const struct config_login *login = passwords_login(passwords, at);
+        if (passwords_previous(passwords, login) == NULL || (named && !names_role(output, login)))
             continue;
         passwords->roles[at].try_new = !passwords->roles[at].try_new;
         switched = true;
@@ -163,7 +102,7 @@ static void add_read_sql(const struct passwords *passwords, struct text *sql)
         "SELECT a.rolpassword, a.oid IS NOT NULL AND (NOT r.rewinds OR"
         " has_function_privilege(a.oid, 'pg_read_binary_file(text)', 'EXECUTE')) FROM (VALUES ");
     for (size_t at = 0; at < ROLES; at++) {
-        const struct config_login *login = login_at(passwords, at);
+        const struct config_login *login = passwords_login(passwords, at);
         const char *role = login != NULL ? login->username : "";
         auto_free char *name = session_quote_literal(role);
         text_addf(sql, "%s(%zu, %s, %s)", at > 0 ? ", " : "", at, name,
@@ -177,7 +116,7 @@ static void add_read_sql(const struct passwords *passwords, struct text *sql)
 static bool is_in_force(const struct passwords *passwords, const struct config_login *login,
                         const char *stored)
 {
-    const char *role = login->username, *previous = previous_of(passwords, login);
+    const char *role = login->username, *previous = passwords_previous(passwords, login);
     if (text_equal(stored, accepted_verifier(passwords->accepted, role)))
         return previous == NULL;
     enum password_match match = password_matches(role, login->password, stored);
@@ -189,7 +128,7 @@ static bool is_in_force(const struct passwords *passwords, const struct config_l
 
 static enum password_move decide(struct passwords *passwords, size_t at, const char *stored)
 {
-    const struct config_login *login = login_at(passwords, at);
+    const struct config_login *login = passwords_login(passwords, at);
     struct role_state *state = &passwords->roles[at];
     const char *role = login->username;
     /* Members work without the superuser's password, so an administrator may have replaced it long ago.
@@ -198,7 +137,7 @@ static enum password_move decide(struct passwords *passwords, size_t at, const c
                    accepted_verifier(passwords->accepted, role) == NULL;
     if (foreign && accepted_password(passwords->accepted, role) == NULL)
         accepted_put(passwords->accepted, role, login->password, NULL);
-    const char *previous = previous_of(passwords, login);
+    const char *previous = passwords_previous(passwords, login);
     bool in_force = state->set || is_in_force(passwords, login, stored);
     if (in_force || !passwords->leads)
         state->differs_since = (struct mono){ 0 };
@@ -219,8 +158,8 @@ static enum password_move decide(struct passwords *passwords, size_t at, const c
 
 static void accept_password(struct passwords *passwords, size_t at, const char *stored)
 {
-    const struct config_login *login = login_at(passwords, at);
-    bool rotated = previous_of(passwords, login) != NULL;
+    const struct config_login *login = passwords_login(passwords, at);
+    bool rotated = passwords_previous(passwords, login) != NULL;
     if (passwords->roles[at].set)
         log_info("passwords: set the password of role %s", login->username);
     else if (rotated)
@@ -233,7 +172,7 @@ static void accept_password(struct passwords *passwords, size_t at, const char *
 
 static void report_mismatch(struct passwords *passwords, size_t at, enum password_move move)
 {
-    const struct config_login *login = login_at(passwords, at);
+    const struct config_login *login = passwords_login(passwords, at);
     if (passwords->roles[at].reported)
         return;
     passwords->roles[at].reported = true;
@@ -242,7 +181,7 @@ static void report_mismatch(struct passwords *passwords, size_t at, enum passwor
             "passwords: the password of role %s was changed elsewhere and differs from %s; it will be "
             "set from that file when the file changes, or in %d s",
             login->username, login->password_file, PASSWORD_PATIENCE_MS / 1000);
-    else if (previous_of(passwords, login) != NULL)
+    else if (passwords_previous(passwords, login) != NULL)
         log_warn(
             "passwords: role %s has neither the previous nor the new configured password, so it is "
             "left unchanged; run ALTER ROLE, or use password_file to let pgvigil set it",
@@ -258,7 +197,7 @@ static void report_mismatch(struct passwords *passwords, size_t at, enum passwor
 static void handle_role(struct passwords *passwords, size_t at, const PGresult *rows,
                         struct text *sql)
 {
-    const struct config_login *login = login_at(passwords, at);
+    const struct config_login *login = passwords_login(passwords, at);
     const char *stored = PQgetvalue(rows, (int)at, 0);
     bool usable = PQgetvalue(rows, (int)at, 1)[0] == 't';
     bool recent = mono_diff(now_of(passwords), passwords->pending_from) < PASSWORD_PATIENCE_MS;
@@ -277,7 +216,7 @@ static void handle_role(struct passwords *passwords, size_t at, const PGresult *
                                                          login->password, stored);
         break;
     case PASSWORD_FOLLOW:
-        if (previous_of(passwords, login) != NULL || login->password_file != NULL)
+        if (passwords_previous(passwords, login) != NULL || login->password_file != NULL)
             look_within(passwords, recent ? SOON_MS : RECHECK_MS);
         break;
     case PASSWORD_WAIT:
@@ -335,7 +274,7 @@ static void take_rows(struct passwords *passwords, const struct session_answer *
     }
     passwords->due = MONO_NEVER;
     for (size_t at = 0; at < ROLES && (int)at < PQntuples(answer->result); at++)
-        if (login_at(passwords, at) != NULL)
+        if (passwords_login(passwords, at) != NULL)
             handle_role(passwords, at, answer->result, &sql);
     if (sql.len > 0 && after_write == NULL) {
         start_over(passwords, RETRY_MS);
@@ -387,7 +326,7 @@ void passwords_take_config(struct postgres *postgres, struct config *config)
     struct config_postgresql *pg = &config->postgresql;
     struct config_login *const logins[ROLES] = { &pg->superuser, &pg->replication, &pg->rewind };
     for (size_t at = 0; at < ROLES; at++) {
-        const struct config_login *former = login_at(passwords, at);
+        const struct config_login *former = passwords_login(passwords, at);
         if (former != NULL && !text_equal(former->password, logins[at]->password)) {
             if (accepted_password(passwords->accepted, former->username) == NULL)
                 accepted_put(passwords->accepted, former->username, former->password, NULL);
@@ -396,7 +335,7 @@ void passwords_take_config(struct postgres *postgres, struct config *config)
     }
     for (size_t at = 0; at < ROLES; at++) {
         free(logins[at]->previous_password);
-        logins[at]->previous_password = mem_strdup(previous_of(passwords, logins[at]));
+        logins[at]->previous_password = mem_strdup(passwords_previous(passwords, logins[at]));
     }
     passwords->pending_from = now_of(passwords);
     start_over(passwords, 0);
