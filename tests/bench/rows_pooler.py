@@ -5,6 +5,7 @@ from lab.pooler import APP, APP_PASSWORD, Pgbench, create_app, start_pooler
 
 RUNS = 3
 TURNS, SECONDS = 4, 2   # of one throughput sample: each PgBouncer runs so often, for so long
+WARM_UP = 8             # seconds on each before that: a new primary has cold buffers and is writing a checkpoint
 MORE = 0.1              # seconds by which the pause may exceed the direct gap
 
 
@@ -31,15 +32,22 @@ def route_of(pooler):
     return {"host": pooler.ip, "port": pooler.pg_port, "user": APP, "password": APP_PASSWORD, "options": None}
 
 
+def select_only(pooler, port, seconds):
+    with Pgbench(pooler, "-n", "-S", "-T", str(seconds), port=port) as bench:
+        bench.process.wait(60)
+    if not bench.result.clean:
+        raise AssertionError(f"pgbench on port {port}: {bench.result.output[-300:]}")
+    return round(bench.result.tps)
+
+
 def throughput(pooler, bare_port):
     """Read-only, where PgBouncer's share of the work is largest. The order alternates, against drift."""
-    done = {pooler.pg_port: 0.0, bare_port: 0.0}
+    done = {pooler.pg_port: [], bare_port: []}
+    for port in done:
+        select_only(pooler, port, WARM_UP)
     for turn in range(TURNS):
         for port in sorted(done, reverse=turn % 2 == 1):
-            with Pgbench(pooler, "-n", "-S", "-T", str(SECONDS), port=port) as bench:
-                bench.process.wait(60)
-            if not bench.result.clean:
-                raise AssertionError(f"pgbench on port {port}: {bench.result.output[-300:]}")
-            done[port] += bench.result.tps / TURNS
+            done[port].append(select_only(pooler, port, SECONDS))
     ours, bare = done[pooler.pg_port], done[bare_port]
-    return ours / bare, {"tps": round(ours), "bare_tps": round(bare)}
+    return sum(ours) / sum(bare), {"tps": round(sum(ours) / TURNS), "bare_tps": round(sum(bare) / TURNS),
+                                   "turns": ours, "bare_turns": bare}
