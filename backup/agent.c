@@ -225,10 +225,17 @@ enum err_code agent_pass(struct agent *agent, struct err *err)
         agent->status = on_disk != NULL ? on_disk : json_object();
     }
     follow_role(agent);
+    auto_json json_t *before = json_incref(agent_value(agent->status, "catalog"));
     enum err_code code = work(agent, err);
     if (is_primary(agent))
         (void)find_due(agent);
     agent_publish(agent);
+    /* After each read of the repository, but last, so that a request does not wait for it. */
+    if (code != ERR_CANCELLED && agent_value(agent->status, "repository_error") == NULL &&
+        agent_value(agent->status, "catalog") != before) {
+        agent_read_verification(agent);
+        agent_publish(agent);
+    }
     return code == ERR_CANCELLED ? ERR_OK : code == ERR_OK ? code : ERR_REFUSED;
 }
 

@@ -34,4 +34,6 @@ void agent_publish(struct agent *agent);
 
 /* agent_repository.c. ERR_CANCELLED: the program is stopping, or the member's role has changed. */
 enum err_code agent_read_repository(struct agent *agent, struct err *err);
+/* A result that cannot be read leaves the last one in place. */
+void agent_read_verification(struct agent *agent);
 enum err_code agent_take_backup(struct agent *agent, const char *type, struct err *err);

@@ -139,8 +139,7 @@ static enum err_code find_interrupted(struct agent *agent, json_t *catalog, stru
     return ERR_OK;
 }
 
-/* A result that cannot be read leaves the last one in place. */
-static void read_verification(struct agent *agent)
+void agent_read_verification(struct agent *agent)
 {
     char name[2 * LIMIT_NAME];
     struct err err;
@@ -183,6 +182,5 @@ enum err_code agent_read_repository(struct agent *agent, struct err *err)
         json_object_set_new(agent->status, "interrupted", json_string("incr"));
     json_object_set_new(catalog, "time", json_integer(agent_now_s()));
     json_object_set(agent->status, "catalog", catalog);
-    read_verification(agent);
     return ERR_OK;
 }

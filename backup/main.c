@@ -3,9 +3,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/inotify.h>
+#include <unistd.h>
 
 #include "backup/agent.h"
+#include "base/clean.h"
 #include "base/log.h"
+#include "cluster/backup.h"
 #include "json/json.h"
 
 enum { EXIT_USAGE = 2, PAUSE_MS = 500 };
@@ -32,8 +36,37 @@ static void on_timer(void *arg)
     loop_stop(arg);
 }
 
+/* Without inotify (fd -1), new orders are found after the pause. */
+struct watch {
+    struct loop *loop;
+    int fd;
+};
+
+static void on_renamed(void *arg, int events)
+{
+    const struct watch *watch = arg;
+    char buffer[4096];
+    struct inotify_event event;
+    ssize_t len = read(watch->fd, buffer, sizeof(buffer));
+    (void)events;
+    for (size_t at = 0; len > 0 && at < (size_t)len; at += sizeof(event) + event.len) {
+        memcpy(&event, buffer + at, sizeof(event));
+        if (event.len > 0 && strcmp(buffer + at + sizeof(event), BACKUP_ORDERS_FILE) == 0)
+            loop_stop(watch->loop);
+    }
+}
+
+static void await_orders(struct watch *watch)
+{
+    auto_source struct source *timer = loop_timer(watch->loop, on_timer, watch->loop);
+    auto_source struct source *renamed =
+        watch->fd >= 0 ? loop_fd(watch->loop, watch->fd, LOOP_READ, on_renamed, watch) : NULL;
+    source_arm_in(timer, PAUSE_MS);
+    loop_run(watch->loop);
+}
+
 /* The file is read for each pass, so a change needs no signal. */
-static enum err_code pass(struct agent *agent, const char *path, struct err *err)
+static enum err_code pass(struct agent *agent, const char *path, int inotify, struct err *err)
 {
     static char name[LIMIT_NAME];
     struct config *config;
@@ -46,6 +79,8 @@ static enum err_code pass(struct agent *agent, const char *path, struct err *err
         log_open(name, level, config->log_type == CONFIG_LOG_JSON);
     }
     agent->config = config;
+    if (inotify >= 0 && config->backup.enabled)
+        (void)inotify_add_watch(inotify, config->backup.state_dir, IN_MOVED_TO);
     enum err_code code = config->backup.enabled
                              ? agent_pass(agent, err)
                              : err_set(err, ERR_INVALID, "%s: backup.enabled is not set", path);
@@ -59,24 +94,22 @@ static int serve(const char *path, bool once)
     struct agent agent = { .loop = loop_new() };
     struct source *term = loop_signal(agent.loop, SIGTERM, on_signal, &agent);
     struct source *interrupt = loop_signal(agent.loop, SIGINT, on_signal, &agent);
-    struct source *timer = loop_timer(agent.loop, on_timer, agent.loop);
+    auto_close int inotify = once ? -1 : inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+    struct watch watch = { agent.loop, inotify };
     struct err err, logged = { .code = ERR_OK };
     enum err_code code;
     do {
-        code = pass(&agent, path, &err);
+        code = pass(&agent, path, inotify, &err);
         if ((code == ERR_INVALID || code == ERR_NOT_FOUND) && strcmp(err.text, logged.text) != 0) {
             log_with(code == ERR_INVALID ? LOG_LEVEL_ERROR : LOG_LEVEL_INFO,
                      (struct log_fields){ .rule = NULL }, "backup: %s", err.text);
             logged = err;
         }
-        source_arm_in(timer, PAUSE_MS);
         if (!once && !agent.stopping)
-            loop_run(agent.loop);
-        source_disarm(timer);
+            await_orders(&watch);
     } while (!once && !agent.stopping);
     source_free(term);
     source_free(interrupt);
-    source_free(timer);
     agent_done(&agent);
     loop_free(agent.loop);
     return once && code != ERR_OK && code != ERR_NOT_FOUND ? EXIT_FAILURE : EXIT_SUCCESS;

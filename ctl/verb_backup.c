@@ -9,6 +9,7 @@
 #include "ctl/table.h"
 #include "settings/option.h"
 
+enum { FOLLOW_MS = 50 }; /* while the primary has the request */
 enum { CALL_MS = 5000, POLL_MS = 300, NO_PRIMARY_MS = 120000, ONGOING = -1, PERCENT_STEP = 5 };
 
 const char *ctl_utc(int64_t time_s, char buffer[CTL_UTC_MAX])
@@ -252,7 +253,7 @@ static int take_backup(struct ctl *ctl)
         if (!mono_before(clock_mono(), deadline))
             return ctl_fail("the backup did not finish within --timeout; a running one "
                             "continues, see \"pgvigilctl backup list\"");
-        ctl_pause(ctl, POLL_MS);
+        ctl_pause(ctl, taking.id[0] != '\0' ? FOLLOW_MS : POLL_MS);
     }
 }
 

@@ -9,7 +9,7 @@
 #include "sidecar/postgres/datadir/files.h"
 #include "json/json.h"
 
-enum { POLL_MS = 500, SLACK_MS = 700 };
+enum { POLL_MS = 500, SLACK_MS = 700, AWAITED_MS = 50 };
 
 struct mailbox {
     struct loop *loop;
@@ -18,6 +18,7 @@ struct mailbox {
     void *arg;
     struct source *timer, *work;
     char *orders; /* NULL: not known yet, and the file is left as it is */
+    bool awaited; /* the orders have a request, so a client waits for the status */
     json_t *status;
     struct timespec modified; /* of the status that was read */
     struct err err;
@@ -69,10 +70,12 @@ static void on_used(void *arg)
         mailbox->status = take(job->status);
         mailbox->modified = job->modified;
     }
-    if (text_equal(job->orders, mailbox->orders))
-        source_arm_loosely(mailbox->timer, POLL_MS, SLACK_MS);
-    else
+    if (!text_equal(job->orders, mailbox->orders))
         source_arm_in(mailbox->timer, 0);
+    else if (mailbox->awaited)
+        source_arm_in(mailbox->timer, AWAITED_MS);
+    else
+        source_arm_loosely(mailbox->timer, POLL_MS, SLACK_MS);
     job_free(job);
     mailbox->polled(mailbox->arg);
 }
@@ -116,6 +119,7 @@ void mailbox_set_orders(struct mailbox *mailbox, json_t *orders)
 {
     auto_text struct text text = text_new(BACKUP_STATUS_MAX);
     json_write(&text, orders);
+    mailbox->awaited = json_object_get(orders, "request") != NULL;
     json_decref(orders);
     if (text_equal(text_str(&text), mailbox->orders))
         return;
