@@ -30,7 +30,7 @@ static void lock_sign(int fd)
     (void)gethostname(host, sizeof(host) - 1);
     int len = snprintf(words, sizeof(words), "process %d of %s\n", (int)getpid(), host);
     if (ftruncate(fd, 0) != 0 || pwrite(fd, words, (size_t)len, 0) != len)
-        say("could not record the holder in the lock file: %s", strerror(errno));
+        os_say("could not record the holder in the lock file: %s", strerror(errno));
 }
 
 /* What the holder has written, one line without surprises. */
@@ -131,7 +131,7 @@ void child_sweep(struct child *child, struct mono now)
         child_pass(child, now);
     if (!child->exiting && exiting_all_descendants()) {
         child->exiting = true;
-        say("all remaining child processes are exiting");
+        os_say("all remaining child processes are exiting");
     }
 }
 

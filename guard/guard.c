@@ -85,7 +85,7 @@ static void guard_reap(struct guard *guard, struct mono now)
             guard->tool.tree_gone = true;
             if (child_all_gone(&guard->child)) {
                 deadline_child_gone(&guard->deadline);
-                say("all child processes have exited");
+                os_say("all child processes have exited");
             }
             return;
         }
@@ -100,9 +100,9 @@ static void guard_reap(struct guard *guard, struct mono now)
             continue;
         guard_allow_log_flush(guard, status, now);
         tool_kill(&guard->tool, PROTO_END_CANCELLED, now);
-        say("child %d %s %d; killing any remaining descendants", (int)info.si_pid,
-            WIFSIGNALED(status) ? "was terminated by signal" : "exited with status",
-            WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status));
+        os_say("child %d %s %d; killing any remaining descendants", (int)info.si_pid,
+               WIFSIGNALED(status) ? "was terminated by signal" : "exited with status",
+               WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status));
     }
 }
 
@@ -132,14 +132,14 @@ static void guard_enforce_stop(struct guard *guard, struct mono now)
             return;
         guard->fast_stop_sent = true;
         (void)guard_signal_child(guard, SIGINT);
-        say("no longer waiting for a handover; requesting fast shutdown of child %d",
-            guard->child.pid);
+        os_say("no longer waiting for a handover; requesting fast shutdown of child %d",
+               guard->child.pid);
         return;
     case STOP_KILL:
         if (guard->child.state != PROTO_CHILD_RUNNING)
             return;
         child_kill(&guard->child, now);
-        say("shutdown grace period expired; killing all child processes");
+        os_say("shutdown grace period expired; killing all child processes");
         return;
     case STOP_EXIT:
         tool_kill(&guard->tool, PROTO_END_CANCELLED, now);
@@ -154,13 +154,13 @@ void guard_enforce(struct guard *guard)
     if (deadline_check(&guard->deadline, now) && guard->child.state == PROTO_CHILD_RUNNING) {
         child_kill(&guard->child, now);
         guard->child.killed_by_deadline = true;
-        say("fencing deadline of lease %llx has passed; killing all child processes",
-            (unsigned long long)guard->deadline.cookie.lease_id);
+        os_say("fencing deadline of lease %llx has passed; killing all child processes",
+               (unsigned long long)guard->deadline.cookie.lease_id);
     }
     guard_reap(guard, now);
     if (guard->child.state == PROTO_CHILD_RUNNING && !mono_before(now, guard->end_by)) {
         child_kill(&guard->child, now);
-        say("etcd did not exit within %d ms; killing all child processes", ETCD_END_MS);
+        os_say("etcd did not exit within %d ms; killing all child processes", ETCD_END_MS);
     }
     child_sweep(&guard->child, now);
     tool_check(&guard->tool, now);
@@ -248,7 +248,7 @@ static void guard_answer_start(struct guard *guard, int *verdict_fd, uint32_t id
     *verdict_fd = -1;
     if (verdict == SPAWN_FAILED) {
         (void)snprintf(text, sizeof(text), "cannot execute the %s: %s", what, strerror(why));
-        say("%s", text);
+        os_say("%s", text);
     }
     if (guard->server.sidecar_fd >= 0 && id != 0)
         server_reply(&guard->server, id, verdict == SPAWN_RUNS ? PROTO_OK : PROTO_SYSTEM, text);
@@ -373,20 +373,20 @@ int guard_main(struct guard *guard, const struct guard_options *options)
     tool_init(&guard->tool);
     os_shield();
     if (prctl(PR_SET_CHILD_SUBREAPER, 1UL) != 0 || !guard_open_wakes(guard)) {
-        say("could not set up process supervision: %s; exiting", strerror(errno));
+        os_say("could not set up process supervision: %s; exiting", strerror(errno));
         return 1;
     }
     if (!server_open(&guard->server, options->socket_path, os_now())) {
-        say("could not listen on %s: %s; exiting", options->socket_path, strerror(errno));
+        os_say("could not listen on %s: %s; exiting", options->socket_path, strerror(errno));
         return 1;
     }
     if (!options->no_deadline)
         log_relay_start(&guard->relay);
-    say("listening on %s; waiting for the sidecar", options->socket_path);
+    os_say("listening on %s; waiting for the sidecar", options->socket_path);
     while (!guard->done)
         guard_turn(guard);
     server_close(&guard->server);
     log_relay_drain(&guard->relay);
-    say("shutdown complete");
+    os_say("shutdown complete");
     return 0;
 }

@@ -119,7 +119,7 @@ static void say_write(const char *line, size_t len)
     (void)written;
 }
 
-void say(const char *format, ...)
+void os_say(const char *format, ...)
 {
     int saved = errno;
     struct timespec now;

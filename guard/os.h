@@ -24,4 +24,4 @@ int os_signal_fd(void);
 /* One line on standard error, `fact -> consequence`. Never blocks: what does not fit is dropped,
  * because a full pipe must not keep the guard from its deadline. */
 void say_open(const char *who);
-void say(const char *format, ...) __attribute__((format(printf, 1, 2)));
+void os_say(const char *format, ...) __attribute__((format(printf, 1, 2)));

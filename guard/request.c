@@ -52,7 +52,7 @@ static void request_lift(struct guard *guard, struct frame *request, struct answ
     bool before = guard->deadline.lifted;
     answer_verdict(answer, deadline_lift(&guard->deadline, os_now(), cookie));
     if (answer->code == PROTO_OK && guard->deadline.lifted && !before)
-        say("the cluster is paused; suspending the fencing deadline");
+        os_say("the cluster is paused; suspending the fencing deadline");
 }
 
 /* Argument vector, environment and working directory, as they lie in the frame. */
@@ -75,7 +75,7 @@ static bool request_program(struct frame *request, uint32_t argc, uint32_t envc,
                    fine ? "the program is not an absolute path"
                         : "too many arguments or truncated request");
     else if (!env_merge(program->env, environ, &program->merged))
-        say("the environment is too large; %s inherits only part of it", program->argv[0]);
+        os_say("the environment is too large; %s inherits only part of it", program->argv[0]);
     return answer->code == PROTO_OK;
 }
 
@@ -126,8 +126,8 @@ static void request_start(struct guard *guard, struct frame *request, struct ans
     if (!answer->later)
         deadline_child_gone(&guard->deadline);
     else
-        say("started %s%s, process %d", words.argv[0],
-            start.primary != 0 ? " with a fencing deadline" : "", guard->child.pid);
+        os_say("started %s%s, process %d", words.argv[0],
+               start.primary != 0 ? " with a fencing deadline" : "", guard->child.pid);
 }
 
 static void request_signal(struct guard *guard, struct frame *request, struct answer *answer)
@@ -148,7 +148,7 @@ static void request_kill(struct guard *guard, struct frame *request, struct answ
     if (guard->child.state != PROTO_CHILD_RUNNING)
         return;
     child_kill(&guard->child, os_now());
-    say("killing all child processes at the sidecar's request");
+    os_say("killing all child processes at the sidecar's request");
 }
 
 static void request_handed_over(struct guard *guard, struct frame *request, struct answer *answer)
@@ -229,7 +229,7 @@ void guard_request(struct guard *guard, struct frame *request)
     else
         answer_set(&answer, PROTO_INVALID, "unknown request type");
     if (answer.code != PROTO_OK && answer.text[0] != 0)
-        say("refused request %u: %s", type, answer.text);
+        os_say("refused request %u: %s", type, answer.text);
     if (!answer.later)
         server_reply(&guard->server, request->header.id, answer.code, answer.text);
 }

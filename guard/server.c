@@ -60,7 +60,7 @@ void server_close(struct server *server)
 
 static void server_drop(struct server *server, const char *why, struct mono now)
 {
-    say("closed the sidecar connection: %s", why);
+    os_say("closed the sidecar connection: %s", why);
     server_close_fd(&server->sidecar_fd);
     server->since = now;
 }
@@ -73,7 +73,7 @@ void server_accept(struct server *server, struct mono now)
     struct ucred peer = { 0 };
     socklen_t size = sizeof(peer);
     if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0 || peer.uid != getuid()) {
-        say("refused a connection from user %u", (unsigned)peer.uid);
+        os_say("refused a connection from user %u", (unsigned)peer.uid);
         close(fd);
         return;
     }
@@ -108,7 +108,7 @@ static void server_fence(struct server *server)
             break;
     (void)server_send_now(server->sidecar_fd, frame, len);
     server_close_fd(&server->sidecar_fd);
-    say("another sidecar has connected; the previous sidecar is fenced");
+    os_say("another sidecar has connected; the previous sidecar is fenced");
 }
 
 static void server_refuse(struct server *server, enum proto_code code, const char *why)
@@ -120,7 +120,7 @@ static void server_refuse(struct server *server, enum proto_code code, const cha
     frame_put_string(&out, why);
     (void)server_send_now(server->newcomer_fd, frame, frame_end(&out));
     server_close_fd(&server->newcomer_fd);
-    say("refused a connection: %s", why);
+    os_say("refused a connection: %s", why);
 }
 
 /* False: the newcomer was refused. */

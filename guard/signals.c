@@ -10,8 +10,8 @@ void guard_stop_requested(struct guard *guard, const char *why)
         return;
     struct mono now = os_now();
     stop_request(&guard->stop, now, guard->options->grace_ms);
-    say("shutdown requested by %s; waiting up to %lld ms for the handover", why,
-        (long long)mono_diff(guard->stop.fast_at, now));
+    os_say("shutdown requested by %s; waiting up to %lld ms for the handover", why,
+           (long long)mono_diff(guard->stop.fast_at, now));
 }
 
 bool guard_signal_child(struct guard *guard, int signum)

@@ -73,7 +73,7 @@ static void supervise_start(struct supervisor *supervisor, struct mono now)
     supervisor->start_at = MONO_NEVER;
     pid_t pid = spawn_start(&spawn, &verdict);
     if (pid < 0) {
-        say("could not fork: %s; retrying in %d ms", strerror(errno), RESTART_SLOW_MS);
+        os_say("could not fork: %s; retrying in %d ms", strerror(errno), RESTART_SLOW_MS);
         supervisor->start_at = mono_add(now, RESTART_SLOW_MS);
         return;
     }
@@ -82,7 +82,7 @@ static void supervise_start(struct supervisor *supervisor, struct mono now)
     int why = 0;
     (void)poll(&ready, 1, -1);
     if (spawn_verdict(verdict, &why) == SPAWN_FAILED)
-        say("could not execute %s: %s; will retry", argv[0], strerror(why));
+        os_say("could not execute %s: %s; will retry", argv[0], strerror(why));
     close(verdict);
     supervisor->sidecar = (int)pid;
     supervisor->nothing_left = false;
@@ -113,14 +113,14 @@ static void supervise_ended(struct supervisor *supervisor, int status, struct mo
     supervisor->sidecar = 0;
     supervisor->exit_status = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
     if (supervisor->stopping || (WIFEXITED(status) && WEXITSTATUS(status) == 0)) {
-        say("sidecar process %d exited with status %d; shutting down", pid,
-            supervisor->exit_status);
+        os_say("sidecar process %d exited with status %d; shutting down", pid,
+               supervisor->exit_status);
         supervise_stop(supervisor, now);
         return;
     }
     supervisor->start_at = supervise_next_start(supervisor, now);
-    say("sidecar process %d exited with status %d; restarting in %lld ms", pid,
-        supervisor->exit_status, (long long)mono_diff(supervisor->start_at, now));
+    os_say("sidecar process %d exited with status %d; restarting in %lld ms", pid,
+           supervisor->exit_status, (long long)mono_diff(supervisor->start_at, now));
 }
 
 static void supervise_reap(struct supervisor *supervisor, struct mono now)
@@ -144,7 +144,7 @@ static void supervise_forward(struct supervisor *supervisor, int signum, struct 
             (void)kill(supervisor->sidecar, SIGHUP);
         return;
     }
-    say("received signal %d; stopping the sidecar", signum);
+    os_say("received signal %d; stopping the sidecar", signum);
     supervise_stop(supervisor, now);
     if (supervisor->sidecar != 0)
         (void)kill(supervisor->sidecar, SIGTERM);
@@ -172,7 +172,7 @@ static struct mono supervise_act(struct supervisor *supervisor, struct mono now)
     if (mono_before(now, supervisor->kill_at))
         return supervisor->kill_at;
     if (proc_kill_descendants() > 0)
-        say("shutdown grace period expired; killed the remaining processes");
+        os_say("shutdown grace period expired; killed the remaining processes");
     return mono_add(now, KILL_RETRY_MS);
 }
 
@@ -186,11 +186,11 @@ int supervise_main(const struct supervise_options *options)
 {
     struct supervisor supervisor = { .options = options, .kill_at = MONO_NEVER };
     if (!supervise_prepare(&supervisor)) {
-        say("could not set up process supervision: %s; exiting", strerror(errno));
+        os_say("could not set up process supervision: %s; exiting", strerror(errno));
         return EXIT_FAILED;
     }
     if (!supervise_find(&supervisor, options->argv[0])) {
-        say("could not find %s in PATH; exiting", options->argv[0]);
+        os_say("could not find %s in PATH; exiting", options->argv[0]);
         return EXIT_FAILED;
     }
     supervisor.start_at = os_now();
@@ -208,6 +208,6 @@ int supervise_main(const struct supervise_options *options)
         supervise_take_signals(&supervisor);
         supervise_reap(&supervisor, os_now());
     }
-    say("all processes have exited; shutdown complete");
+    os_say("all processes have exited; shutdown complete");
     return supervisor.exit_status;
 }

@@ -195,7 +195,7 @@ static void send_reload(struct bouncer *bouncer)
     }
     /* The pause has an end even so (P2). */
     if (bouncer->drive.intent != INTENT_HOLD)
-        child_signal(bouncer->child, SIGUSR2);
+        pooler_child_signal(bouncer->child, SIGUSR2);
     disconnect(bouncer);
     bouncer->connect_at = mono_add(now_of(bouncer), RESTART_MS);
     source_arm_at(bouncer->timer, bouncer->connect_at);
@@ -275,7 +275,7 @@ static void on_exited(void *arg)
                   "cause; starting it again");
     disconnect(bouncer);
     source_disarm(bouncer->killer);
-    bouncer->child = child_free(bouncer->child);
+    bouncer->child = pooler_child_free(bouncer->child);
     bouncer->status.pools = (struct pool_counts){ 0 };
     source_trigger(bouncer->changed);
     advance(bouncer);
@@ -289,15 +289,15 @@ static void on_overdue(void *arg)
     else
         log_error("pgbouncer: its console has not responded for %d s; killing it",
                   UNRESPONSIVE_MS / 1000);
-    child_signal(bouncer->child, SIGKILL);
+    pooler_child_signal(bouncer->child, SIGKILL);
 }
 
 static bool adopt(struct bouncer *bouncer)
 {
-    bouncer->child = child_adopt(bouncer->spec.loop, config_of(bouncer), on_exited, bouncer);
+    bouncer->child = pooler_child_adopt(bouncer->spec.loop, config_of(bouncer), on_exited, bouncer);
     if (bouncer->child == NULL)
         return false;
-    log_info("pgbouncer: adopted the running process %d", child_pid(bouncer->child));
+    log_info("pgbouncer: adopted the running process %d", pooler_child_pid(bouncer->child));
     drive_forget(&bouncer->drive);
     return true;
 }
@@ -312,8 +312,8 @@ static void start(struct bouncer *bouncer)
         if (!adopt(bouncer) && write_files(bouncer)) {
             bouncer->drive = (struct drive){ .pause = PAUSE_OFF };
             bouncer->status.starts++;
-            if (child_start(bouncer->spec.loop, config_of(bouncer), on_exited, bouncer,
-                            &bouncer->child, &err) != ERR_OK)
+            if (pooler_child_start(bouncer->spec.loop, config_of(bouncer), on_exited, bouncer,
+                                   &bouncer->child, &err) != ERR_OK)
                 log_error("pgbouncer: %s; retrying", err.text);
         }
     }
@@ -365,7 +365,7 @@ void bouncer_free(struct bouncer *bouncer)
     if (bouncer == NULL)
         return;
     disconnect(bouncer);
-    child_free(bouncer->child);
+    pooler_child_free(bouncer->child);
     source_free(bouncer->timer);
     source_free(bouncer->killer);
     source_free(bouncer->changed);
@@ -387,7 +387,7 @@ void bouncer_stop(struct bouncer *bouncer)
     source_trigger(bouncer->changed);
     if (bouncer->child == NULL)
         return;
-    child_signal(bouncer->child, SIGINT);
+    pooler_child_signal(bouncer->child, SIGINT);
     source_arm_in(bouncer->killer, config_of(bouncer)->stop_timeout_s * 1000);
 }
 

@@ -72,8 +72,9 @@ static _Noreturn void execute(const char *bin, const char *ini, bool supervised)
     _exit(EXIT_NOT_STARTED);
 }
 
-enum err_code child_start(struct loop *loop, const struct pooler_config *config, loop_fn *exited,
-                          void *arg, struct child **ret_child, struct err *err)
+enum err_code pooler_child_start(struct loop *loop, const struct pooler_config *config,
+                                 loop_fn *exited, void *arg, struct child **ret_child,
+                                 struct err *err)
 {
     char ini[LIMIT_PATH];
     (void)snprintf(ini, sizeof(ini), "%s/" FILES_INI, config->run_dir);
@@ -94,8 +95,8 @@ enum err_code child_start(struct loop *loop, const struct pooler_config *config,
     return ERR_OK;
 }
 
-struct child *child_adopt(struct loop *loop, const struct pooler_config *config, loop_fn *exited,
-                          void *arg)
+struct child *pooler_child_adopt(struct loop *loop, const struct pooler_config *config,
+                                 loop_fn *exited, void *arg)
 {
     struct sockaddr_un address = { .sun_family = AF_UNIX };
     struct ucred peer;
@@ -109,7 +110,7 @@ struct child *child_adopt(struct loop *loop, const struct pooler_config *config,
     return watch(loop, peer.pid, exited, arg);
 }
 
-struct child *child_free(struct child *child)
+struct child *pooler_child_free(struct child *child)
 {
     if (child == NULL)
         return NULL;
@@ -119,12 +120,12 @@ struct child *child_free(struct child *child)
     return NULL;
 }
 
-int child_pid(const struct child *child)
+int pooler_child_pid(const struct child *child)
 {
     return (int)child->pid;
 }
 
-void child_signal(const struct child *child, int signum)
+void pooler_child_signal(const struct child *child, int signum)
 {
     (void)pidfd_send_signal(child->pid_fd, signum, NULL, 0);
 }

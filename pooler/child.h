@@ -9,13 +9,14 @@
 struct child;
 
 /* `exited` is called once, from the loop; the owner still frees the child. */
-enum err_code child_start(struct loop *loop, const struct pooler_config *config, loop_fn *exited,
-                          void *arg, struct child **ret_child, struct err *err);
+enum err_code pooler_child_start(struct loop *loop, const struct pooler_config *config,
+                                 loop_fn *exited, void *arg, struct child **ret_child,
+                                 struct err *err);
 /* The PgBouncer that listens in run_dir; NULL if none does. */
-struct child *child_adopt(struct loop *loop, const struct pooler_config *config, loop_fn *exited,
-                          void *arg);
+struct child *pooler_child_adopt(struct loop *loop, const struct pooler_config *config,
+                                 loop_fn *exited, void *arg);
 /* The process is left running. NULL is fine; returns NULL. */
-struct child *child_free(struct child *child);
+struct child *pooler_child_free(struct child *child);
 
-int child_pid(const struct child *child);
-void child_signal(const struct child *child, int signum);
+int pooler_child_pid(const struct child *child);
+void pooler_child_signal(const struct child *child, int signum);

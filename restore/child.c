@@ -44,7 +44,7 @@ static sigset_t caught(void)
     return set;
 }
 
-void child_catch_signals(void)
+void restore_child_catch_signals(void)
 {
     sigset_t set = caught();
     (void)signal(SIGCHLD, SIG_DFL);
@@ -60,7 +60,7 @@ struct child {
     struct text line;
 };
 
-struct child *child_free(struct child *child)
+struct child *restore_child_free(struct child *child)
 {
     clean_close(&child->input);
     clean_close(&child->output);
@@ -72,7 +72,7 @@ struct child *child_free(struct child *child)
     return NULL;
 }
 
-void child_signal(const struct child *child, int signum)
+void restore_child_signal(const struct child *child, int signum)
 {
     if (child->pid > 0)
         (void)kill(child->pid, signum);
@@ -117,7 +117,8 @@ static bool start(struct child *child)
     return child->pid > 0;
 }
 
-enum err_code child_start(const struct child_spec *spec, struct child **ret_child, struct err *err)
+enum err_code restore_child_start(const struct child_spec *spec, struct child **ret_child,
+                                  struct err *err)
 {
     struct child *child = mem_struct(struct child);
     *child = (struct child){ spec, -1, -1, { -1, -1 }, -1, .line = text_new(LIMIT_LOG_LINE) };
@@ -126,7 +127,7 @@ enum err_code child_start(const struct child_spec *spec, struct child **ret_chil
         return ERR_OK;
     }
     enum err_code code = err_errno(err, errno, "could not start %s", spec->command->word[0]);
-    child_free(child);
+    restore_child_free(child);
     return code;
 }
 
@@ -135,7 +136,7 @@ static void end_line(struct child *child)
     const struct child_spec *spec = child->spec;
     int signum = child->line.len > 0 ? spec->line(spec->arg, text_str(&child->line)) : 0;
     if (signum != 0)
-        child_signal(child, signum);
+        restore_child_signal(child, signum);
     text_clear(&child->line);
 }
 
@@ -180,7 +181,7 @@ static void serve(struct child *child)
         reap(child);
         return;
     }
-    child_signal(child, child->cancelled ? SIGKILL : stop_signal(child->spec));
+    restore_child_signal(child, child->cancelled ? SIGKILL : stop_signal(child->spec));
     child->cancelled = true;
 }
 
@@ -196,7 +197,8 @@ static void collect_output(const struct child *child)
 
 /* Waits for the exit and not for the end of the output: pgBackRest may leave a process behind that
  * prefetches WAL. */
-enum err_code child_await(struct child *child, const bool *until, int *ret_status, struct err *err)
+enum err_code restore_child_await(struct child *child, const bool *until, int *ret_status,
+                                  struct err *err)
 {
     const struct child_spec *spec = child->spec;
     const char *program = spec->command->word[0];
@@ -223,13 +225,13 @@ enum err_code child_await(struct child *child, const bool *until, int *ret_statu
     return ERR_OK;
 }
 
-enum err_code child_run(const struct child_spec *spec, int *ret_status, struct err *err)
+enum err_code restore_child_run(const struct child_spec *spec, int *ret_status, struct err *err)
 {
     struct child *child = NULL;
-    enum err_code code = child_start(spec, &child, err);
+    enum err_code code = restore_child_start(spec, &child, err);
     if (child == NULL)
         return code;
-    code = child_await(child, NULL, ret_status, err);
-    child_free(child);
+    code = restore_child_await(child, NULL, ret_status, err);
+    restore_child_free(child);
     return code;
 }

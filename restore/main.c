@@ -34,7 +34,7 @@ int main(int argc, char **argv)
     }
     json_setup();
     prepare_environment();
-    child_catch_signals();
+    restore_child_catch_signals();
     enum err_code code = options.command == COMMAND_VERIFY ? command_verify(&options, &err)
                                                            : command_restore(&options, &err);
     if (code != ERR_OK)

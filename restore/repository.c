@@ -76,7 +76,7 @@ static enum err_code run(struct command_line *command, const char *input, struct
     int status;
     command_add(command, "--log-level-console=%s", output != NULL ? "off" : "detail");
     command_add(command, "--log-level-stderr=%s", output != NULL ? "error" : "off");
-    enum err_code code = child_run(&spec, &status, err);
+    enum err_code code = restore_child_run(&spec, &status, err);
     if (code != ERR_OK || status == 0)
         return code;
     /* An error in the configuration precedes the log options and goes to standard output. */
@@ -130,7 +130,7 @@ enum err_code repository_timeline(const struct repository *repository,
     command_add(&command, "--ignore-missing"); /* exit status 1 */
     command_add(&command, "archive/%s/%s/%08X.history", repository->stanza, catalog->archive_id,
                 tli);
-    enum err_code code = tli > 1 ? child_run(&spec, &status, err) : ERR_OK;
+    enum err_code code = tli > 1 ? restore_child_run(&spec, &status, err) : ERR_OK;
     if (code != ERR_OK)
         return code;
     if (status > 1)

@@ -81,7 +81,7 @@ static enum err_code set_password(const struct server *server, struct err *err)
     command_add(&command, "--dbname=postgres");
     const struct child_spec spec = { &command,   text_str(&sql), NULL,
                                      keep_first, &said,          .beside = server->postmaster };
-    code = child_run(&spec, &status, err);
+    code = restore_child_run(&spec, &status, err);
     if (code == ERR_OK && status != 0)
         return err_set(err, ERR_SYSTEM,
                        "could not set the password of \"%s\", which must be a superuser of the "

@@ -29,7 +29,7 @@ static enum err_code ask(const struct server *server, const char *program, const
     int status;
     command_add(&command, "%s%s", server->bin_dir, program);
     command_add(&command, "%s", argument);
-    enum err_code code = child_run(&spec, &status, err);
+    enum err_code code = restore_child_run(&spec, &status, err);
     if (code == ERR_OK && status != 0)
         return err_set(err, ERR_SYSTEM, "%s exited with status %d", program, status);
     return code;
@@ -204,9 +204,9 @@ static enum err_code use_and_stop(struct server *server, struct err *err)
 {
     int status = 0;
     enum err_code code = server->use(server, err);
-    child_signal(server->postmaster, code == ERR_OK ? SIGINT : SIGQUIT);
+    restore_child_signal(server->postmaster, code == ERR_OK ? SIGINT : SIGQUIT);
     enum err_code stopped =
-        child_await(server->postmaster, NULL, &status, code == ERR_OK ? err : NULL);
+        restore_child_await(server->postmaster, NULL, &status, code == ERR_OK ? err : NULL);
     if (code == ERR_OK && stopped == ERR_OK && status != 0)
         return err_set(err, ERR_SYSTEM, "PostgreSQL did not shut down cleanly (status %d)", status);
     return code != ERR_OK ? code : stopped;
@@ -226,13 +226,13 @@ enum err_code server_run(struct server *server, struct err *err)
     command_add(&command, "-D%s", server->destination->work);
     enum err_code code = configure(server, err);
     if (code == ERR_OK)
-        code = child_start(&spec, &server->postmaster, err);
+        code = restore_child_start(&spec, &server->postmaster, err);
     if (code != ERR_OK)
         return code;
-    code = child_await(server->postmaster, &server->log.ready, &status, err);
+    code = restore_child_await(server->postmaster, &server->log.ready, &status, err);
     if (code == ERR_OK)
         code = status < 0 ? use_and_stop(server, err) : failure(&run, status, err);
-    server->postmaster = child_free(server->postmaster);
+    server->postmaster = restore_child_free(server->postmaster);
     return code;
 }
 

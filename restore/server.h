@@ -23,7 +23,7 @@ struct server {
     struct server_log log;
 };
 
-/* Finds the programs of a major version. Errors: ERR_INVALID, and those of child_run(). */
+/* Finds the programs of a major version. Errors: ERR_INVALID, and those of restore_child_run(). */
 enum err_code server_find(struct server *server, const char *version, struct err *err);
 
 /* Recovers to the target, calls `use` and shuts down. On failure `log` tells more. */

@@ -49,7 +49,7 @@ static enum err_code check(const struct server *server, struct err *err)
     command_add(&command, "--install-missing");
     command_add(&command, "--heapallindexed");
     command_add(&command, "--jobs=%s", server->options->jobs);
-    enum err_code code = child_run(&spec, &status, err);
+    enum err_code code = restore_child_run(&spec, &status, err);
     if (code == ERR_OK && status != 0)
         code = err_set(err, ERR_INVALID, "pg_amcheck exited with status %d: %s", status,
                        text_str(&findings.first));
