@@ -19,7 +19,7 @@ struct mono os_now(void)
     return (struct mono){ FUZZ_NOW_MS };
 }
 
-void say(const char *format, ...)
+void os_say(const char *format, ...)
 {
     (void)format;
 }
