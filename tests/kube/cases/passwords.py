@@ -1,4 +1,5 @@
 """Passwords from the user's Secret, and their rotation."""
+import base64
 import urllib.parse
 
 from kubelab.cluster import wait_for
@@ -15,7 +16,9 @@ HBA = ["host template1 postgres all reject", "host all all all scram-sha-256"]
 
 
 def put(release, passwords):
-    release.apply({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": SECRET}, "stringData": passwords})
+    """Not as stringData, whose keys server-side apply never removes."""
+    data = {key: base64.b64encode(text.encode()).decode() for key, text in passwords.items()}
+    release.apply({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": SECRET}, "data": data})
 
 
 def logs_in(release, pod, role, password, database="postgres"):
