@@ -239,7 +239,7 @@ class Loaded:
             self.summary(scale)
             for fault in FAULTS:
                 self.breakdown(scale, fault)
-        rows = {"pgvigil": "load100-switchover-gap", "pgvigil with the pooler": "load100-pooler-pause",
+        rows = {"pgvigil": "load100-switchover-gap", "With the pooler": "load100-pooler-pause",
                 "Patroni": "patroni-load100-switchover-gap"}
         found = {name: self.good(row) for name, row in rows.items()}
         series = {name: runs[len(runs) // 2]["waits"] for name, runs in found.items() if runs}

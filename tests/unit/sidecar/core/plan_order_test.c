@@ -22,6 +22,7 @@ static void vary(struct view *view, int bits)
     view->pg.slots_differ = bits & 64;
     view->store.config_exists = !(bits & 128);
     view->store.initialize = bits & 256 ? 0 : 42;
+    view->policy.pooler_pause_ms = bits & 256 ? 2000 : 0;
     if (bits & 512)
         names_add(&view->store.sync.standbys, view->self);
     if (bits & 1024)
