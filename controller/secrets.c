@@ -20,20 +20,6 @@ enum {
     SOON_MS = 1000,      /* something is missing */
 };
 
-static const struct {
-    const char *suffix;
-    const char *type;
-} kinds[KIND_MAX] = {
-    [KIND_EXISTING] = { "", "Opaque" },
-    [KIND_CREDENTIALS] = { "credentials", "Opaque" },
-    [KIND_APP] = { "app", "Opaque" },
-    [KIND_CA] = { "ca", "kubernetes.io/tls" },
-    [KIND_SERVER] = { "server", "kubernetes.io/tls" },
-    [KIND_CLIENT] = { "client", "kubernetes.io/tls" },
-    [KIND_POOLER] = { "pooler", "Opaque" },
-    [KIND_POOLER_TLS] = { "pooler-tls", "kubernetes.io/tls" },
-};
-
 static void next(struct secrets *secrets);
 
 /* ---- passwords -------------------------------------------------------------------------------- */
@@ -41,14 +27,6 @@ static void next(struct secrets *secrets);
 static const char *existing_name(const struct secrets *secrets)
 {
     return secrets->spec.options->existing_secret;
-}
-
-void secrets_name_of(const struct secrets *secrets, enum kind kind, struct text *to)
-{
-    if (kind == KIND_EXISTING)
-        text_add(to, existing_name(secrets));
-    else
-        text_addf(to, "%s-%s", secrets->spec.options->release, kinds[kind].suffix);
 }
 
 /* The user's Secret has the name of ours, so ours must not be written. */
@@ -91,17 +69,6 @@ static bool data_pods_are_ready(const struct pods *pods)
         n++;
     }
     return n > 0;
-}
-
-void secrets_say_invalid(struct secrets *secrets, enum kind kind, const char *problem)
-{
-    auto_text struct text line = text_new(LIMIT_LOG_LINE);
-    text_add(&line, kind == KIND_EXISTING ? "existingSecret " : "Secret ");
-    secrets_name_of(secrets, kind, &line);
-    text_addf(&line, ": %s", problem);
-    log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "SecretInvalid" }, "secrets: %s",
-             text_str(&line));
-    secrets->spec.say(secrets->spec.arg, "SecretInvalid", true, text_str(&line));
 }
 
 /* Once for each problem, and again before its Event expires. */
@@ -212,7 +179,7 @@ static json_t *on_missing(void *arg, const json_t *data)
     if (json_object_size(news) == 0)
         return NULL;
     log_info("secrets: writing %s-%s because it %s", secrets->spec.options->release,
-             kinds[secrets->kind].suffix,
+             secrets_suffix_of(secrets->kind),
              data == NULL ? "does not exist" : "is incomplete, out of date or due for renewal");
     secrets->wrote = true;
     return json_incref(news);
@@ -335,7 +302,7 @@ static void next(struct secrets *secrets)
     const struct kube_secret_spec spec = { .kube = secrets->spec.kube,
                                            .ns = secrets->spec.ns,
                                            .name = text_str(&name),
-                                           .type = kinds[secrets->kind].type,
+                                           .type = secrets_type_of(secrets->kind),
                                            .fn = on_missing,
                                            .done = on_done,
                                            .arg = secrets };

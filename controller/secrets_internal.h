@@ -1,5 +1,5 @@
 #pragma once
-/* Shared by secrets.c and secrets_certificates.c. */
+/* Shared by the secrets*.c files. */
 #include <jansson.h>
 
 #include "base/text.h"
@@ -48,7 +48,9 @@ static inline const char *value(const json_t *data, const char *key)
     return json_string_value(json_object_get(data, key));
 }
 
-/* secrets.c */
+/* secrets_names.c */
+const char *secrets_type_of(enum kind kind);
+const char *secrets_suffix_of(enum kind kind);
 void secrets_name_of(const struct secrets *secrets, enum kind kind, struct text *to);
 void secrets_say_invalid(struct secrets *secrets, enum kind kind, const char *problem);
 
