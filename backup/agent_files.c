@@ -1,6 +1,4 @@
 /* The files that pgvigil-backup exchanges with the sidecar. */
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 
 #include "backup/agent.h"
@@ -49,19 +47,9 @@ json_t *agent_read(const struct agent *agent, const char *name)
 /* No fsync: everything in the status can be read from the repository again. */
 static enum err_code write_status(const struct agent *agent, struct err *err)
 {
-    char path[2 * LIMIT_PATH], temporary[3 * LIMIT_PATH];
     auto_text struct text text = text_new(BACKUP_STATUS_MAX);
-    (void)snprintf(path, sizeof(path), "%s/" BACKUP_STATUS_FILE, agent->config->backup.state_dir);
-    (void)snprintf(temporary, sizeof(temporary), "%s.new", path);
     json_write(&text, agent->status);
-    if (text.overflow)
-        return err_set(err, ERR_LIMIT, "the status is too large for %s", path);
-    auto_close int fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    errno = ENOSPC; /* a short write sets none */
-    if (fd < 0 || write(fd, text.data, text.len) != (ssize_t)text.len ||
-        rename(temporary, path) != 0)
-        return err_errno(err, errno, "could not write %s", path);
-    return ERR_OK;
+    return file_publish(agent->config->backup.state_dir, BACKUP_STATUS_FILE, &text, err);
 }
 
 void agent_publish(struct agent *agent)

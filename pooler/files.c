@@ -104,22 +104,6 @@ void files_render_ini(const struct pooler_config *config, const struct target *t
 }
 
 /* PgBouncer rereads the password file by itself, so it must never see half of one. */
-static enum err_code replace(const char *dir, const char *name, const struct text *content,
-                             struct err *err)
-{
-    char path[LIMIT_PATH], fresh[LIMIT_PATH];
-    (void)snprintf(path, sizeof(path), "%s/%s", dir, name);
-    (void)snprintf(fresh, sizeof(fresh), "%s/%s.new", dir, name);
-    if (content->overflow)
-        return err_set(err, ERR_LIMIT, "%s would exceed %zu bytes", path, content->max);
-    errno = ENOSPC; /* for a short write */
-    auto_close int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
-    if (fd < 0 || write(fd, text_str(content), content->len) != (ssize_t)content->len ||
-        rename(fresh, path) != 0)
-        return err_errno(err, errno, "could not write %s", path);
-    return ERR_OK;
-}
-
 enum err_code files_write(const struct pooler_config *config, const struct target *target,
                           int version, struct err *err)
 {
@@ -133,10 +117,10 @@ enum err_code files_write(const struct pooler_config *config, const struct targe
     for (size_t i = 0; i < config->hba.n; i++)
         text_addf(&hba, "%s\n", config->hba.item[i]);
     files_render_ini(config, target, version, &ini);
-    enum err_code code = replace(config->run_dir, FILES_USERS, &users, err);
+    enum err_code code = file_publish(config->run_dir, FILES_USERS, &users, err);
     if (code == ERR_OK && config->hba.n > 0)
-        code = replace(config->run_dir, FILES_HBA, &hba, err);
-    return code == ERR_OK ? replace(config->run_dir, FILES_INI, &ini, err) : code;
+        code = file_publish(config->run_dir, FILES_HBA, &hba, err);
+    return code == ERR_OK ? file_publish(config->run_dir, FILES_INI, &ini, err) : code;
 }
 
 struct target files_read_target(const struct pooler_config *config)

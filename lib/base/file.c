@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/clean.h"
+#include "base/limits.h"
 
 static enum err_code read_all(int fd, const char *path, struct text *text, struct err *err)
 {
@@ -37,6 +38,22 @@ enum err_code file_read(const char *path, struct text *to, struct err *err)
     if (code == ERR_OK)
         text_add_bytes(to, text_str(&text), text.len);
     return code;
+}
+
+enum err_code file_publish(const char *directory, const char *name, const struct text *content,
+                           struct err *err)
+{
+    char path[2 * LIMIT_PATH], fresh[2 * LIMIT_PATH];
+    (void)snprintf(path, sizeof(path), "%s/%s", directory, name);
+    (void)snprintf(fresh, sizeof(fresh), "%s/%s.new", directory, name);
+    if (content->overflow)
+        return err_set(err, ERR_LIMIT, "%s would exceed %zu bytes", path, content->max);
+    errno = ENOSPC; /* for a short write */
+    auto_close int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (fd < 0 || write(fd, text_str(content), content->len) != (ssize_t)content->len ||
+        rename(fresh, path) != 0)
+        return err_errno(err, errno, "could not write %s", path);
+    return ERR_OK;
 }
 
 static int remove_entry(const char *path, const struct stat *st, int type, struct FTW *ftw)
