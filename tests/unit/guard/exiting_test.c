@@ -3,12 +3,17 @@
 
 #include <check.h>
 #include <pthread.h>
+#include <sched.h>
 #include <signal.h>
+#include <stdio.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/clean.h"
+#include "base/file.h"
 #include "tests/unit/support/suite.h"
 
 static void *sleep_for_ever(void *arg)
@@ -67,6 +72,15 @@ START_TEST(an_orphan_counts)
 }
 END_TEST
 
+static bool main_thread_has_exited(pid_t pid)
+{
+    char path[64];
+    auto_text struct text status = text_new(1 << 14);
+    (void)snprintf(path, sizeof(path), "/proc/%d/status", (int)pid);
+    ck_assert_int_eq(file_read(path, &status, NULL), ERR_OK);
+    return strstr(text_str(&status), "State:\tZ") != NULL;
+}
+
 START_TEST(a_thread_that_outlives_the_main_one_counts)
 {
     pid_t pid = fork();
@@ -75,10 +89,11 @@ START_TEST(a_thread_that_outlives_the_main_one_counts)
         pthread_create(&thread, NULL, sleep_for_ever, NULL);
         syscall(SYS_exit, 0);
     }
-    for (int looks = 0; looks < 100; looks++) {
+    while (!main_thread_has_exited(pid)) {
         ck_assert(!exiting_all_descendants());
-        usleep(1000);
+        sched_yield();
     }
+    ck_assert(!exiting_all_descendants());
     kill_without_reaping(pid);
     ck_assert(exiting_all_descendants());
 }
