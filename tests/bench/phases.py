@@ -31,7 +31,10 @@ def phases(fault, old, new, since, committed, synchronous):
                  ("backends exit", shutdown),
                  ("shutdown checkpoint", first(olds, "checkpoint complete", shutdown or 0))]
     ends += [("until the promotion is requested", first(news, "received promote request")),
-             ("promotion and first commit", committed)]
+             ("the standby replays the rest", first(news, "redo done")),
+             ("it creates the new timeline's WAL file", first(news, "archive recovery complete")),
+             ("it removes the old timeline's unused WAL files", first(news, "ready to accept connections")),
+             ("first commit", committed)]
     if fault == "crash":
         checkpoints = [at for at, message in news if "checkpoint complete" in message and at < (started or 0)]
         ends += [("new primary's checkpoint", max(checkpoints, default=None))]
