@@ -104,6 +104,18 @@ static void on_line(struct pg_op *op, const char *line)
     postgres_set_progress(op->pg, line, -1);
 }
 
+/* The superuser's options are often meant for the local server alone. The source must be verified as
+ * it was for the rewind role. The result borrows its strings. */
+static struct config_login remote_superuser(const struct config_postgresql *pg)
+{
+    struct config_login login = pg->superuser;
+    if (pg->rewind.username != NULL && login.sslmode == NULL && login.sslrootcert == NULL) {
+        login.sslmode = pg->rewind.sslmode;
+        login.sslrootcert = pg->rewind.sslrootcert;
+    }
+    return login;
+}
+
 static void run_rewind(struct pg_op *op)
 {
     const struct config_postgresql *pg = &op->pg->parts.config->postgresql;
@@ -111,8 +123,9 @@ static void run_rewind(struct pg_op *op)
     struct arguments arguments = { .n = 0 };
     struct parameters parameters = { .n = 0 };
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
+    const struct config_login login = superuser ? remote_superuser(pg) : pg->rewind;
     const struct conf_target source = {
-        .login = superuser ? &pg->superuser : &pg->rewind,
+        .login = &login,
         .superuser = superuser,
         .host = op->host,
         .port = op->port,
