@@ -61,7 +61,12 @@ def restore_shares_a_claim(release):
 def verification_job(release):
     backup = {"enabled": True, **REPOSITORY}
     assert not [o for o in render(release, {"backup": backup}) if o["kind"] == "CronJob"]
-    objects = render(release, {"backup": {**backup, "verify": {"schedule": "@weekly"}}})
-    spec = one(objects, "CronJob", "shop-verify")["spec"]["jobTemplate"]["spec"]["template"]["spec"]
+    refused(release, {"backup": {"verify": {"schedule": "@weekly"}}}, "backup.enabled")
+    refused(release, {"backup": {**backup, "verify": {"schedule": "weekly"}}}, "not a cron schedule")
+    objects = render(release, {"backup": {**backup, "verify": {"schedule": "@weekly"}},
+                               "podLabels": {"team": "shop"}, "podAnnotations": {"mesh": "off"}})
+    pod = one(objects, "CronJob", "shop-verify")["spec"]["jobTemplate"]["spec"]["template"]
+    assert pod["metadata"]["labels"]["team"] == "shop" and pod["metadata"]["annotations"] == {"mesh": "off"}
+    spec = pod["spec"]
     volumes = {volume["name"] for volume in spec["volumes"]}
     assert {m["name"] for c in spec["initContainers"] + spec["containers"] for m in c["volumeMounts"]} == volumes

@@ -212,7 +212,25 @@ log: {level: {{ .Values.sidecar.logLevel }}, type: json}
     {{- end }}
 {{- end }}
 
+{{/* Not a pattern in the schema, because Helm would print the whole expression as the message. */}}
+{{- define "pgvigil.refuseSchedules" -}}
+{{- $fields := list }}
+{{- range $value := list "[0-5]?[0-9]" "[01]?[0-9]|2[0-3]" "0?[1-9]|[12][0-9]|3[01]" "0?[1-9]|1[0-2]|[A-Za-z]{3}" "[0-7]|[A-Za-z]{3}" }}
+{{- $item := printf "([*]|(%[1]s)(-(%[1]s))?)(/[1-9][0-9]?)?" $value }}
+{{- $fields = append $fields (printf "%[1]s(,%[1]s)*" $item) }}
+{{- end }}
+{{- $pattern := printf "^(@(hourly|daily|midnight|weekly|monthly|yearly|annually)|%s)$" (join " +" $fields) }}
+{{- $schedules := dict "verify.schedule" (.Values.backup.verify).schedule }}
+{{- range $kind, $schedule := .Values.backup.schedule }}{{ $_ := set $schedules (printf "schedule.%s" $kind) $schedule }}{{ end }}
+{{- range $key, $schedule := $schedules }}
+{{- if and $schedule (not (regexMatch $pattern $schedule)) }}
+{{- fail (printf "backup.%s: %q is not a cron schedule; give minute (0-59), hour (0-23), day, month and weekday in UTC, such as \"0 2 * * 0\", or a name such as @daily" $key $schedule) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- define "pgvigil.refuseBackup" -}}
+{{- include "pgvigil.refuseSchedules" . }}
 {{- include "pgvigil.refuseRepository" (dict "root" . "repo" .Values.backup "name" "backup") }}
 {{- range $key, $parameters := dict "postgresql.parameters" .Values.postgresql.parameters
     "settings.postgresql.parameters" ((.Values.settings).postgresql).parameters }}

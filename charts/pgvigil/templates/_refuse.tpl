@@ -84,6 +84,9 @@
 {{- fail "pooler.service.loadBalancerSourceRanges: requires pooler.service.type=LoadBalancer; for other types, restrict clients with networkPolicy.clients" }}
 {{- end }}
 {{- end }}
+{{- if and ((.Values.backup).verify).schedule (not (include "pgvigil.backup" .)) }}
+{{- fail "backup.verify.schedule: there are no backups to verify; set backup.enabled=true or remove the schedule" }}
+{{- end }}
 {{- include "pgvigil.refuseLabels" . }}
 {{- include "pgvigil.refuseContainers" . }}
 {{- include "pgvigil.refuseMounts" . }}

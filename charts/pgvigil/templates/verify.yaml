@@ -30,8 +30,14 @@ spec:
       template:
         metadata:
           labels:
-            {{- include "pgvigil.labels" . | nindent 12 }}
+            {{- include "pgvigil.basePodLabels" . | nindent 12 }}
             app.kubernetes.io/component: verify
+            {{- with .Values.podLabels }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          {{- with .Values.podAnnotations }}
+          annotations: {{ toYaml . | nindent 12 }}
+          {{- end }}
         spec:
           restartPolicy: Never
           serviceAccountName: {{ include "pgvigil.dataAccount" . }}
