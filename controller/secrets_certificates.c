@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "controller/pki/pki.h"
 #include "controller/secrets_internal.h"
+#include "http/certificate.h"
 
 static void own_name(const struct secrets *secrets, struct text *to)
 {
@@ -167,13 +168,33 @@ bool secrets_is_foreign(const struct secrets *secrets, const json_t *data)
            strcmp(leaf.issuer, ca.common_name) != 0 && strcmp(leaf.issuer, text_str(&name)) != 0;
 }
 
+/* The server's Secret is from another CA and fit for the members, as after tls.mode given. */
+static bool members_may_use_other_ca(const struct secrets *secrets, const char *ca)
+{
+    const json_t *data = secrets->data[KIND_SERVER];
+    const struct http_tls_pem pem = { .ca = value(data, "ca.crt"),
+                                      .cert = value(data, "tls.crt"),
+                                      .key = value(data, "tls.key") };
+    if (pem.ca == NULL || pem.cert == NULL || pem.key == NULL || strstr(pem.ca, ca) != NULL)
+        return false;
+    const struct options *options = secrets->spec.options;
+    auto_text struct text host = text_new(LIMIT_PATH);
+    text_addf(&host, "%s-0.%s.%s.svc.%s", options->release, options->release, secrets->spec.ns,
+              options->cluster_domain);
+    const char *const hosts[] = { text_str(&host), NULL };
+    const struct certificate_needs needs = { .server = true, .hosts = hosts };
+    struct err err;
+    return certificate_check(&pem, &needs, &err) == ERR_OK;
+}
+
 /* Running members trust only the CA that they started with, so certificates from a CA that replaced a
  * lost one would break every new connection. */
 static bool is_orphaned(struct secrets *secrets, const json_t *data, const char *ca)
 {
     const char *trusted = value(data, "ca.crt"), *release = secrets->spec.options->release;
-    if (!secrets->spec.options->keeps_foreign || value(data, "tls.crt") == NULL ||
-        trusted == NULL || strstr(trusted, ca) != NULL)
+    if (value(data, "tls.crt") == NULL || trusted == NULL || strstr(trusted, ca) != NULL)
+        return false;
+    if (!secrets->spec.options->keeps_foreign && !members_may_use_other_ca(secrets, ca))
         return false;
     if (secrets->orphans_said)
         return true;
@@ -181,8 +202,9 @@ static bool is_orphaned(struct secrets *secrets, const json_t *data, const char 
     auto_text struct text line = text_new(LIMIT_LOG_LINE);
     text_addf(
         &line,
-        "%s-ca is not the CA of the certificates in use, so they are not renewed. Restore it, "
-        "or delete %s-server and %s-client and then all pods at once",
+        "%s-ca is not the CA of the certificates in use, so they are not replaced or renewed. "
+        "Restore that Secret or tls.mode=given, or delete %s-server and %s-client and then all "
+        "pods at once",
         release, release, release);
     log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "CertificateAuthority" }, "secrets: %s",
              text_str(&line));

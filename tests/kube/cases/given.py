@@ -2,6 +2,7 @@
 import base64
 import os
 import tempfile
+import time
 
 import yaml
 from kubelab import pki
@@ -39,10 +40,17 @@ def bring_certificates(release):
 
 @case("certificates-given", **{"tls.mode": "given"})
 def certificates_given(context):
-    """Certificates of the user's own CA: helm test, takeover, rewind."""
+    """Certificates of the user's own CA: helm test, takeover, rewind. A change to make does not replace them."""
     release, _ = context.up(bring_certificates)
     release.test()
-    return postmaster_killed(context)
+    result = postmaster_killed(context)
+    context.installed = None
+    before, began = release.secret("db-server", "tls.crt"), time.time()
+    release.upgrade(**{"tls.mode": "make"})
+    wait_for("the Event CertificateAuthority", lambda: release.event("CertificateAuthority", began), 120, 2)
+    assert release.secret("db-server", "tls.crt") == before
+    release.wait_healthy(180)
+    return result
 
 
 ETCD = "outer-etcd"
