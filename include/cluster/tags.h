@@ -16,8 +16,10 @@ struct tags {
     bool nosync;     /* also when sync_priority <= 0 */
     bool clonefrom;
     bool noloadbalance;
-    int failover_priority; /* 1 unless said */
-    int sync_priority;     /* 1 unless said */
+    bool nostream;
+    char replicatefrom[LIMIT_NAME]; /* a member's name; "": none */
+    int failover_priority;          /* 1 unless said */
+    int sync_priority;              /* 1 unless said */
     size_t n;
     struct tag all[LIMIT_TAGS]; /* as published: order kept, false built-ins left out */
 };

@@ -104,6 +104,15 @@ static enum err_code add_tag(struct tags *tags, const char *name, const json_t *
     return ERR_OK;
 }
 
+/* YAML reads a name that consists of digits as a number. */
+static void read_name(const json_t *value, char ret_name[LIMIT_NAME])
+{
+    if (is_text(value))
+        text_copy(ret_name, LIMIT_NAME, json_string_value(value));
+    else if (is_kind(value, JSON_INTEGER))
+        (void)snprintf(ret_name, LIMIT_NAME, "%" JSON_INTEGER_FORMAT, json_integer_value(value));
+}
+
 enum err_code tags_from_json(const json_t *object, struct tags *ret_tags, struct err *err)
 {
     struct tags tags = tags_default();
@@ -124,6 +133,8 @@ enum err_code tags_from_json(const json_t *object, struct tags *ret_tags, struct
     read_priority(object, "nosync", "sync_priority", &tags.nosync, &tags.sync_priority);
     tags.clonefrom = truth(json_object_get(object, "clonefrom"));
     tags.noloadbalance = truth(json_object_get(object, "noloadbalance"));
+    tags.nostream = truth(json_object_get(object, "nostream"));
+    read_name(json_object_get(object, "replicatefrom"), tags.replicatefrom);
     *ret_tags = tags;
     return ERR_OK;
 }
@@ -150,6 +161,26 @@ enum err_code tags_check(const json_t *object, struct err *err)
     for (size_t i = 0; code == ERR_OK && i < sizeof(priorities) / sizeof(priorities[0]); i++)
         code = check_kind(object, priorities[i], is_priority, "a non-negative integer", err);
     return code;
+}
+
+static void warn_conflict(const json_t *object, const char *no_name, const char *priority_name,
+                          struct text *warnings)
+{
+    const json_t *no = json_object_get(object, no_name);
+    const json_t *said = json_object_get(object, priority_name);
+    if (!is_truth(no) || !is_priority(said) || truth(no) == (priority(said) == 0))
+        return;
+    /* Patroni's wording, which log monitors match. */
+    const char *word = truth(no) ? "True" : "False";
+    text_addf(warnings,
+              "tags: Conflicting configuration between %s: %s and %s: %d. Defaulting to %s: %s\n",
+              no_name, word, priority_name, priority(said), no_name, word);
+}
+
+void tags_warn_conflicts(const json_t *object, struct text *warnings)
+{
+    warn_conflict(object, "nofailover", "failover_priority", warnings);
+    warn_conflict(object, "nosync", "sync_priority", warnings);
 }
 
 json_t *tags_to_json(const struct tags *tags)

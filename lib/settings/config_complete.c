@@ -357,18 +357,13 @@ static void warn_open_api(const struct config_restapi *api, struct text *warning
               api->listen);
 }
 
-/* Published as any other, but what Patroni makes of them is not built. */
-static void warn_tags(const json_t *tags, struct text *warnings)
+static void warn_tags(const struct config *config, const struct tags *tags, struct text *warnings)
 {
-    static const char *const without[] = { "replicatefrom", "nostream" };
-    for (size_t i = 0; i < sizeof(without) / sizeof(without[0]); i++) {
-        const json_t *value = json_object_get(tags, without[i]);
-        if (value != NULL && !json_is_null(value) && !json_is_false(value))
-            text_addf(warnings,
-                      "tags.%s: has no effect (not implemented); every standby streams from "
-                      "the leader\n",
-                      without[i]);
-    }
+    if (tags->replicatefrom[0] != '\0' && tags->nostream)
+        text_add(warnings, "tags.replicatefrom: has no effect, because nostream is set\n");
+    else if (strcmp(tags->replicatefrom, config->name) == 0)
+        text_add(warnings, "tags.replicatefrom: names this member; it streams from the leader\n");
+    tags_warn_conflicts(config->tags, warnings);
 }
 
 enum err_code config_complete(struct config *config, bool witness, struct text *warnings,
@@ -405,7 +400,7 @@ enum err_code config_complete(struct config *config, bool witness, struct text *
     if (code != ERR_OK)
         return code;
     warn_open_api(&config->restapi, warnings);
-    warn_tags(config->tags, warnings);
+    warn_tags(config, &tags, warnings);
     if (!witness) {
         config_warn_methods(config, warnings);
         warn_name(config->name, warnings);

@@ -278,9 +278,8 @@ static const struct option rows[] = {
     ENV_ROW("pooler.password_file", OPTION_TEXT, pooler_password_file, "POOLER_PASSWORD_FILE",
             .help = "a file with that password; changes apply without a reload"),
     FILE_ROW("tags", OPTION_TREE, tags, .shape = OPTION_OBJECT,
-             .help =
-                 "nofailover, failover_priority, nosync, sync_priority, clonefrom, "
-                 "noloadbalance, and any of your own; replicatefrom and nostream have no effect"),
+             .help = "nofailover, failover_priority, nosync, sync_priority, clonefrom, "
+                     "noloadbalance, replicatefrom, nostream, and any of your own"),
 
     IGNORED("log.traceback_level", "there are no tracebacks"),
     IGNORED("log.format", "the log format is fixed; see log.type"),

@@ -8,6 +8,7 @@
 #include "base/clean.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "cluster/tags_json.h"
 #include "known_parameter.h"
 #include "parameter_table.h"
 #include "settings/backup.h"
@@ -258,10 +259,13 @@ static void put_wal_keep(struct building *building)
 
 /* ---- what is ours ----------------------------------------------------------------------- */
 
-static void put_defaults(struct building *building)
+static void put_defaults(struct building *building, const struct config *config)
 {
-    /* A standby looks again for WAL after this long; 5 s would be lost after each failover. */
-    put(building, "wal_retrieve_retry_interval", "200ms");
+    struct tags tags;
+    bool nostream = tags_from_json(config->tags, &tags, NULL) == ERR_OK && tags.nostream;
+    /* A standby looks again for WAL after this long; 5 s would be lost after each failover. With
+     * nostream, each attempt runs restore_command. */
+    put(building, "wal_retrieve_retry_interval", nostream ? "2s" : "200ms");
     if (building->version >= 170000)
         put(building, "allow_alter_system", "off");
 }
@@ -328,7 +332,7 @@ void parameters_build(const struct settings *settings, const struct config *conf
     json_t *value;
     size_t i = 0;
 
-    put_defaults(&building);
+    put_defaults(&building, config);
     put_backup(&building, config);
     put_users(&building, settings->parameters);
     put_recovery(&building, settings->recovery_conf);

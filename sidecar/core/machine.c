@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "sidecar/core/cascade.h"
 #include "sidecar/core/give_way.h"
 #include "sidecar/core/sync.h"
 
@@ -50,6 +51,7 @@ static void update_memory(struct machine *machine)
     }
     if (view->pg.streaming)
         view->memory.clone_unproven = false;
+    cascade_observe(view);
 }
 
 static void update_orders(struct view *view, struct effects *effects)

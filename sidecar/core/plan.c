@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "sidecar/core/await.h"
+#include "sidecar/core/cascade.h"
 #include "sidecar/core/checkpoint.h"
 #include "sidecar/core/history.h"
 #include "sidecar/core/sync.h"
@@ -309,10 +310,17 @@ static void plan_leave(struct plan *plan, const struct view *view)
     add_stop(plan, STOP_MS);
 }
 
+/* After a clone or a rewind, for which decision->peer is the leader. */
+static void add_rejoin(struct plan *plan, const struct view *view, const struct decision *decision)
+{
+    add_named(plan, STEP_START_STANDBY, QUICK_MS,
+              view_other_leads(view) ? cascade_own_upstream(view) : decision->peer);
+}
+
 static void add_clone(struct plan *plan, const struct view *view, const struct decision *decision)
 {
     add_named(plan, STEP_BASE_BACKUP, UNBOUNDED, view_clone_source(view));
-    add_named(plan, STEP_START_STANDBY, QUICK_MS, decision->peer);
+    add_rejoin(plan, view, decision);
 }
 
 /* S2: "A member clones only while /sync does not name it, and writes a new data id first". */
@@ -362,7 +370,7 @@ static void plan_rewind(struct plan *plan, const struct view *view, const struct
     }
     add_named(plan, STEP_AWAIT_CHECKPOINT, CHECKPOINT_MS, decision->peer);
     add_named(plan, STEP_REWIND, UNBOUNDED, decision->peer);
-    add_named(plan, STEP_START_STANDBY, QUICK_MS, decision->peer);
+    add_rejoin(plan, view, decision);
 }
 
 static void plan_restart(struct plan *plan, const struct view *view,

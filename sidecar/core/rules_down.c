@@ -1,6 +1,7 @@
 /* Postgres is down and nothing of its tree is left (G1). */
 #include <string.h>
 
+#include "sidecar/core/cascade.h"
 #include "sidecar/core/history.h"
 #include "sidecar/core/rules.h"
 
@@ -335,7 +336,10 @@ bool rule_start_standby(const struct view *view, struct decision *decision)
                    "PostgreSQL did not start in %u consecutive attempts; waiting before the next "
                    "one. See the server log for the cause",
                    view->pg.start_failures);
-    text_into(decision->peer, view_other_leads(view) ? view->store.leader : "");
+    text_into(decision->peer, cascade_own_upstream(view));
+    if (view_other_leads(view) && decision->peer[0] == '\0')
+        return say(decision, ACT_START_STANDBY,
+                   "PostgreSQL is down; recovering from the archive (nostream)");
     return say(decision, ACT_START_STANDBY, "PostgreSQL is down; %s%s",
                view_other_leads(view) ? "following " : "there is no leader", decision->peer);
 }

@@ -46,6 +46,15 @@ static bool is_behind(const struct view *view, const char *name)
            sender->flush + (lsn_t)view->policy.max_lag_on_failover < view->pg.position;
 }
 
+/* A cascading candidate connects to the leader when it sees the request (core/cascade.h). */
+static bool awaits_candidate(const struct view *view, const struct peer *peer)
+{
+    enum { CONNECT_MS = 8000 };
+    return peer != NULL && peer->member.tags.replicatefrom[0] != '\0' &&
+           !sync_in_force(&view->store.sync) && is_behind(view, peer->member.name) &&
+           view->store.failover.age_ms < CONNECT_MS;
+}
+
 static const char *switchover_hindrance(const struct view *view, const struct peer *peer)
 {
     if (peer == NULL)
@@ -75,6 +84,8 @@ bool rule_switchover(const struct view *view, struct decision *decision)
             return say(decision, ACT_CLEAR_FAILOVER,
                        "switchover is not possible: no standby is ready");
         text_into(decision->peer, successor->member.name);
+    } else if (awaits_candidate(view, view_peer(view, request->candidate))) {
+        return false;
     } else {
         const char *why = switchover_hindrance(view, view_peer(view, request->candidate));
         if (why != NULL)

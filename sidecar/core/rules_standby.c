@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "sidecar/core/candidate.h"
+#include "sidecar/core/cascade.h"
 #include "sidecar/core/history.h"
 #include "sidecar/core/rules.h"
 
@@ -47,7 +48,10 @@ bool rule_rewind_running(const struct view *view, struct decision *decision)
         return history_mend(view, decision, verdict);
     if (history_wal_missing(view, decision))
         return true;
-    if (verdict == HISTORY_UNKNOWN && view->pg.follow_stuck)
+    /* A refusal by another standby says nothing about the leader's history. */
+    bool cascades =
+        view->tags.replicatefrom[0] != '\0' && strcmp(view->pg.upstream, view->store.leader) != 0;
+    if (verdict == HISTORY_UNKNOWN && view->pg.follow_stuck && !cascades)
         return history_mend(view, decision, verdict);
     return false;
 }
@@ -55,14 +59,21 @@ bool rule_rewind_running(const struct view *view, struct decision *decision)
 /* Part 6: "new leader appears: change primary_conninfo by reload, no restart". */
 bool rule_follow(const struct view *view, struct decision *decision)
 {
-    if (!standby_up(view) || !view_other_leads(view) ||
-        strcmp(view->pg.upstream, view->store.leader) == 0)
+    const char *upstream = cascade_own_upstream(view), *leader = view->store.leader;
+    if (!standby_up(view) || !view_other_leads(view) || strcmp(view->pg.upstream, upstream) == 0)
         return false;
-    if (view_peer(view, view->store.leader) == NULL)
+    if (upstream[0] == '\0')
+        return say(decision, ACT_FOLLOW, "this member is tagged nostream");
+    if (view_peer(view, upstream) == NULL)
         return say(decision, ACT_WAIT, "%s is the leader, but its member key does not exist yet",
-                   view->store.leader);
-    text_into(decision->peer, view->store.leader);
-    return say(decision, ACT_FOLLOW, "%s is the leader", view->store.leader);
+                   leader);
+    text_into(decision->peer, upstream);
+    if (strcmp(upstream, leader) != 0)
+        return say(decision, ACT_FOLLOW, "the tag replicatefrom names %s", upstream);
+    if (strcmp(view->pg.upstream, view->tags.replicatefrom) == 0 && view->pg.upstream[0] != '\0')
+        return say(decision, ACT_FOLLOW, "cannot stream from %s now, and %s is the leader",
+                   view->pg.upstream, leader);
+    return say(decision, ACT_FOLLOW, "%s is the leader", leader);
 }
 
 /* Asked for, or: the primary was restarted with higher settings than a standby can replay under. */
@@ -71,7 +82,7 @@ bool rule_restart(const struct view *view, struct decision *decision)
     bool held = standby_up(view) && view->pg.replay_held && !view->policy.pause;
     if (!(view->orders.restart || held) || view->pg.state != PG_UP)
         return false;
-    text_into(decision->peer, view_other_leads(view) ? view->store.leader : "");
+    text_into(decision->peer, cascade_own_upstream(view));
     if (!view->orders.restart)
         return say(decision, ACT_RESTART,
                    "recovery is paused because parameter settings are lower than on the primary");

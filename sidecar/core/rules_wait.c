@@ -1,6 +1,7 @@
 /* Reasons to do nothing now, each said in words that a person finds in REST and log. */
 #include <string.h>
 
+#include "sidecar/core/cascade.h"
 #include "sidecar/core/history.h"
 #include "sidecar/core/rules.h"
 #include "sidecar/core/sync.h"
@@ -168,7 +169,7 @@ static bool starts_behind_another(const struct view *view)
 {
     return view->pg.in_recovery && !view->lease.owns_key && view_other_leads(view) &&
            view_peer(view, view->store.leader) != NULL &&
-           strcmp(view->pg.upstream, view->store.leader) != 0;
+           strcmp(view->pg.upstream, cascade_own_upstream(view)) != 0;
 }
 
 static bool wal_is_missing(const struct view *view, struct decision *decision)
@@ -222,7 +223,7 @@ bool rule_starting(const struct view *view, struct decision *decision)
         return say(decision, ACT_RELEASE, "the primary has been starting for %d s and %s is ready",
                    (int)(for_ms / 1000), view_ready_successor(view)->member.name);
     if (starts_behind_another(view) && for_ms > STARTING_FOLLOW_MS) {
-        text_into(decision->peer, view->store.leader);
+        text_into(decision->peer, cascade_own_upstream(view));
         return say(decision, ACT_FOLLOW,
                    "the standby is starting but is not configured to follow leader %s",
                    view->store.leader);
@@ -273,9 +274,14 @@ bool rule_idle(const struct view *view, struct decision *decision)
         return lead(view, decision);
     if (wal_is_missing(view, decision))
         return true;
-    if (view_other_leads(view))
+    const char *upstream = cascade_own_upstream(view);
+    if (upstream[0] != '\0')
         return say(decision, ACT_WAIT,
-                   view->pg.streaming ? "streaming from %s" : "not streaming from %s",
-                   view->store.leader);
+                   view->pg.streaming ? "streaming from %s" : "not streaming from %s", upstream);
+    if (view_other_leads(view))
+        return say(decision, ACT_WAIT, "%s",
+                   view->pg.archive ? "recovering from the archive (nostream)"
+                                    : "receiving no WAL: this member is tagged nostream and has "
+                                      "no restore_command; set one, or remove the tag");
     return say(decision, ACT_WAIT, "nothing to do");
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "sidecar/core/cascade.h"
 
 static const struct peer *best_joiner(const struct view *view, const struct names *present);
 static const struct late *find_late(const struct memory *memory, const char *name);
@@ -63,6 +64,8 @@ static const char *leaves(const struct view *view, const char *name)
         return "is no longer a member";
     if (peer->member.tags.nosync)
         return "is tagged nosync or asked to leave /sync";
+    if (!cascade_is_direct(view, name))
+        return "is tagged nostream or replicatefrom";
     bool gone = view_walsender(view, name) == NULL;
     if (gone && stopped_in_order(peer))
         return "has stopped";
@@ -175,6 +178,8 @@ static bool may_join(const struct view *view, const struct peer *peer)
 {
     const struct walsender *sender = view_walsender(view, peer->member.name);
     if (!peer->has_key || peer->member.state != MEMBER_RUNNING || peer->member.tags.nosync)
+        return false;
+    if (!cascade_is_direct(view, peer->member.name))
         return false;
     /* L6: who may race must be asked: /failsafe first, then /sync. */
     if (view->policy.failsafe && !names_has(&view->store.failsafe, peer->member.name))

@@ -76,6 +76,8 @@ const char *view_clone_source(const struct view *view)
         bool serves = peer->has_key && member->tags.clonefrom && member->streaming &&
                       member->state == MEMBER_RUNNING && member->role == MEMBER_ROLE_REPLICA &&
                       member->timeline == leader->member.timeline;
+        if (serves && strcmp(member->name, view->tags.replicatefrom) == 0)
+            return member->name;
         if (serves && (best == NULL || member->receive_lsn > best->member.receive_lsn))
             best = peer;
     }
@@ -142,12 +144,22 @@ static bool looks_ready(const struct view *view, const struct peer *peer)
     const struct member *member = &peer->member;
     if (!peer->has_key || member->state != MEMBER_RUNNING || member->role != MEMBER_ROLE_REPLICA)
         return false;
-    if (member->tags.nofailover || member->pause)
+    if (member->tags.nofailover || member->tags.nostream || member->pause)
         return false;
     if (sync_in_force(&view->store.sync))
         return names_has(&view->store.sync.standbys, member->name);
     return view->store.optime == LSN_NONE ||
            member->receive_lsn + (lsn_t)view->policy.max_lag_on_failover >= view->store.optime;
+}
+
+/* A cascading standby receives the last WAL of a handover later than its upstream does. */
+static bool succeeds_before(const struct view *view, const struct peer *a, const struct peer *b)
+{
+    bool a_cascades = view_peer(view, a->member.tags.replicatefrom) != NULL;
+    bool b_cascades = view_peer(view, b->member.tags.replicatefrom) != NULL;
+    if (a_cascades != b_cascades)
+        return b_cascades;
+    return a->member.receive_lsn > b->member.receive_lsn;
 }
 
 const struct peer *view_ready_successor(const struct view *view)
@@ -157,7 +169,7 @@ const struct peer *view_ready_successor(const struct view *view)
         const struct peer *peer = &view->store.peers[i];
         if (!looks_ready(view, peer))
             continue;
-        if (best == NULL || peer->member.receive_lsn > best->member.receive_lsn)
+        if (best == NULL || succeeds_before(view, peer, best))
             best = peer;
     }
     return best;
@@ -167,5 +179,6 @@ bool view_restore_stalled(const struct view *view)
 {
     if (view->lease.owns_key)
         return view->pg.restore_stalled_ms > view->policy.ttl_ms / 3;
-    return view->pg.restore_stalled_ms > RESTORE_PATIENCE_MS && !view->policy.pause;
+    return view->pg.restore_stalled_ms > RESTORE_PATIENCE_MS && !view->policy.pause &&
+           !view->tags.nostream;
 }

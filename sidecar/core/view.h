@@ -71,12 +71,19 @@ struct late {
     struct mono retry_at; /* else not before */
 };
 
+/* About the member that the tag `replicatefrom` names (core/cascade.h). */
+struct cascade_memory {
+    struct mono grace_until;  /* it is not left before, although it receives no WAL */
+    struct mono detour_until; /* it did not supply WAL: the leader is followed until then */
+};
+
 /* What this process remembers between cycles: facts about its own acts, no opinions. */
 struct memory {
     bool rewind_failed;  /* since the leader changed */
     bool rewind_checked; /* pg_rewind said that nothing was needed, or succeeded, for this leader */
     bool clone_unproven; /* a clone was put in place here, and has not streamed yet */
     bool handed_over;    /* the guard was told that the requested stop may go on */
+    struct cascade_memory cascade;
     struct mono started_at;     /* of this process */
     struct mono promised_until; /* L6: no race before: a primary asked, and was told yes; 0: none */
     char promised_to[LIMIT_NAME];
@@ -122,7 +129,7 @@ bool view_may_retake(const struct view *view);
 const struct peer *view_peer(const struct view *view, const char *name); /* NULL when unknown */
 bool view_leader_is_primary(const struct view *view); /* another member leads and accepts writes */
 /* Whom a base backup is taken from: of the members with the tag `clonefrom` that stream from the leader, on
- * its timeline, the one that is furthest on; else the leader. */
+ * its timeline, our `replicatefrom` or the one that is furthest on; else the leader. */
 const char *view_clone_source(const struct view *view);
 const struct walsender *view_walsender(const struct view *view, const char *name);
 /* S6: etcd is not the one that our volume knows, or that memory cannot be read: no leading before a person

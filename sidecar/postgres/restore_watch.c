@@ -40,7 +40,8 @@ static void end_bypass(struct postgres *postgres, struct view *view, bool health
 static void use_repository(struct postgres *postgres, struct view *view, bool healthy)
 {
     struct restore_watch *watch = &postgres->restore;
-    bool wanted = (watch->from_repository || view->pg.wal_missing) && !healthy;
+    bool wanted =
+        (watch->from_repository || view->pg.wal_missing || view->tags.nostream) && !healthy;
     if (!postgres->parts.config->backup.enabled || wanted == watch->from_repository)
         return;
     watch->from_repository = wanted;

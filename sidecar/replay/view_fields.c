@@ -141,6 +141,7 @@ static const struct field tags_fields[] = {
     AT(struct tags, FIELD_BOOL, nofailover),       AT(struct tags, FIELD_BOOL, nosync),
     AT(struct tags, FIELD_BOOL, clonefrom),        AT(struct tags, FIELD_BOOL, noloadbalance),
     AT(struct tags, FIELD_INT, failover_priority), AT(struct tags, FIELD_INT, sync_priority),
+    AT(struct tags, FIELD_BOOL, nostream),         TEXT_AT(struct tags, replicatefrom),
     LIST_AT(struct tags, all, n, tag_fields),      END,
 };
 
@@ -306,7 +307,14 @@ static const struct field late_fields[] = {
     END,
 };
 
+static const struct field cascade_fields[] = {
+    AT(struct cascade_memory, FIELD_MONO, grace_until),
+    AT(struct cascade_memory, FIELD_MONO, detour_until),
+    END,
+};
+
 static const struct field memory_fields[] = {
+    STRUCT_AT(struct memory, cascade, cascade_fields),
     AT(struct memory, FIELD_BOOL, rewind_failed),
     AT(struct memory, FIELD_BOOL, rewind_checked),
     AT(struct memory, FIELD_BOOL, clone_unproven),

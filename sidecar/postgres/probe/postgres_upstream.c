@@ -47,17 +47,20 @@ static void on_told(void *arg, const struct tool_result *result)
         upstream->asked_at = (struct mono){ 0 };
 }
 
-/* Removed: the segment of our position is not there, and not because it is still to come. */
+/* Removed: the segment of our position is not there, and not because it is still to come. The upstream
+ * may be a standby, which refuses pg_walfile_name. */
 static void write_question(lsn_t position, struct text *sql)
 {
     char at[LSN_TEXT_MAX];
     lsn_format(position, at);
-    text_addf(
-        sql,
-        "SELECT pg_catalog.pg_current_wal_flush_lsn() > '%s'::pg_lsn AND NOT EXISTS (SELECT"
-        " FROM pg_catalog.pg_ls_dir('pg_wal', true, false) AS name WHERE length(name) = 24 AND"
-        " substr(name, 9) = substr(pg_catalog.pg_walfile_name('%s'::pg_lsn + 1), 9))",
-        at, at);
+    text_addf(sql,
+              "SELECT CASE WHEN pg_catalog.pg_is_in_recovery()"
+              " THEN pg_catalog.pg_last_wal_replay_lsn() ELSE pg_catalog.pg_current_wal_flush_lsn()"
+              " END > '%s'::pg_lsn AND NOT EXISTS (SELECT"
+              " FROM pg_catalog.pg_ls_dir('pg_wal', true, false) AS name WHERE length(name) = 24"
+              " AND substr(name, 9) = '%08X' || upper(lpad(to_hex(%u /"
+              " pg_size_bytes(current_setting('wal_segment_size'))), 8, '0')))",
+              at, (unsigned)(position >> 32), (unsigned)position);
 }
 
 static void ask(struct postgres *postgres)

@@ -72,6 +72,7 @@ struct pg_op {
     char host[LIMIT_URL]; /* of step.name; "" not known */
     int port;
     lsn_t source_position; /* of step.name as it publishes it */
+    bool nostream;         /* this member's tag */
     uint64_t system_id;    /* the cluster's; 0: not told */
     lsn_t confirmed;       /* S7 */
     struct guard_cookie cookie;

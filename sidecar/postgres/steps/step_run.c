@@ -146,6 +146,8 @@ void pg_start_standby(struct pg_op *op)
         op_fail(op, ERR_NOT_FOUND, "the address of member %s is unknown", op->step.name);
         *role = op->former;
         return;
+    } else if (op->nostream) {
+        role->upstream[0] = role->upstream_host[0] = '\0';
     }
     when_looked(op);
 }

@@ -124,6 +124,7 @@ static void take_view(struct pg_op *op, const struct view *view)
                                                                        : peer->member.xlog_location;
     else
         op->host[0] = '\0';
+    op->nostream = view->tags.nostream;
     op->system_id = view->store.initialize;
     op->confirmed = view->store.confirmed_lsn;
     op->cookie = (struct guard_cookie){ view->lease.id, view->lease.create_revision };

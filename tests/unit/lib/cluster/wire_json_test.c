@@ -107,6 +107,39 @@ START_TEST(tags_with_nofailover)
 }
 END_TEST
 
+START_TEST(tags_of_the_upstream)
+{
+    struct tags tags = tags_of("{\"replicatefrom\":\"n2\",\"nostream\":\"true\"}");
+    ck_assert(tags.nostream);
+    ck_assert_str_eq(tags.replicatefrom, "n2");
+    tags = tags_of("{\"replicatefrom\":2}");
+    ck_assert_str_eq(tags.replicatefrom, "2");
+    tags = tags_of("{\"replicatefrom\":false}");
+    ck_assert(!tags.nostream && tags.replicatefrom[0] == '\0');
+}
+END_TEST
+
+static const struct {
+    const char *said, *warning;
+} conflicts[] = {
+    { "{\"nofailover\":false,\"failover_priority\":\"0\"}", "Defaulting to nofailover: False" },
+    { "{\"nosync\":true,\"sync_priority\":2}", "nosync: True and sync_priority: 2" },
+    { "{\"nofailover\":true,\"failover_priority\":0}", NULL },
+    { "{\"nofailover\":true,\"sync_priority\":0}", NULL },
+};
+
+START_TEST(tags_in_conflict)
+{
+    auto_json json_t *object = json_loads(conflicts[_i].said, 0, NULL);
+    auto_text struct text warnings = text_new(LIMIT_FILE);
+    tags_warn_conflicts(object, &warnings);
+    if (conflicts[_i].warning == NULL)
+        ck_assert_str_eq(text_str(&warnings), "");
+    else
+        ck_assert_ptr_nonnull(strstr(text_str(&warnings), conflicts[_i].warning));
+}
+END_TEST
+
 START_TEST(tags_none)
 {
     struct tags tags;
@@ -528,6 +561,8 @@ static TCase *members_case(void)
     tcase_add_loop_test(tc, tag_priorities, 0, COUNT(priorities));
     tcase_add_test(tc, tags_with_nofailover);
     tcase_add_test(tc, tags_none);
+    tcase_add_test(tc, tags_of_the_upstream);
+    tcase_add_loop_test(tc, tags_in_conflict, 0, sizeof(conflicts) / sizeof(conflicts[0]));
     tcase_add_test(tc, tags_filter);
     tcase_add_test(tc, tags_limits);
     tcase_add_loop_test(tc, member_there_and_back, 0, COUNT(member_texts));

@@ -62,7 +62,10 @@ START_TEST(tags_without_effect)
 {
     static const char both[] = "tags: {replicatefrom: n2, nostream: true}\n";
     ck_assert(reported(both, "tags.replicatefrom: has no effect"));
-    ck_assert(reported(both, "tags.nostream: has no effect"));
+    ck_assert(!reported("tags: {replicatefrom: other}\n", "tags."));
+    ck_assert(!reported("tags: {nostream: true}\n", "tags."));
+    ck_assert(reported("tags: {nofailover: true, failover_priority: 1}\n",
+                       "between nofailover: True and failover_priority: 1"));
     ck_assert(
         !reported("tags: {replicatefrom: null, nostream: false, clonefrom: true}\n", "tags."));
 }

@@ -1,0 +1,141 @@
+#include "sidecar/core/cascade.h"
+
+#include <string.h>
+
+enum {
+    /* After a failover, every standby needs a moment to stream on the new timeline. */
+    UPSTREAM_GRACE_MS = 5000,
+    /* Long enough to find out that the leader lacks the WAL too (postgres_upstream.c). */
+    DETOUR_MS = 60000,
+};
+
+/* This member or a peer, as a source of WAL. */
+struct source_member {
+    const struct tags *tags; /* NULL: it has no member key */
+    bool running;
+    bool standby;
+    bool streaming;
+    uint32_t timeline;
+};
+
+static bool same_name(const char *a, const char *b)
+{
+    return strcmp(a, b) == 0;
+}
+
+static struct source_member find_member(const struct view *view, const char *name)
+{
+    const struct pg_view *pg = &view->pg;
+    if (same_name(name, view->self))
+        return (struct source_member){ &view->tags, pg->state == PG_UP, pg->in_recovery,
+                                       pg->streaming, pg->timeline.tli };
+    const struct peer *peer = view_peer(view, name);
+    if (peer == NULL || !peer->has_key)
+        return (struct source_member){ .tags = NULL };
+    const struct member *member = &peer->member;
+    return (struct source_member){ &member->tags, member->state == MEMBER_RUNNING,
+                                   member->role == MEMBER_ROLE_REPLICA, member->streaming,
+                                   member->timeline };
+}
+
+/* The member that the tags of `name` ask for; "": none. */
+static const char *tagged_upstream(const struct view *view, const char *name)
+{
+    const struct tags *tags = find_member(view, name).tags;
+    bool has_none = tags == NULL || tags->nostream || same_name(name, view->store.leader);
+    return has_none ? "" : tags->replicatefrom;
+}
+
+/* A member behind a cycle is not part of it: those on the cycle stream from the leader. */
+static bool is_on_cycle(const struct view *view, const char *name)
+{
+    const char *next = name;
+    for (size_t hops = 0; hops <= view->store.n_peers; hops++) {
+        next = tagged_upstream(view, next);
+        if (same_name(next, name))
+            return true;
+    }
+    return false;
+}
+
+/* An asynchronous switchover loses nothing only if the leader's own WAL sender serves the candidate. */
+static bool is_candidate(const struct view *view, const char *name)
+{
+    return view->store.failover.exists && same_name(view->store.failover.candidate, name) &&
+           !sync_in_force(&view->store.sync);
+}
+
+/* The running standby that `name` is to stream from; NULL: there is none. */
+static const char *relay_of(const struct view *view, const char *name)
+{
+    const char *relay = tagged_upstream(view, name);
+    struct source_member source = find_member(view, relay);
+    if (!source.running || !source.standby || same_name(relay, view->store.leader))
+        return NULL;
+    return is_on_cycle(view, name) || is_candidate(view, name) ? NULL : relay;
+}
+
+/* While the leader's server is down, it is no better a source than a standby that receives nothing. */
+static bool receives_wal(const struct view *view, const char *relay)
+{
+    struct source_member leader = find_member(view, view->store.leader);
+    struct source_member source = find_member(view, relay);
+    if (!leader.running)
+        return true;
+    return source.timeline == leader.timeline && (source.streaming || source.tags->nostream);
+}
+
+const char *cascade_upstream(const struct view *view, const char *name)
+{
+    const struct tags *tags = find_member(view, name).tags;
+    if (!view->store.leader_exists || same_name(name, view->store.leader) ||
+        (tags != NULL && tags->nostream))
+        return "";
+    const char *relay = relay_of(view, name);
+    return relay != NULL && receives_wal(view, relay) ? relay : view->store.leader;
+}
+
+bool cascade_is_direct(const struct view *view, const char *name)
+{
+    return same_name(cascade_upstream(view, name), view->store.leader);
+}
+
+const char *cascade_own_upstream(const struct view *view)
+{
+    const struct cascade_memory *memory = &view->memory.cascade;
+    if (!view_other_leads(view))
+        return "";
+    /* S5: commits would wait for a synchronous standby that left before the leader removed it. */
+    if (names_has(&view->store.sync.standbys, view->self))
+        return view->store.leader;
+    const char *relay = relay_of(view, view->self);
+    if (relay != NULL && mono_before(view->now, memory->detour_until))
+        return view->store.leader;
+    if (relay != NULL && same_name(view->pg.upstream, relay) &&
+        mono_before(view->now, memory->grace_until))
+        return relay;
+    return cascade_upstream(view, view->self);
+}
+
+/* A standby that reads only the archive is often behind its downstream, which then has to wait. */
+static bool needs_detour(const struct view *view, const char *relay)
+{
+    if (view->pg.wal_missing)
+        return true;
+    return view->pg.follow_stuck && same_name(view->pg.upstream, relay) &&
+           !find_member(view, relay).tags->nostream;
+}
+
+void cascade_observe(struct view *view)
+{
+    struct cascade_memory *memory = &view->memory.cascade;
+    const char *relay = relay_of(view, view->self);
+    if (relay == NULL) {
+        *memory = (struct cascade_memory){ 0 };
+        return;
+    }
+    if (receives_wal(view, relay))
+        memory->grace_until = mono_add(view->now, UPSTREAM_GRACE_MS);
+    if (view_other_leads(view) && needs_detour(view, relay))
+        memory->detour_until = mono_add(view->now, DETOUR_MS);
+}

@@ -1,0 +1,112 @@
+"""The tags replicatefrom and nostream (docs/cascading.md)."""
+import json
+
+from lab.cluster import wait_for
+
+from . import case, now, within
+from .archive import ARCHIVE, slots, write_segments
+from .three import streaming, up_three
+
+
+def set_tags(cluster, node, **tags):
+    node.configure({**cluster.config_of(node), "tags": tags})
+    assert node.rest("/reload", "POST", {})[0] == 202
+
+
+def wait_source(node, source):
+    """Until `node` streams from `source`, with its own slot there."""
+    query = ("select from pg_stat_replication join pg_replication_slots on active_pid = pid"
+             " where application_name = %s and slot_name = %s and state = 'streaming'")
+    wait_for(f"{node} streams from {source}", lambda: source.sql(query, node.name, node.name), 40, 0.2)
+
+
+def wait_rows(writer, node):
+    wait_for(f"every acknowledged row on {node}", lambda: not writer.missing(node), 30, 0.3)
+
+
+@case("cascade-failover")
+def cascade_failover(context):
+    """A synchronous standby is tagged replicatefrom, falls back while its upstream is down, and survives a failover."""
+    cluster, primary, leaf, relay = up_three(context)
+    writer = context.load()
+    postmaster, began = leaf.postmaster(), now()
+    set_tags(cluster, leaf, replicatefrom=relay.name)
+    wait_source(leaf, relay)
+    cluster.wait_sync(30, standby=relay)
+    assert streaming(primary) == [relay.name]
+    words = within("write gap while the tag took effect", writer.gap(began, now()), 1.0)
+
+    relay.stop()
+    wait_source(leaf, primary)
+    cluster.wait_sync(30, standby=leaf)
+    relay.start()
+    wait_source(leaf, relay)
+    cluster.wait_sync(30, standby=relay)
+    wait_for("three voters", lambda: len(cluster.voters_started()) == 3, 60, 0.3)
+
+    primary.kill()
+    assert cluster.wait_leader(30, other_than=primary) is relay
+    cluster.wait_sync(30, standby=leaf)
+    set_tags(cluster, leaf, replicatefrom=primary.name)
+    primary.start()
+    wait_source(leaf, primary)
+    cluster.wait_sync(30, standby=primary)
+    context.settle()
+    wait_rows(writer, leaf)
+    assert leaf.postmaster() == postmaster, "the cascading standby was restarted"
+    return words
+
+
+@case("cascade-switchover")
+def cascade_switchover(context):
+    """Without synchronous mode: a cycle of tags falls back, and a switchover to a cascading standby loses no row."""
+    cluster, primary, relay, leaf = up_three(context, ttl=5)
+    writer = context.load()
+    assert primary.rest("/config", "PATCH", {"synchronous_mode": False})[0] == 200
+    set_tags(cluster, leaf, replicatefrom=relay.name)
+    wait_source(leaf, relay)
+    set_tags(cluster, relay, replicatefrom=leaf.name)
+    wait_source(leaf, primary)
+    wait_source(relay, primary)
+    set_tags(cluster, relay)
+    wait_source(leaf, relay)
+
+    status, text = primary.rest("/switchover", "POST", {"leader": primary.name, "candidate": leaf.name}, timeout=40)
+    assert status == 200, (status, text)
+    wait_source(relay, leaf)
+    wait_source(primary, leaf)
+    assert context.settle(sync=False) is leaf
+    wait_rows(writer, relay)
+
+
+@case("nostream")
+def nostream(context):
+    """A member tagged nostream has no connection and no slot, and follows a failover through the archive."""
+    parameters = {"archive_mode": "on", "archive_command": ARCHIVE, "restore_command": "cp /shared/%f %p"}
+    cluster = context.up(data=3, ttl=3, shared=True, dcs={"postgresql": {"parameters": parameters}})
+    writer = context.load()
+    primary = cluster.leader()
+    wait_for("two standbys stream", lambda: len(streaming(primary)) == 2, 60, 0.2)
+    reader = cluster.node(cluster.sync_standbys()[0])
+    standby = next(n for n in cluster.data if n not in (primary, reader))
+
+    set_tags(cluster, reader, nostream=True)
+    cluster.wait_sync(30, standby=standby)
+    wait_for("archive recovery", lambda: json.loads(cluster.key(f"members/{reader.name}")).get(
+        "replication_state") == "in archive recovery", 20, 0.3)
+    assert reader.rest("/restart", "POST", {}, timeout=60)[0] == 200
+    assert reader.sql("show primary_conninfo") == [("",)]
+    wait_for(f"no slot for {reader}", lambda: all(reader.name not in slots(n) for n in cluster.data), 20, 0.3)
+
+    status, text = primary.rest("/switchover", "POST", {"leader": primary.name, "candidate": reader.name}, timeout=30)
+    assert status == 412, (status, text)
+    primary.kill()
+    assert cluster.wait_leader(30, other_than=primary) is standby
+    primary.start()
+    context.settle()
+    write_segments(standby, 1)
+    wait_rows(writer, reader)
+    assert streaming(standby) == [primary.name]
+
+    set_tags(cluster, reader)
+    wait_source(reader, standby)

@@ -1,0 +1,282 @@
+/* The tags replicatefrom and nostream. */
+#include "sidecar/core/cascade.h"
+
+#include <check.h>
+
+#include "../../support/view_stub.h"
+#include "sidecar/core/history.h"
+#include "sidecar/core/sync.h"
+#include "tests/unit/support/suite.h"
+
+static struct member *add_relay(struct view *view, const char *name)
+{
+    struct member *relay = &view_add_peer(view, name)->member;
+    relay->streaming = true;
+    return relay;
+}
+
+/* b leads, and a streams from c, which is returned. */
+static struct member *cascading(struct view *view)
+{
+    view_of_standby(view);
+    view->store.sync.standbys = view_names("c", NULL);
+    text_into(view->tags.replicatefrom, "c");
+    text_into(view->pg.upstream, "c");
+    return add_relay(view, "c");
+}
+
+static void pass(struct view *view, int64_t ms)
+{
+    view->now = mono_add(view->now, ms);
+    cascade_observe(view);
+}
+
+START_TEST(follows_its_tag)
+{
+    struct view view;
+    cascading(&view);
+    struct decision decision = DECIDES(&view, "idle", ACT_WAIT);
+    SAYS(decision, "streaming from c");
+    ck_assert_str_eq(cascade_upstream(&view, "b"), "");
+    ck_assert_str_eq(cascade_upstream(&view, "c"), "b");
+    ck_assert_str_eq(cascade_upstream(&view, "absent"), "b");
+    text_into(view.pg.upstream, "b");
+    PLANS(&view, ACT_FOLLOW, "set primary_conninfo:c");
+    view.pg.state = PG_STARTING;
+    PLANS(&view, ACT_FOLLOW, "set primary_conninfo:c");
+    view.store.leader_exists = false;
+    ck_assert_str_eq(cascade_upstream(&view, "a"), "");
+    cascade_observe(&view);
+    ck_assert_str_eq(cascade_own_upstream(&view), "");
+}
+END_TEST
+
+START_TEST(falls_back_at_once)
+{
+    struct view view;
+    struct member *relay = cascading(&view);
+    pass(&view, 0);
+    switch (_i) {
+    case 0:
+        view_edit_peer(&view, "c")->has_key = false;
+        break;
+    case 1:
+        relay->state = MEMBER_STOPPED;
+        break;
+    case 2:
+        relay->role = MEMBER_ROLE_PRIMARY;
+        break;
+    case 3:
+        text_into(relay->tags.replicatefrom, "a");
+        break;
+    case 4:
+        text_into(view.tags.replicatefrom, "a");
+        break;
+    default: /* a leader that is not promoted yet */
+        text_into(view.tags.replicatefrom, "b");
+        view_edit_peer(&view, "b")->member.role = MEMBER_ROLE_REPLICA;
+    }
+    pass(&view, 1);
+    PLANS(&view, ACT_FOLLOW, "set primary_conninfo:b");
+}
+END_TEST
+
+START_TEST(only_members_of_a_cycle_fall_back)
+{
+    struct view view;
+    struct member *relay = cascading(&view);
+    struct member *other = add_relay(&view, "d");
+    text_into(relay->tags.replicatefrom, "d");
+    text_into(other->tags.replicatefrom, "c");
+    ck_assert_str_eq(cascade_upstream(&view, "a"), "c");
+    ck_assert_str_eq(cascade_upstream(&view, "c"), "b");
+    ck_assert_str_eq(cascade_upstream(&view, "d"), "b");
+    /* The tags of the leader and of a nostream member close no cycle. */
+    other->tags.nostream = true;
+    ck_assert_str_eq(cascade_upstream(&view, "c"), "d");
+    text_into(relay->tags.replicatefrom, "b");
+    text_into(view_edit_peer(&view, "b")->member.tags.replicatefrom, "a");
+    ck_assert_str_eq(cascade_upstream(&view, "a"), "c");
+}
+END_TEST
+
+START_TEST(is_an_upstream_itself)
+{
+    struct view view;
+    view_of_standby(&view);
+    text_into(add_relay(&view, "c")->tags.replicatefrom, "a");
+    ck_assert_str_eq(cascade_upstream(&view, "c"), "a");
+    view.pg.state = PG_STOPPING;
+    ck_assert_str_eq(cascade_upstream(&view, "c"), "b");
+}
+END_TEST
+
+START_TEST(gives_a_stale_upstream_time)
+{
+    struct view view;
+    struct member *relay = cascading(&view);
+    pass(&view, 0);
+    if (_i == 0)
+        relay->timeline = 2;
+    else
+        relay->streaming = false;
+    pass(&view, 4999);
+    DECIDES(&view, "idle", ACT_WAIT);
+    pass(&view, 1);
+    PLANS(&view, ACT_FOLLOW, "set primary_conninfo:b");
+    view_edit_peer(&view, "b")->member.state = MEMBER_STARTING;
+    DECIDES(&view, "idle", ACT_WAIT);
+}
+END_TEST
+
+/* Neither a rewind nor a clone, although the configuration allows both. */
+START_TEST(asks_the_leader_when_refused)
+{
+    struct view view;
+    cascading(&view);
+    view.policy.auto_reclone = true;
+    view_edit_peer(&view, "b")->member.timeline = view_edit_peer(&view, "c")->member.timeline = 2;
+    view.pg.follow_stuck = true;
+    view.pg.wal_missing = _i == 1;
+    pass(&view, 0);
+    PLANS(&view, ACT_FOLLOW, "set primary_conninfo:b");
+    text_into(view.pg.upstream, "b");
+    view.pg.wal_missing = false;
+    pass(&view, 59999);
+    DECIDES(&view, "rewind-running", ACT_REWIND);
+    view.pg.follow_stuck = false;
+    DECIDES(&view, "idle", ACT_WAIT);
+    pass(&view, 1);
+    PLANS(&view, ACT_FOLLOW, "set primary_conninfo:c");
+}
+END_TEST
+
+START_TEST(waits_for_an_archive_only_upstream)
+{
+    struct view view;
+    struct member *relay = cascading(&view);
+    relay->streaming = false;
+    relay->tags.nostream = view.pg.follow_stuck = true;
+    pass(&view, 0);
+    DECIDES(&view, "idle", ACT_WAIT);
+}
+END_TEST
+
+START_TEST(nostream_follows_nobody)
+{
+    struct view view;
+    view_of_standby(&view);
+    view.tags.nostream = true;
+    DECIDES(&view, "idle", ACT_WAIT); /* S5: /sync still names it */
+    view.store.sync.standbys.n = 0;
+    PLANS(&view, ACT_FOLLOW, "set primary_conninfo");
+    view.pg.upstream[0] = '\0';
+    struct decision decision = DECIDES(&view, "idle", ACT_WAIT);
+    SAYS(decision, "no restore_command");
+    view.pg.archive = true;
+    view.pg.restore_stalled_ms = 60000;
+    decision = DECIDES(&view, "idle", ACT_WAIT);
+    SAYS(decision, "from the archive");
+    view_of_stopped(&view);
+    view.tags.nostream = true;
+    PLANS(&view, ACT_START_STANDBY, "start standby");
+}
+END_TEST
+
+START_TEST(clones_from_a_tagged_upstream)
+{
+    struct view view;
+    view_of_stopped(&view);
+    view.pg.dir = DATA_DIR_EMPTY;
+    text_into(view.tags.replicatefrom, "d");
+    struct member *ahead = add_relay(&view, "c"), *relay = add_relay(&view, "d");
+    PLANS(&view, ACT_CLONE, "write data id, base backup:b, start standby:d");
+    ahead->receive_lsn++;
+    ahead->tags.clonefrom = relay->tags.clonefrom = true;
+    PLANS(&view, ACT_CLONE, "write data id, base backup:d, start standby:d");
+}
+END_TEST
+
+START_TEST(is_never_synchronous)
+{
+    struct view view;
+    char why[LIMIT_REASON];
+    view_of_leader(&view);
+    struct member *relay = add_relay(&view, "c");
+    struct tags *tags = &view_edit_peer(&view, "b")->member.tags;
+    if (_i == 0)
+        tags->nostream = true;
+    else
+        text_into(tags->replicatefrom, "c");
+    ck_assert_uint_eq(sync_keep(&view, why).n, 0);
+    view.store.sync.standbys.n = 0;
+    ck_assert_uint_eq(sync_grown(&view).n, 0);
+    relay->state = MEMBER_STOPPED;
+    ck_assert_uint_eq(sync_grown(&view).n, _i == 0 ? 0 : 1);
+}
+END_TEST
+
+static void asynchronous_leader(struct view *view)
+{
+    view_of_leader(view);
+    view->policy.sync_on = false;
+    view->store.sync = (struct sync_state){ .exists = false };
+    view->pg.ssn = view->pg.ssn_disk = SSN_EMPTY;
+    view_edit_peer(view, "b")->member.streaming = true;
+    text_into(add_relay(view, "c")->tags.replicatefrom, "b");
+}
+
+START_TEST(switchover_waits_for_a_direct_connection)
+{
+    struct view view;
+    asynchronous_leader(&view);
+    view_ask_failover(&view, "a", "b");
+    ck_assert(!cascade_is_direct(&view, "c"));
+    view_ask_failover(&view, "a", "c");
+    ck_assert(cascade_is_direct(&view, "c"));
+    DECIDES(&view, "idle", ACT_WAIT);
+    view.store.failover.age_ms = 8000;
+    DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
+    view_add_walsender(&view, "c");
+    DECIDES(&view, "switchover", ACT_HANDOVER);
+    view_of_leader(&view);
+    view_edit_peer(&view, "b")->member.streaming = true;
+    text_into(add_relay(&view, "c")->tags.replicatefrom, "b");
+    view_ask_failover(&view, "a", "c");
+    ck_assert(!cascade_is_direct(&view, "c"));
+    DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
+}
+END_TEST
+
+START_TEST(direct_standbys_succeed_first)
+{
+    struct view view;
+    asynchronous_leader(&view);
+    view_edit_peer(&view, "c")->member.receive_lsn++;
+    ck_assert_str_eq(view_ready_successor(&view)->member.name, "b");
+    view_edit_peer(&view, "b")->member.tags.nostream = true;
+    ck_assert_str_eq(view_ready_successor(&view)->member.name, "c");
+    add_relay(&view, "d");
+    ck_assert_str_eq(view_ready_successor(&view)->member.name, "d");
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("core/cascade");
+    TCase *tests = tcase_create("cascade");
+    tcase_add_test(tests, follows_its_tag);
+    tcase_add_loop_test(tests, falls_back_at_once, 0, 6);
+    tcase_add_test(tests, only_members_of_a_cycle_fall_back);
+    tcase_add_test(tests, is_an_upstream_itself);
+    tcase_add_loop_test(tests, gives_a_stale_upstream_time, 0, 2);
+    tcase_add_loop_test(tests, asks_the_leader_when_refused, 0, 2);
+    tcase_add_test(tests, waits_for_an_archive_only_upstream);
+    tcase_add_test(tests, nostream_follows_nobody);
+    tcase_add_test(tests, clones_from_a_tagged_upstream);
+    tcase_add_loop_test(tests, is_never_synchronous, 0, 2);
+    tcase_add_test(tests, switchover_waits_for_a_direct_connection);
+    tcase_add_test(tests, direct_standbys_succeed_first);
+    suite_add_tcase(suite, tests);
+    return suite_run(suite);
+}
