@@ -52,6 +52,7 @@ static void update_memory(struct machine *machine)
     if (view->pg.streaming)
         view->memory.clone_unproven = false;
     cascade_observe(view);
+    sync_note_failures(view);
 }
 
 static void update_orders(struct view *view, struct effects *effects)

@@ -22,13 +22,14 @@ static bool stopped_in_order(const struct peer *peer)
            peer->member.state == MEMBER_CRASHED || peer->member.state == MEMBER_CREATING_REPLICA;
 }
 
-/* maximum_lag_on_syncnode: only where somebody else can take its place. */
-static bool lags(const struct view *view, const char *name)
+bool sync_lags(const struct view *view, const struct peer *peer)
 {
-    const struct walsender *sender = view_walsender(view, name);
+    const struct walsender *sender = view_walsender(view, peer->member.name);
     int64_t most = view->policy.max_lag_on_syncnode;
-    return most > 0 && sender != NULL && sender->flush != LSN_NONE &&
-           sender->flush + (lsn_t)most < view->pg.position && sync_has_joiner(view);
+    if (most <= 0 || sender == NULL)
+        return false;
+    lsn_t position = peer->replay_owed ? sender->replay : sender->flush;
+    return position != LSN_NONE && position + (lsn_t)most < view->pg.position;
 }
 
 /* It will not lead, or nobody hears it. */
@@ -56,8 +57,7 @@ static bool makes_room(const struct view *view, const struct peer *peer)
     return strcmp(present->name[first], peer->member.name) == 0;
 }
 
-/* Why this member must leave /sync; NULL: it stays. */
-static const char *leaves(const struct view *view, const char *name)
+const char *sync_fault(const struct view *view, const char *name)
 {
     const struct peer *peer = view_peer(view, name);
     if (peer == NULL)
@@ -73,11 +73,40 @@ static const char *leaves(const struct view *view, const char *name)
         return "disconnected and did not reconnect";
     if (silent(view, peer))
         return "has not confirmed WAL for one ttl while commits are waiting";
-    if (lags(view, name))
+    return NULL;
+}
+
+/* Why this member must leave /sync; NULL: it stays. */
+static const char *leaves(const struct view *view, const char *name)
+{
+    const char *fault = sync_fault(view, name);
+    if (fault != NULL)
+        return fault;
+    const struct peer *peer = view_peer(view, name);
+    if (sync_lags(view, peer) && sync_has_joiner(view))
         return "lags more than maximum_lag_on_syncnode, and another standby can replace it";
     if (makes_room(view, peer))
         return "is not a failover candidate, and another standby can replace it";
     return NULL;
+}
+
+static bool outranks(const struct peer *a, const struct peer *b)
+{
+    if (is_unfit(a) != is_unfit(b))
+        return is_unfit(b);
+    return a->member.tags.sync_priority > b->member.tags.sync_priority;
+}
+
+/* The first of `names` to give up its place; among equals, the last name. All of them are peers. */
+static const struct peer *lowest_ranked(const struct view *view, const struct names *names)
+{
+    const struct peer *lowest = view_peer(view, names->name[0]);
+    for (size_t i = 1; i < names->n; i++) {
+        const struct peer *peer = view_peer(view, names->name[i]);
+        if (!outranks(peer, lowest))
+            lowest = peer;
+    }
+    return lowest;
 }
 
 struct names sync_keep(const struct view *view, char ret_why[LIMIT_REASON])
@@ -87,12 +116,15 @@ struct names sync_keep(const struct view *view, char ret_why[LIMIT_REASON])
     ret_why[0] = '\0';
     for (size_t i = 0; i < now->n; i++) {
         const char *why = leaves(view, now->name[i]);
-        if (why == NULL && (int)keep.n >= view->policy.sync_count)
-            why = "exceeds synchronous_node_count";
         if (why == NULL)
             names_add(&keep, now->name[i]);
         else
             (void)snprintf(ret_why, LIMIT_REASON, "%s %s", now->name[i], why);
+    }
+    while ((int)keep.n > view->policy.sync_count) {
+        const char *name = lowest_ranked(view, &keep)->member.name;
+        (void)snprintf(ret_why, LIMIT_REASON, "%s exceeds synchronous_node_count", name);
+        names_remove(&keep, name);
     }
     return keep;
 }
@@ -101,6 +133,56 @@ static int64_t catch_up_limit(const struct view *view)
 {
     return view->policy.max_lag_on_syncnode > 0 ? view->policy.max_lag_on_syncnode
                                                 : SYNC_CATCH_UP_BYTES;
+}
+
+/* ---- members that failed as synchronous standbys ---- */
+
+static struct mono retry_time(struct mono now, unsigned times)
+{
+    int64_t pause_ms = SYNC_GROW_RETRY_MS;
+    for (unsigned i = 1; i < times && pause_ms < SYNC_LATE_MAX_MS; i++)
+        pause_ms *= 2;
+    return mono_add(now, pause_ms < SYNC_LATE_MAX_MS ? pause_ms : SYNC_LATE_MAX_MS);
+}
+
+bool sync_on_probation(const struct view *view, const char *name)
+{
+    for (size_t i = 0; i < view->memory.n_failed; i++)
+        if (strcmp(view->memory.failed[i].name, name) == 0)
+            return mono_before(view->now, view->memory.failed[i].retry_at);
+    return false;
+}
+
+/* A failure during the probation is the same one. A long time without any clears the record. */
+static void note_failure(struct memory *memory, struct mono now, const char *name)
+{
+    size_t at = 0;
+    while (at < memory->n_failed && strcmp(memory->failed[at].name, name) != 0)
+        at++;
+    if (at == LIMIT_MEMBERS)
+        at = memory->n_failed = 0; /* members have come and gone under new names */
+    struct late *failed = &memory->failed[at];
+    if (at == memory->n_failed) {
+        memory->n_failed++;
+        *failed = (struct late){ .retry_at = now };
+        (void)text_copy(failed->name, LIMIT_NAME, name);
+    }
+    if (mono_before(now, failed->retry_at))
+        return;
+    failed->times = mono_diff(now, failed->retry_at) > SYNC_LATE_MAX_MS ? 1 : failed->times + 1;
+    failed->retry_at = retry_time(now, failed->times);
+}
+
+void sync_note_failures(struct view *view)
+{
+    const struct names *standbys = &view->store.sync.standbys;
+    if (view->pg.state != PG_UP || view->pg.in_recovery)
+        return;
+    for (size_t i = 0; i < standbys->n; i++) {
+        const char *name = standbys->name[i];
+        if (sync_fault(view, name) != NULL || sync_lags(view, view_peer(view, name)))
+            note_failure(&view->memory, view->now, name);
+    }
 }
 
 /* ---- members that did not confirm in time ---- */
@@ -149,10 +231,8 @@ static void note_late(struct memory *memory, const struct view *view, const char
     struct late late = { .times = 1, .goal = view->pg.position };
     if (owes(former, sender))
         late.times = former->times + 1;
-    int64_t pause_ms = SYNC_GROW_RETRY_MS;
-    for (unsigned i = 1; i < late.times && pause_ms < SYNC_LATE_MAX_MS; i++)
-        pause_ms *= 2;
-    late.retry_at = mono_add(view->now, pause_ms < SYNC_LATE_MAX_MS ? pause_ms : SYNC_LATE_MAX_MS);
+    late.retry_at = retry_time(view->now, late.times);
+    note_failure(memory, view->now, name);
     (void)text_copy(late.name, LIMIT_NAME, name);
     forget_late(memory, name);
     if (memory->n_late < LIMIT_MEMBERS)
@@ -235,9 +315,29 @@ bool sync_expects_joiner(const struct view *view)
     return false;
 }
 
+/* A member with a higher sync_priority joins a full set, and sync_keep then removes the lowest ranked.
+ * In that order, no commit is acknowledged with fewer copies than synchronous_node_count. */
+static void add_preferred(const struct view *view, struct names *grown)
+{
+    char why[LIMIT_REASON];
+    struct names passed_over = *grown;
+    for (size_t i = 0; i < view->store.n_peers; i++)
+        if (sync_on_probation(view, view->store.peers[i].member.name))
+            names_add(&passed_over, view->store.peers[i].member.name);
+    const struct peer *joiner = best_joiner(view, &passed_over);
+    if (joiner == NULL || sync_keep(view, why).n != grown->n)
+        return;
+    const struct peer *lowest = lowest_ranked(view, grown);
+    if (outranks(joiner, lowest) &&
+        joiner->member.tags.sync_priority > lowest->member.tags.sync_priority)
+        names_add(grown, joiner->member.name);
+}
+
 struct names sync_grown(const struct view *view)
 {
     struct names grown = view->store.sync.standbys;
+    if ((int)grown.n == view->policy.sync_count)
+        add_preferred(view, &grown);
     while ((int)grown.n < view->policy.sync_count && !names_full(&grown)) {
         const struct peer *joiner = best_joiner(view, &grown);
         if (joiner == NULL)

@@ -15,10 +15,23 @@ enum {
     SYNC_CATCH_UP_BYTES = 16 << 20, /* a member further behind would stall commits while it joins */
 };
 
+/* Why this member cannot be a synchronous standby now; NULL: it can, and it is a peer. */
+const char *sync_fault(const struct view *view, const char *name);
+
+/* It is more than maximum_lag_on_syncnode behind: in replay while a remote_apply commit waits for that,
+ * otherwise in flushing. */
+bool sync_lags(const struct view *view, const struct peer *peer);
+
+/* On the primary, in each cycle: puts members of /sync that fail or lag on probation. It doubles with each
+ * failure, and meanwhile the member joins only where a standby is missing, so that the set does not flap. */
+void sync_note_failures(struct view *view);
+bool sync_on_probation(const struct view *view, const char *name);
+
 /* Those of /sync that stay; `ret_why` says why somebody leaves ("" when all stay). */
 struct names sync_keep(const struct view *view, char ret_why[LIMIT_REASON]);
 
-/* /sync's standbys and those that may join them now, at most synchronous_node_count. */
+/* /sync's standbys and those that may join them now: at most synchronous_node_count, or one more if that
+ * one is to replace a member with a lower sync_priority. */
 struct names sync_grown(const struct view *view);
 
 /* Is there somebody outside /sync who may join it now? */

@@ -7,7 +7,7 @@ enum { FRESH_PRIMARY_MS = 500, RESTORE_PATIENCE_MS = 10000 };
 void memory_forget_leader(struct memory *memory)
 {
     memory->rewind_failed = memory->rewind_checked = memory->clone_unproven = false;
-    memory->n_late = 0;
+    memory->n_late = memory->n_failed = 0;
 }
 
 bool view_holds_lease(const struct view *view)

@@ -91,6 +91,8 @@ struct memory {
     struct mono grow_failed_at; /* the last growth of the set that did not succeed */
     size_t n_late;
     struct late late[LIMIT_MEMBERS];
+    size_t n_failed;
+    struct late failed[LIMIT_MEMBERS]; /* on probation until retry_at (sync_note_failures) */
 };
 
 struct view {

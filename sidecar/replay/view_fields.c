@@ -325,6 +325,7 @@ static const struct field memory_fields[] = {
     AT(struct memory, FIELD_MONO, promoted_at),
     AT(struct memory, FIELD_MONO, grow_failed_at),
     LIST_AT(struct memory, late, n_late, late_fields),
+    LIST_AT(struct memory, failed, n_failed, late_fields),
     END,
 };
 

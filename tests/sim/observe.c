@@ -167,6 +167,7 @@ static void fill_peer(struct sim *sim, int i, int p, struct peer *peer)
     peer->member.timeline = member->timeline;
     peer->member.tags.clonefrom = p == sim_clonefrom(sim);
     peer->member.tags.nosync = member->nosync;
+    peer->member.tags.sync_priority = sim->seed % 4 == 3 ? 1 + p % 3 : 1;
     peer->member.tags.nofailover = member->nofailover;
     peer->data_id_revision = node->cache.data_id[p];
 }

@@ -414,6 +414,122 @@ START_TEST(never_more_than_fit)
 }
 END_TEST
 
+/* ---- replacement ------------------------------------------------------------------------- */
+
+/* b is the synchronous standby, and c streams and has a higher sync_priority. */
+static void c_is_preferred(struct view *view)
+{
+    view_of_leader(view);
+    view_add_peer(view, "c")->member.tags.sync_priority = 2;
+    view_add_walsender(view, "c");
+}
+
+START_TEST(higher_priority_joins_before_the_other_leaves)
+{
+    struct view view;
+    c_is_preferred(&view);
+    expect_stays(&view);
+    struct decision decision = DECIDES(&view, "sync-grow", ACT_SYNC_GROW);
+    ck_assert_uint_eq(decision.names.n, 2);
+    view.store.sync.standbys = view.pg.ssn_names = view.pg.ssn_disk_names = decision.names;
+    decision = DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
+    ck_assert(decision.names.n == 1 && names_has(&decision.names, "c"));
+    view.store.sync.standbys = view.pg.ssn_names = view.pg.ssn_disk_names = decision.names;
+    DECIDES(&view, "idle", ACT_WAIT);
+}
+END_TEST
+
+START_TEST(no_replacement)
+{
+    struct view view;
+    c_is_preferred(&view);
+    struct peer *c = view_edit_peer(&view, "c");
+    if (_i == 0)
+        c->member.tags.sync_priority = view_edit_peer(&view, "b")->member.tags.sync_priority;
+    if (_i == 1)
+        c->member.tags.nofailover = true;
+    if (_i == 2)
+        view_edit_walsender(&view, "c")->streaming = false;
+    if (_i == 3) /* strict mode can keep a name that is no member's */
+        view.store.sync.standbys = view_names("away", NULL);
+    if (_i == 4) { /* that is for sync_keep */
+        view_edit_peer(&view, "b")->has_key = false;
+        c->member.tags.sync_priority = 1;
+        view.memory.late[view.memory.n_late++] = (struct late){ .name = "c", .retry_at = view.now };
+    }
+    ck_assert_uint_eq(sync_grown(&view).n, 1);
+}
+END_TEST
+
+/* c is in /sync, and fails by disconnecting (0) or by lagging (1). b takes its place, and c recovers. */
+static void c_fails(struct view *view, int how)
+{
+    view->policy.max_lag_on_syncnode = 100;
+    view->store.sync.standbys = view_names("c", NULL);
+    view->pg.n_walsenders = how == 0 ? 1 : 2;
+    view->pg.walsenders[1].flush = VIEW_LSN - 101;
+    view_edit_peer(view, "c")->walsender_gone = mono_add(view->now, -1000);
+    sync_note_failures(view);
+    sync_note_failures(view); /* the same failure in the next cycle */
+    view->store.sync.standbys = view_names("b", NULL);
+    view->pg.n_walsenders = 2;
+    view->pg.walsenders[1].flush = VIEW_LSN;
+    sync_note_failures(view);
+}
+
+static void expect_probation(struct view *view, int64_t for_ms)
+{
+    view->now = mono_add(view->now, for_ms - 1);
+    ck_assert_uint_eq(sync_grown(view).n, 1);
+    view->now = mono_add(view->now, 1);
+    ck_assert_uint_eq(sync_grown(view).n, 2);
+}
+
+START_TEST(flapping_standby_waits_longer_each_time)
+{
+    struct view view;
+    c_is_preferred(&view);
+    for (int64_t for_ms = SYNC_GROW_RETRY_MS; for_ms < 20000; for_ms *= 2) {
+        c_fails(&view, _i);
+        expect_probation(&view, for_ms);
+    }
+    view.now = mono_add(view.now, SYNC_LATE_MAX_MS + 1);
+    c_fails(&view, _i);
+    view.store.sync.standbys.n = 0; /* a missing standby is added at once */
+    expect_joins(&view, "c");
+    view.store.sync.standbys = view_names("b", NULL);
+    expect_probation(&view, SYNC_GROW_RETRY_MS);
+}
+END_TEST
+
+START_TEST(failed_replacement_is_not_repeated_at_once)
+{
+    struct view view;
+    c_is_preferred(&view);
+    view.memory.n_failed = LIMIT_MEMBERS; /* names of former members */
+    const struct step step = { .kind = STEP_AWAIT_SYNC, .names = view_names("b", "c") };
+    sync_note_growth(&view.memory, &view, &step, false);
+    ck_assert(!sync_on_probation(&view, "b"));
+    expect_probation(&view, SYNC_GROW_RETRY_MS);
+}
+END_TEST
+
+/* With remote_apply, a standby that flushes everything and replays nothing lags. Pause changes nothing. */
+START_TEST(replay_lag_replaces_in_pause)
+{
+    struct view view;
+    c_is_preferred(&view);
+    view_edit_peer(&view, "c")->member.tags.sync_priority = 1;
+    view.policy.pause = true;
+    view.policy.max_lag_on_syncnode = 100;
+    view_edit_walsender(&view, "b")->replay = VIEW_LSN - 101;
+    expect_stays(&view);
+    view_edit_peer(&view, "b")->replay_owed = true;
+    struct decision decision = DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
+    SAYS(decision, "maximum_lag_on_syncnode");
+}
+END_TEST
+
 /* ---- the rest ---------------------------------------------------------------------------- */
 
 /* S5: strict blocks: nobody's name, never an empty one. */
@@ -471,6 +587,11 @@ int main(void)
     tcase_add_test(tests, better_one_joins);
     tcase_add_test(tests, as_many_as_asked_for);
     tcase_add_test(tests, never_more_than_fit);
+    tcase_add_test(tests, higher_priority_joins_before_the_other_leaves);
+    tcase_add_loop_test(tests, no_replacement, 0, 5);
+    tcase_add_loop_test(tests, flapping_standby_waits_longer_each_time, 0, 2);
+    tcase_add_test(tests, failed_replacement_is_not_repeated_at_once);
+    tcase_add_test(tests, replay_lag_replaces_in_pause);
     tcase_add_test(tests, names_for_a_set);
     tcase_add_test(tests, confirmed);
     suite_add_tcase(suite, tests);
