@@ -233,6 +233,7 @@ static void build_postgres(struct sidecar *sidecar)
         .machine = &sidecar->machine,
         .store = sidecar->steps_store,
         .postgres = sidecar->steps_postgres,
+        .scripts = &sidecar->scripts,
         .send = sidecar_send,
         .arg = sidecar,
     });
@@ -245,6 +246,19 @@ static void build_postgres(struct sidecar *sidecar)
         .changed = sidecar_urgent,
         .arg = sidecar,
     });
+}
+
+static void build_hooks(struct sidecar *sidecar)
+{
+    sidecar->scripts = (struct scripts){ .loop = sidecar->loop, .config = &sidecar->config };
+    sidecar->callbacks = callbacks_new(&(struct callbacks_spec){
+        .scripts = &sidecar->scripts,
+        .machine = &sidecar->machine,
+        .guard = sidecar->guard,
+        .changed = sidecar_urgent,
+        .arg = sidecar,
+    });
+    announcer_set_scripts(sidecar->announcer, &sidecar->scripts);
 }
 
 static void build_failsafe(struct sidecar *sidecar)
@@ -308,6 +322,7 @@ static enum err_code build(struct sidecar *sidecar, struct err *err)
     build_store(sidecar);
     if (!sidecar->options.witness) {
         build_postgres(sidecar);
+        build_hooks(sidecar);
         build_failsafe(sidecar);
     }
     build_etcd_member(sidecar);
@@ -355,6 +370,7 @@ struct sidecar *sidecar_free(struct sidecar *sidecar)
     decision_log_free(sidecar->decisions);
     announcer_free(sidecar->announcer);
     backups_free(sidecar->backups);
+    callbacks_free(sidecar->callbacks);
     source_free(sidecar->pace);
     source_free(sidecar->urgent);
     etcd_member_free(sidecar->etcd_member);

@@ -41,6 +41,7 @@ static void use_config(struct sidecar *sidecar, struct config *config)
     control_store_set_config(sidecar->control_store, config, sidecar->peer_tls);
     if (sidecar_rest_reload(sidecar, &err) != ERR_OK)
         log_error("reload: %s; keeping the previous REST API settings", err.text);
+    scripts_forget_failures(&sidecar->scripts);
     live_settings_invalidate(sidecar->settings);
     if (sidecar->former_config == NULL)
         sidecar->former_config = former; /* parts that were built with it borrow from it */

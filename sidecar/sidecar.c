@@ -112,6 +112,7 @@ static void publish(struct sidecar *sidecar, const struct member *self)
     archive_keys_exchange(postgres_archiver(sidecar->postgres), sidecar->cluster, view,
                           sidecar->publish);
     backups_update(sidecar->backups);
+    callbacks_update(sidecar->callbacks, facts->role);
     announcer_update(sidecar->announcer);
 }
 
@@ -137,6 +138,8 @@ void sidecar_send(void *arg, const struct machine_event *event)
         pooler_polls_log_late(sidecar->pooler_polls);
     if (effects.ended.step != OUTCOME_NONE)
         runner_end_step(sidecar->runner, &effects.ended);
+    if (effects.ended.plan == OUTCOME_COMPLETED && effects.ended.action == ACT_RELOAD)
+        callbacks_reloaded(sidecar->callbacks);
     if (effects.withdraw_nosync)
         publish_ask_out(sidecar->publish, false);
     if (effects.plan_began)
@@ -184,7 +187,8 @@ static bool fenced(struct sidecar *sidecar)
 
 static void end_when_stopped(struct sidecar *sidecar)
 {
-    if (!sidecar->view.memory.handed_over || !sidecar->stopping)
+    if (!sidecar->view.memory.handed_over || !sidecar->stopping ||
+        !callbacks_drained(sidecar->callbacks))
         return;
     if (sidecar->etcd_member == NULL || etcd_member_stop(sidecar->etcd_member))
         loop_stop(sidecar->loop);

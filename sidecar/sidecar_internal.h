@@ -17,6 +17,7 @@
 #include "sidecar/core/machine.h"
 #include "sidecar/etcd_member/etcd_member.h"
 #include "sidecar/guard_client/supervisor.h"
+#include "sidecar/hooks/callbacks.h"
 #include "sidecar/observe/cluster.h"
 #include "sidecar/observe/etcd_health.h"
 #include "sidecar/observe/peers.h"
@@ -71,6 +72,8 @@ struct sidecar {
     struct steps_store *steps_store;
     struct steps_postgres *steps_postgres;
     struct runner *runner;
+    struct scripts scripts;
+    struct callbacks *callbacks;
     struct peers *peers;
     struct failsafe_round *failsafe;
     struct confirmed_key *confirmed;

@@ -22,6 +22,8 @@ static const struct known_alarm {
     { "password-failed", "alarms", LEVEL_WARNING,
       "Correct the cause, or restore the previous password" },
     { "reconcile-failed", "alarms", LEVEL_WARNING, "Correct the declared role or database" },
+    { "script-failed", "alarms", LEVEL_WARNING,
+      "Correct the script, then run \"pgvigilctl reload\"" },
     { "reinit-required", "alarms", LEVEL_CRITICAL,
       "Replace the member's data with \"pgvigilctl reinit MEMBER\"" },
     { "sync-stalled", "sync-standby", LEVEL_CRITICAL,

@@ -22,6 +22,7 @@
     X(BACKUP_FAILING, "backup-failing")                                                            \
     X(BACKUP_VERIFY_FAILED, "backup-verify-failed")                                                \
     X(ARCHIVE_FAILING, "archive-failing")                                                          \
+    X(SCRIPT_FAILED, "script-failed")                                                              \
     X(PASSWORD_FAILED, "password-failed")                                                          \
     X(RECONCILE_FAILED, "reconcile-failed")                                                        \
     X(PLAINTEXT, "plaintext")

@@ -114,6 +114,12 @@ struct config_postgresql {
     json_t *tree;       /* the whole section: <method> sections are read from here */
 };
 
+/* postgresql.callbacks and the two scripts that a plan waits for. */
+struct config_scripts {
+    char *on_start, *on_stop, *on_restart, *on_reload, *on_role_change;
+    char *pre_promote, *before_stop;
+};
+
 struct config_bootstrap {
     json_t *dcs;             /* the first `config`; NULL: settings_default_config() */
     json_t *initdb;          /* array or object, or NULL */
@@ -148,6 +154,7 @@ struct config {
     struct config_postgresql postgresql;
     struct config_bootstrap bootstrap;
     struct config_backup backup;
+    struct config_scripts scripts;
     char *pooler_password; /* NULL: poolers cannot register */
     char *pooler_password_file;
     json_t *tags;          /* object, or NULL; cluster/tags_json.h reads it */

@@ -154,6 +154,11 @@ static void on_deadline(void *arg)
     process_signal(process, SIGKILL);
 }
 
+int process_id(const struct process *process)
+{
+    return (int)process->pid;
+}
+
 void process_signal(struct process *process, int signum)
 {
     if (process->pid != 0)

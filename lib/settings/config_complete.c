@@ -12,6 +12,7 @@
 #include "config_etcd.h"
 #include "config_methods.h"
 #include "config_passwords.h"
+#include "config_scripts.h"
 #include "settings/backup.h"
 #include "json/json.h"
 
@@ -406,7 +407,7 @@ enum err_code config_complete(struct config *config, bool witness, struct text *
         warn_name(config->name, warnings);
     }
     complete_prefix(config);
-    return ERR_OK;
+    return config_complete_scripts(&config->scripts, err);
 }
 
 enum err_code config_complete_ctl(struct config *config, struct err *err)

@@ -104,6 +104,8 @@ void runner_start_step(struct runner *runner, bool first)
         runner->op = steps_store_start(spec->store, &call);
     else if (steps_postgres_has(step->kind))
         runner->op = steps_postgres_start(spec->postgres, &call);
+    else if (steps_script_has(step->kind))
+        runner->op = steps_script_start(spec->scripts, &call);
     else
         spec->send(spec->arg, &(struct machine_event){ .kind = MACHINE_NO_OPERATION });
 }

@@ -3,6 +3,7 @@
  * and logs plans and steps. It decides nothing. */
 #include "sidecar/act/steps_store.h"
 #include "sidecar/core/machine.h"
+#include "sidecar/hooks/steps_script.h"
 #include "sidecar/postgres/steps/steps_postgres.h"
 
 struct runner;
@@ -11,6 +12,7 @@ struct runner_spec {
     struct machine *machine; /* only run.memory is written, by the operations */
     struct steps_store *store;
     struct steps_postgres *postgres;
+    struct scripts *scripts;
     machine_send_fn *send; /* the end of each operation */
     void *arg;
 };

@@ -185,6 +185,9 @@ struct policy live_settings_policy(const struct live_settings *live, const struc
         .clone_on_rewind_failure = settings->clone_on_rewind_failure,
         .auto_reclone = settings->auto_reclone,
         .primary_start_timeout_ms = settings->primary_start_timeout_s * 1000,
+        .primary_stop_timeout_ms = settings->primary_stop_timeout_s * 1000,
+        .pre_promote = local->scripts.pre_promote != NULL,
+        .before_stop = local->scripts.before_stop != NULL,
         .pooler_pause_ms =
             local->pooler_password != NULL ? settings->pooler_pause_timeout_s * 1000 : 0,
         .may_bootstrap = true,

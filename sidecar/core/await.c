@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "sidecar/core/plan_scripts.h"
 #include "sidecar/core/sync.h"
 
 enum { REPLAY_LAG_BYTES = 8 << 20 }; /* about 0.1 s of replay */
@@ -187,6 +188,9 @@ enum await step_await(const struct view *view, const struct step *step,
         return received(view, step);
     case STEP_PAUSE_POOLERS:
         return poolers_paused(view, memory);
+    case STEP_PRE_PROMOTE:
+    case STEP_BEFORE_STOP:
+        return script_await(view, step->kind);
     case STEP_CREATE_INITIALIZE:
     case STEP_WRITE_INITIALIZE:
     case STEP_CLAIM:

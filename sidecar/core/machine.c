@@ -97,6 +97,8 @@ void machine_show(const struct machine *machine, struct member *member)
     if (view_distrusts_store(view) ||
         (view->store.recording && record_is_failing(&machine->record)))
         tags_forbid_failover(&member->tags);
+    if (view_pre_promote_failed(view))
+        tags_forbid_failover(&member->tags);
     member->pause = view->policy.pause;
     /* A request ends a running checkpoint and adds another, which removes WAL too (STEP_AWAIT_CHECKPOINT). */
     bool settles =
@@ -163,6 +165,10 @@ static void plan_ended(struct machine *machine, struct effects *effects)
         view->orders.restart = false;
     if (end->plan != OUTCOME_INTERRUPTED && end->action == ACT_REWIND)
         learn_from_rewind(&view->memory, end);
+    /* ERR_REFUSED: the script was cut short because the promotion had become impossible. */
+    if (end->plan == OUTCOME_FAILED && end->kind == STEP_PRE_PROMOTE &&
+        end->failure.code != ERR_REFUSED)
+        view->memory.pre_promote_failed_at = view->now;
     if (end->action == ACT_SYNC_GROW)
         sync_note_growth(&view->memory, view, &machine->run.plan.steps[machine->run.at],
                          end->plan == OUTCOME_COMPLETED);

@@ -8,6 +8,7 @@
 #include "sidecar/core/cascade.h"
 #include "sidecar/core/checkpoint.h"
 #include "sidecar/core/history.h"
+#include "sidecar/core/plan_scripts.h"
 #include "sidecar/core/sync.h"
 
 #define STEP_NAME(name, text) [STEP_##name] = (text),
@@ -571,5 +572,6 @@ struct plan plan_make(const struct view *view, const struct decision *decision)
         plan_settle(&plan, view);
         break;
     }
+    plan_add_scripts(&plan, view);
     return plan;
 }

@@ -40,6 +40,9 @@
     X(WRITE_HISTORY, "write history")                                                              \
     /* --- poolers --- */                                                                          \
     X(PAUSE_POOLERS, "pause poolers") /* every registered one has finished its transactions */     \
+    /* --- the user's scripts: success is exit status 0 --- */                                     \
+    X(PRE_PROMOTE, "pre_promote")                                                                  \
+    X(BEFORE_STOP, "before_stop")                                                                  \
     /* --- guard --- */                                                                            \
     X(GUARD_DEADLINE, "guard deadline") /* the guard acknowledged a live deadline of this key \
                                                 after a renewal that counts (L4) */    \

@@ -157,7 +157,7 @@ bool rule_stopping(const struct view *view, struct decision *decision)
     if (!view->guard.tree_alive || view->pg.state != PG_STOPPING)
         return false;
     int64_t for_ms = mono_diff(view->now, view->pg.state_since);
-    if (for_ms > STOPPING_MAX_MS)
+    if (for_ms > STOPPING_MAX_MS + view->policy.primary_stop_timeout_ms)
         return say(decision, ACT_FENCE,
                    "PostgreSQL has been stopping for %d s and its processes have not exited",
                    (int)(for_ms / 1000));

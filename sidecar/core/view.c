@@ -127,6 +127,12 @@ bool view_leader_is_primary(const struct view *view)
            leader->member.role == MEMBER_ROLE_PRIMARY && leader->member.state == MEMBER_RUNNING;
 }
 
+bool view_pre_promote_failed(const struct view *view)
+{
+    struct mono failed_at = view->memory.pre_promote_failed_at;
+    return failed_at.ms != 0 && mono_diff(view->now, failed_at) < view->policy.ttl_ms;
+}
+
 int64_t view_fresh_for_ms(const struct view *view)
 {
     int64_t left_ms = FRESH_PRIMARY_MS - mono_diff(view->now, view->memory.promoted_at);

@@ -43,8 +43,10 @@ struct policy {
     bool clone_on_rewind_failure;
     bool auto_reclone; /* otherwise, move the old data aside and clone */
     int64_t primary_start_timeout_ms;
-    int64_t pooler_pause_ms; /* 0: this member accepts no poolers */
-    bool may_bootstrap;      /* the configuration has a bootstrap section, or default initdb */
+    int64_t primary_stop_timeout_ms; /* 0: not set */
+    bool pre_promote, before_stop;   /* these scripts are configured */
+    int64_t pooler_pause_ms;         /* 0: this member accepts no poolers */
+    bool may_bootstrap; /* the configuration has a bootstrap section, or default initdb */
 };
 
 struct poolers_view {
@@ -87,8 +89,9 @@ struct memory {
     struct mono started_at;     /* of this process */
     struct mono promised_until; /* L6: no race before: a primary asked, and was told yes; 0: none */
     char promised_to[LIMIT_NAME];
-    struct mono promoted_at;    /* our own last promotion; 0: none */
-    struct mono grow_failed_at; /* the last growth of the set that did not succeed */
+    struct mono promoted_at;           /* our own last promotion; 0: none */
+    struct mono pre_promote_failed_at; /* 0: never */
+    struct mono grow_failed_at;        /* the last growth of the set that did not succeed */
     size_t n_late;
     struct late late[LIMIT_MEMBERS];
     size_t n_failed;
@@ -142,6 +145,8 @@ bool view_has_confirmed(const struct view *view);
 /* Our history does, and only the checkpoint of a server that ended as primary lies before it: what local
  * WAL holds beyond that is not known and was not looked at. */
 bool view_may_have_confirmed(const struct view *view);
+/* pre_promote has failed within the last ttl, which is left to the other candidates. */
+bool view_pre_promote_failed(const struct view *view);
 /* Promoted a moment ago: what is in no hurry must not keep the disk from the first commits. */
 bool view_fresh_primary(const struct view *view);
 /* Milliseconds until that is over; 0: it is. */

@@ -16,6 +16,7 @@ struct announcer {
     struct postgres *postgres;
     struct publish *publish;
     const struct backups *backups;
+    const struct scripts *scripts;
     struct mono refuses_since; /* this member must not lead though nobody else does; 0: no */
     bool primary_said, one_copy_said, refused_said; /* as the log has it */
     char former_leader[LIMIT_NAME]; /* the last other member seen to lead since we did; "": none */
@@ -41,6 +42,11 @@ struct announcer *announcer_free(struct announcer *announcer)
 {
     free(announcer);
     return NULL;
+}
+
+void announcer_set_scripts(struct announcer *announcer, const struct scripts *scripts)
+{
+    announcer->scripts = scripts;
 }
 
 void announcer_set_tls(struct announcer *announcer, const struct tls_state *state,
@@ -161,6 +167,7 @@ static void collect_alarms(struct announcer *announcer)
     announcer->alarms = *postgres_alarms(announcer->postgres);
     alarm_raise(&announcer->alarms, ALARM_OPERATION_FAILED, "%s", trouble);
     backups_add_alarms(announcer->backups, &announcer->alarms);
+    scripts_add_alarm(announcer->scripts, &announcer->alarms);
     if (announcer->tls_state != NULL)
         tls_alarms(announcer->tls_state, announcer->tls_view, &announcer->alarms);
     alarms_from_view(&announcer->alarms, announcer->machine->view, &announcer->machine->decision);

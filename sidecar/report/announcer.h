@@ -6,6 +6,7 @@
 #include "sidecar/backup/backups.h"
 #include "sidecar/core/machine.h"
 #include "sidecar/core/tls_stage.h"
+#include "sidecar/hooks/script.h"
 #include "sidecar/postgres/postgres.h"
 
 struct announcer;
@@ -21,6 +22,8 @@ void announcer_update(struct announcer *announcer);
 void announcer_plan_began(struct announcer *announcer);
 /* As of the last update. */
 const struct alarms *announcer_alarms(const struct announcer *announcer);
+/* The source of the alarm script-failed; borrowed. */
+void announcer_set_scripts(struct announcer *announcer, const struct scripts *scripts);
 /* The source of the TLS alarms; borrowed. */
 void announcer_set_tls(struct announcer *announcer, const struct tls_state *state,
                        const struct tls_view *view);

@@ -475,6 +475,7 @@ struct machine_event observe_fill(struct sim *sim, int i)
     view->tags.nofailover = sim->no_failover[i];
     fill_store(sim, i);
     fill_pg(sim, i);
+    view->policy.pre_promote = view->policy.before_stop = !sim->quiet && sim->seed % 8 == 3;
     pooler_fill(sim, i);
     const struct guard_facts guard = { .ours = !sim->guard[i].apart,
                                        .dying = node->guard_seen_dying };

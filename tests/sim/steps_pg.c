@@ -440,6 +440,13 @@ static enum outcome nothing(struct sim *sim, int i, const struct step *step)
     return DONE;
 }
 
+static enum outcome script(struct sim *sim, int i, const struct step *step)
+{
+    (void)i;
+    (void)step;
+    return sim->healed_us == 0 && !sim->quiet && rng_chance(&sim->rng, 200) ? REFUSED : DONE;
+}
+
 /* ---- which, and how long ---------------------------------------------------------------- */
 
 static const struct {
@@ -477,6 +484,8 @@ static const struct {
     [STEP_WRITE_CONF] = { nothing, 2, 10 },
     [STEP_RELOAD] = { reload, 1, 5 },
     [STEP_SLOTS] = { slots, 2, 20 },
+    [STEP_PRE_PROMOTE] = { script, 5, 6000 },
+    [STEP_BEFORE_STOP] = { script, 5, 15000 },
 };
 
 static bool by_guard(enum step_kind kind)

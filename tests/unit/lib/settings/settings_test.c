@@ -79,8 +79,7 @@ START_TEST(not_built_is_said)
     struct settings *settings = built("{\"master_stop_timeout\":5,\"permanent_slots\":{\"a\":{}},"
                                       "\"postgresql\":{\"pg_ctl_timeout\":9}}",
                                       "{}");
-    ck_assert_ptr_nonnull(
-        strstr(text_str(&warnings), "config: primary_stop_timeout: ignored: not"));
+    ck_assert_int_eq(settings->primary_stop_timeout_s, 5);
     ck_assert_ptr_nonnull(strstr(text_str(&warnings), "config: slots: ignored: not implemented"));
     ck_assert_ptr_nonnull(
         strstr(text_str(&warnings), "config: postgresql.pg_ctl_timeout: ignored"));

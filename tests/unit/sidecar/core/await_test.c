@@ -23,7 +23,8 @@ static bool only_operates(enum step_kind kind)
         STEP_AWAIT_SYNC,       STEP_AWAIT_SSN_SHOWN, STEP_AWAIT_RECEIVED, STEP_SLOTS,
         STEP_GUARD_LIFT,       STEP_READ_WAL,        STEP_REACH_LEADER,   STEP_WAKE_WAITERS,
         STEP_CHECK_ROOM,       STEP_ARCHIVE_WAL,     STEP_SEEK_END,       STEP_RECOVER,
-        STEP_AWAIT_CHECKPOINT, STEP_AWAIT_REPLAY,    STEP_PAUSE_POOLERS,
+        STEP_AWAIT_CHECKPOINT, STEP_AWAIT_REPLAY,    STEP_PAUSE_POOLERS,  STEP_PRE_PROMOTE,
+        STEP_BEFORE_STOP,
     };
     for (size_t i = 0; i < sizeof(waiting) / sizeof(waiting[0]); i++)
         if (waiting[i] == kind)

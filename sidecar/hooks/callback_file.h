@@ -1,0 +1,16 @@
+#pragma once
+/* <state_dir>/callbacks.json: what the callbacks have been told, for the next sidecar process. It is valid
+ * until the machine reboots, and so needs no fsync. Both functions block. */
+#include "base/err.h"
+#include "sidecar/core/callback.h"
+
+struct callback_record {
+    struct callback_state state;
+    int pid; /* of the callback state.unfinished; 0: none runs */
+};
+
+/* All zero if the file is missing, damaged or from an earlier boot. A callback that the previous process
+ * left running is killed, so that it cannot undo a later one. */
+struct callback_state callback_file_take_over(const char *state_dir);
+enum err_code callback_file_write(const char *state_dir, const struct callback_record *record,
+                                  struct err *err);

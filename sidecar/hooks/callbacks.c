@@ -1,0 +1,289 @@
+#include "sidecar/hooks/callbacks.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "sidecar/core/callback.h"
+#include "sidecar/hooks/callback_file.h"
+
+enum {
+    /* A callback is killed for the next one, but not before this long after its event. Events here follow
+     * each other within milliseconds, and Patroni leaves on_stop as much time in a switchover. */
+    HEAD_START_MS = 2000,
+    DRAIN_MS = 10000,
+    QUEUE_MAX = 8,
+};
+
+struct due_callback {
+    enum callback_kind kind;
+    struct callback_state after;
+    struct mono at;
+};
+
+/* Belongs to the thread pool while a file operation runs. */
+struct file_job {
+    struct callbacks *callbacks; /* for the loop only */
+    char state_dir[LIMIT_PATH];
+    struct callback_record record;
+    struct err err;
+};
+
+struct callbacks {
+    struct callbacks_spec spec;
+    bool loaded;
+    struct callback_state state;
+    struct callback_reload reload;
+    size_t n;
+    struct due_callback queue[QUEUE_MAX];
+    struct script *running; /* of queue[0] */
+    struct script *reloading;
+    struct source *timer;
+    struct source *file;          /* NULL: no file operation runs */
+    struct callback_record saved; /* the last one given to a write */
+    struct mono drained_by;       /* 0: the member is not shutting down */
+};
+
+static const struct config *config_of(const struct callbacks *callbacks)
+{
+    return *callbacks->spec.scripts->config;
+}
+
+static const char *command_of(const struct callbacks *callbacks, enum callback_kind kind)
+{
+    const struct config_scripts *scripts = &config_of(callbacks)->scripts;
+    const char *const commands[CALLBACK_MAX] = {
+        [CALLBACK_START] = scripts->on_start,
+        [CALLBACK_STOP] = scripts->on_stop,
+        [CALLBACK_RESTART] = scripts->on_restart,
+        [CALLBACK_RELOAD] = scripts->on_reload,
+        [CALLBACK_ROLE_CHANGE] = scripts->on_role_change,
+    };
+    return commands[kind];
+}
+
+static bool any_configured(const struct callbacks *callbacks)
+{
+    for (enum callback_kind kind = 0; kind < CALLBACK_MAX; kind++)
+        if (command_of(callbacks, kind) != NULL)
+            return true;
+    return false;
+}
+
+/* ---- the file ---- */
+
+static void start_job(struct callbacks *callbacks, loop_fn *work, loop_fn *done)
+{
+    struct file_job *job = mem_struct(struct file_job);
+    job->callbacks = callbacks;
+    job->record = callbacks->saved;
+    (void)text_copy(job->state_dir, LIMIT_PATH, config_of(callbacks)->state_dir);
+    callbacks->file = loop_work(callbacks->spec.scripts->loop, work, done, free, job);
+}
+
+static void end_job(struct file_job *job)
+{
+    struct callbacks *callbacks = job->callbacks;
+    callbacks->file = source_free(callbacks->file);
+    callbacks->spec.changed(callbacks->spec.arg);
+    free(job);
+}
+
+static void read_record(void *arg)
+{
+    struct file_job *job = arg;
+    job->record.state = callback_file_take_over(job->state_dir);
+}
+
+static void record_read(void *arg)
+{
+    struct file_job *job = arg;
+    job->callbacks->state = job->callbacks->saved.state = job->record.state;
+    job->callbacks->loaded = true;
+    end_job(job);
+}
+
+static void write_record(void *arg)
+{
+    struct file_job *job = arg;
+    (void)callback_file_write(job->state_dir, &job->record, &job->err);
+}
+
+static void record_saved(void *arg)
+{
+    struct file_job *job = arg;
+    if (job->err.code != ERR_OK)
+        log_warn("script: %s; a restart of the sidecar may repeat callbacks", job->err.text);
+    end_job(job);
+}
+
+static bool same_record(const struct callback_record *a, const struct callback_record *b)
+{
+    return a->pid == b->pid && a->state.phase == b->state.phase && a->state.role == b->state.role &&
+           a->state.unfinished == b->state.unfinished &&
+           a->state.server.guard_since_ms == b->state.server.guard_since_ms &&
+           a->state.server.child == b->state.server.child;
+}
+
+/* Callbacks that wait in the queue are left out: the next process finds them due again. */
+static void save(struct callbacks *callbacks)
+{
+    struct callback_record record = { .state = callbacks->state };
+    if (callbacks->n > 0) {
+        record.state = callbacks->queue[0].after;
+        record.state.unfinished = callbacks->queue[0].kind;
+        record.pid = callbacks->running != NULL ? script_pid(callbacks->running) : 0;
+    }
+    if (callbacks->file != NULL || same_record(&record, &callbacks->saved) ||
+        !any_configured(callbacks))
+        return;
+    callbacks->saved = record;
+    start_job(callbacks, write_record, record_saved);
+}
+
+/* ---- the queue ---- */
+
+/* NULL if the callback is not configured. */
+static struct script *launch(struct callbacks *callbacks, enum callback_kind kind,
+                             enum member_role role, step_done_fn *done)
+{
+    const char *const args[] = { callback_name(kind), member_role_name(role),
+                                 config_of(callbacks)->scope, NULL };
+    const struct script_spec spec = {
+        .slot = kind == CALLBACK_RELOAD ? SCRIPT_RELOAD : SCRIPT_CALLBACK,
+        .name = args[0],
+        .command = command_of(callbacks, kind),
+        .args = args,
+        .done = done,
+        .arg = callbacks,
+    };
+    if (spec.command == NULL)
+        return NULL;
+    log_info("script: running %s for the role %s", args[0], args[1]);
+    return script_start(callbacks->spec.scripts, &spec);
+}
+
+static void drop_first(struct callbacks *callbacks)
+{
+    callbacks->running = script_free(callbacks->running);
+    callbacks->n--;
+    memmove(callbacks->queue, callbacks->queue + 1, callbacks->n * sizeof(callbacks->queue[0]));
+}
+
+static void first_done(void *arg, enum err_code code, const struct err *err)
+{
+    struct callbacks *callbacks = arg;
+    (void)code;
+    (void)err;
+    drop_first(callbacks);
+    source_arm_in(callbacks->timer, 0);
+}
+
+static void advance(void *arg)
+{
+    struct callbacks *callbacks = arg;
+    struct mono now = loop_now(callbacks->spec.scripts->loop);
+    while (callbacks->n > 0) {
+        const struct due_callback *first = &callbacks->queue[0];
+        struct mono until = mono_add(first->at, HEAD_START_MS);
+        bool superseded = callbacks->n > 1 && !mono_before(now, until);
+        if (!superseded && callbacks->running == NULL)
+            callbacks->running = launch(callbacks, first->kind, first->after.role, first_done);
+        if (superseded || callbacks->running == NULL) {
+            drop_first(callbacks);
+            continue;
+        }
+        if (callbacks->n > 1)
+            source_arm_at(callbacks->timer, until);
+        break;
+    }
+    save(callbacks);
+    callbacks->spec.changed(callbacks->spec.arg);
+}
+
+/* The script starts after this cycle, which may have a leader key to release. */
+static void enqueue(struct callbacks *callbacks, enum callback_kind kind)
+{
+    if (command_of(callbacks, kind) == NULL)
+        return;
+    if (callbacks->n == QUEUE_MAX)
+        drop_first(callbacks);
+    callbacks->queue[callbacks->n++] =
+        (struct due_callback){ kind, callbacks->state, callbacks->spec.machine->view->now };
+    source_arm_in(callbacks->timer, 0);
+}
+
+void callbacks_update(struct callbacks *callbacks, enum member_role role)
+{
+    const struct machine *machine = callbacks->spec.machine;
+    const struct guard_status *guard = guard_client_status(callbacks->spec.guard);
+    struct member member = { .role = role };
+    callback_watch_reload(&callbacks->reload, machine->view);
+    if (!callbacks->loaded)
+        return;
+    machine_show(machine, &member);
+    const struct callback_facts facts = { { guard->guard_since.ms, (int64_t)guard->children },
+                                          member.role,
+                                          run_action(&machine->run) };
+    enum callback_kind kind;
+    while ((kind = callback_next(&callbacks->state, machine->view, &facts)) != CALLBACK_NONE)
+        enqueue(callbacks, kind);
+    save(callbacks);
+}
+
+static void reload_done(void *arg, enum err_code code, const struct err *err)
+{
+    struct callbacks *callbacks = arg;
+    (void)code;
+    (void)err;
+    callbacks->reloading = script_free(callbacks->reloading);
+}
+
+void callbacks_reloaded(struct callbacks *callbacks)
+{
+    bool due = callbacks->reload.wanted && callbacks->state.phase == CALLBACK_RUNNING;
+    callbacks->reload.wanted = false;
+    if (!due)
+        return;
+    script_free(callbacks->reloading);
+    callbacks->reloading = launch(callbacks, CALLBACK_RELOAD, callbacks->state.role, reload_done);
+}
+
+bool callbacks_drained(struct callbacks *callbacks)
+{
+    struct mono now = loop_now(callbacks->spec.scripts->loop);
+    if (callbacks->drained_by.ms == 0)
+        callbacks->drained_by = mono_add(now, DRAIN_MS);
+    if (callbacks->n > 0 && !mono_before(now, callbacks->drained_by)) {
+        while (callbacks->n > 0)
+            drop_first(callbacks);
+        save(callbacks);
+    }
+    bool saves =
+        callbacks->file != NULL && mono_before(now, mono_add(callbacks->drained_by, HEAD_START_MS));
+    return callbacks->n == 0 && !saves;
+}
+
+struct callbacks *callbacks_new(const struct callbacks_spec *spec)
+{
+    struct callbacks *callbacks = mem_struct(struct callbacks);
+    callbacks->spec = *spec;
+    callbacks->timer = loop_timer(spec->scripts->loop, advance, callbacks);
+    callbacks->loaded = !any_configured(callbacks);
+    if (!callbacks->loaded)
+        start_job(callbacks, read_record, record_read);
+    return callbacks;
+}
+
+struct callbacks *callbacks_free(struct callbacks *callbacks)
+{
+    if (callbacks == NULL)
+        return NULL;
+    script_free(callbacks->running);
+    script_free(callbacks->reloading);
+    source_free(callbacks->timer);
+    source_free(callbacks->file);
+    free(callbacks);
+    return NULL;
+}
