@@ -11,6 +11,7 @@
 #   tools       runtime, that directory and PgBouncer
 #   node-base   one node of demo and tests without our programs: PostgreSQL (17; PG=15: Debian 12's) and etcd
 #   demo        gcc, Python and the Docker client: what `make demo` needs instead of dev
+#   deb         runtime and Debian's packaging tools, for `make deb`
 #   build       compiles the tree
 #   sidecar     our programs and their libraries; no PostgreSQL
 #   node        node-base and our programs
@@ -179,6 +180,12 @@ RUN apt-get update \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 ENV PGVIGIL_DEV=1
 WORKDIR /src
+
+FROM runtime AS deb
+RUN apt-get update \
+    && apt-get install -y debhelper python3 \
+    && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
+WORKDIR /build/pgvigil
 
 FROM demo AS build
 COPY . /src

@@ -2,6 +2,7 @@
 #
 #   make              the programs, built with what this machine has
 #   make install      PREFIX=/usr/local DESTDIR=
+#   make deb          a Debian package, as build/pgvigil_VERSION_ARCHITECTURE.deb
 #   make demo         a three-member cluster, a switchover and two failovers; make demo-down removes it
 #   make check        lint, unit tests, simulation, chart rendering and the main failover cases
 #   make check-kube   the short Kubernetes run; make check-all: every stage. STAGES="a b" selects stages.
@@ -48,6 +49,7 @@ comma := ,
 
 # A variable that was given here is given in the dev container, too.
 HANDED_ON := BUILD SANITIZE COVERAGE WERROR SEEDS QUICK SECONDS FUZZ CASE V CC NODE_IMAGE LANES CHECKS ALL PG ETCD STAGES
+HANDED_ON += DEB_VERSION SOURCE_DATE_EPOCH
 HANDED_ON := $(foreach v,$(HANDED_ON),$(if $(filter command environment,$(origin $(v))),'$(v)=$($(v))'))
 
 BUILD   ?= build
@@ -59,7 +61,7 @@ MUSL_CC ?= musl-gcc
 CCACHE  := $(shell command -v ccache)
 
 # What runs in the dev container. The PORTABLE targets also run without one.
-PORTABLE := check check-all check-kube unit fuzz sim mutations mutation-seeds lint format coverage integration demo manifests
+PORTABLE := check check-all check-kube unit fuzz sim mutations mutation-seeds lint format coverage integration demo manifests deb
 INNER := $(PORTABLE) soak cross bench bench-backups images node-image kube-check bench-kube \
 	kube-cluster-up kube-cluster-down dev-shell
 # What this machine does itself, or hands on under another name.
@@ -419,6 +421,7 @@ sim: $(BUILD)/pgvigil-sim
 	$(BUILD)/pgvigil-sim --seeds $(SEEDS)
 
 include tests/sim/mutations.mk
+include deploy/debian/deb.mk
 
 lint:
 	@tests/lint/run $(CHECKS)

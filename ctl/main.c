@@ -111,6 +111,18 @@ static const struct option long_options[] = {
 
 enum { N_OPTIONS = sizeof(long_options) / sizeof(long_options[0]) - 1 };
 
+/* Shell completion is generated from this list. */
+static void print_options_of(const char *verb)
+{
+    enum { PER_LINE = 6 };
+    size_t printed = 0;
+    printf("\nOptions of %s:", verb);
+    for (size_t i = 0; i < N_OPTIONS; i++)
+        if (ctl_takes_option(verb, long_options[i].name))
+            printf("%s--%s", printed++ % PER_LINE == 0 ? "\n  " : " ", long_options[i].name);
+    putchar('\n');
+}
+
 /* Of one verb, or (NULL) of all. */
 static int print_help(const char *verb)
 {
@@ -138,6 +150,8 @@ static int print_help(const char *verb)
          "      --version, --help\n\n"
          "Exit status: 0 success, 1 failure, 2 usage error.\n"
          "doctor: 0 healthy, 1 critical, 3 warnings, 4 something could not be checked.");
+    if (verb != NULL)
+        print_options_of(verb);
     return CTL_OK;
 }
 

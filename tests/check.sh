@@ -43,6 +43,7 @@ rest=(
 	"simulation-long|one|make $jobs $BUILD/pgvigil-sim && $BUILD/pgvigil-sim --first 10001 --seeds 60000"
 	"mutations||make $jobs mutations QUICK=1"
 	"images|engine|tests/images/run"
+	"package|engine|make $jobs deb && tests/integration/run debian-package"
 	"processes||make $jobs all && tests/integration/run --processes"
 	"integration|engine|$nodes && tests/integration/run"
 	"integration-sanitized|engine|export NODE_IMAGE=pgvigil/node:sanitized && $nodes $sanitized && tests/integration/run --sanitized"

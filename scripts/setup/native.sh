@@ -19,9 +19,13 @@ esac
 clang=19
 
 packages="gcc make pkg-config musl-tools libc6-dev libuv1-dev libcurl4-openssl-dev libwebsockets-dev
-	libwebsockets-evlib-uv libjansson-dev libpq-dev libyaml-dev libssl-dev ca-certificates
-	postgresql-$pg $pooler python3 python3-psycopg2 python3-yaml"
-if [ "$target" != demo ]; then
+	libwebsockets-evlib-uv libjansson-dev libpq-dev libyaml-dev libssl-dev ca-certificates python3"
+if [ "$target" = deb ]; then
+	packages="$packages debhelper"
+else
+	packages="$packages postgresql-$pg $pooler python3-psycopg2 python3-yaml"
+fi
+if [ "$target" != demo ] && [ "$target" != deb ]; then
 	packages="$packages check clang-$clang clang-format-$clang clang-tidy-$clang libclang-rt-$clang-dev ccache
 		gdb shellcheck mypy python3-pip systemd haproxy patroni python3-etcd curl file openssl procps git tini
 		python3-pytest python3-pytest-xdist"
@@ -39,6 +43,7 @@ if [ -n "$missing" ]; then
 	# shellcheck disable=SC2086 # a list of names
 	step packages "installing Debian packages" as_root "$repo/scripts/setup/apt.sh" $missing
 fi
+[ "$target" != deb ] || PGVIGIL_DEV=1 PGVIGIL_NATIVE=1 exec "$@"
 
 export PGVIGIL_CACHE="${PGVIGIL_CACHE:-$HOME/.cache/pgvigil}"
 bin=$PGVIGIL_CACHE/debian-$debian/bin

@@ -51,7 +51,7 @@ if ! containers_work; then
 	exec "$setup/native.sh" "$target" "$@"
 fi
 
-if [ "$target" = demo ]; then
+if [ "$target" = demo ] || [ "$target" = deb ]; then
 	export PGVIGIL_STAGE=demo
 	"$setup/images.sh" runtime
 	"$setup/images.sh" demo &
@@ -61,6 +61,7 @@ fi
 background=$!
 case $target in
 demo) "$setup/images.sh" node-base ;;
+deb) "$setup/images.sh" deb ;;
 check | check-all | integration) "$setup/images.sh" dev node-base ;;
 esac
 wait "$background"

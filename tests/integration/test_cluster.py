@@ -28,6 +28,8 @@ CHECK = ("upgrade-from-release", "partition-primary-from-all", "node-killed-ttl3
 # These use nothing that lab/processes.py lacks: no images, volumes or packet filters.
 WITHOUT_CONTAINERS = ("node-crashed", "postmaster-killed", "switchover", "standby-killed", "standby-stopped",
                       "sidecar-restarted-ttl3", "all-killed", "demo-processes", "pooler-switchover")
+# These have a stage of "make check-all" to themselves, and otherwise run only by name.
+OWN_STAGE = ("debian-package",)
 
 MARKED = {"main": CHECK, "processes": WITHOUT_CONTAINERS, "sanitized": SANITIZED, "other_postgres": MAIN,
           "other_etcd": MAIN_ETCD}
@@ -63,7 +65,7 @@ def select(option):
         return named(MAIN_ETCD)
     if PG != "17" and not NATIVE:
         return named(MAIN)
-    return [case for case in CASES.values()
+    return [case for case in CASES.values() if case.name not in OWN_STAGE
             if case.soak == option.soak and not case.demo and (case.short or not option.short)]
 
 

@@ -1,0 +1,236 @@
+#!/usr/bin/env python3
+"""from_help.py PREFIX: writes a manual page and bash and zsh completion for each program in PREFIX/bin.
+
+Everything but the one-line summaries comes from the programs' --help, so a new option or subcommand needs no change
+here."""
+import os
+import re
+import shlex
+import subprocess
+import sys
+import time
+from dataclasses import dataclass
+from pathlib import Path
+
+SUMMARIES = {
+    "kubectl-pgvigil": "run pgvigilctl and psql in a pgvigil cluster on Kubernetes",
+    "pgvigil-backup": "take the backups of a pgvigil cluster",
+    "pgvigil-controller": "route clients to the primary of a pgvigil cluster on Kubernetes",
+    "pgvigil-guard": "process supervisor and fencing watchdog for PostgreSQL and etcd",
+    "pgvigil-pooler": "run PgBouncer and point it at the primary",
+    "pgvigil-restore": "restore or verify a pgBackRest backup",
+    "pgvigil-sidecar": "manage a PostgreSQL server as a member of a pgvigil cluster",
+    "pgvigilctl": "inspect and control a pgvigil cluster",
+}
+# kubectl completes its plugins through an interface of its own.
+NOT_COMPLETED = {"kubectl-pgvigil"}
+MANUAL = "/usr/share/doc/pgvigil"
+
+LONG_OPTION = re.compile(r"(?<![\w-])--[a-z][a-z-]*")
+# An option with the name of its argument: "--socket S", "--stanza=NAME", "-c, --config-file FILE".
+WITH_ARGUMENT = re.compile(r"(?<![\w-])(?:(-[a-z]), )?(--?[a-z][a-z-]*)[ =]([A-Z][\w.=]*|[a-z]+(?:\|[a-z]+)+)")
+PATHS = {"FILE", "DIR", "PATH", "F", "VIEW.json"}
+
+
+@dataclass
+class Program:
+    name: str
+    help: str
+    options: list[str]
+    subcommands: dict[str, list[str]]  # the options of each
+
+
+def ask(path: Path, *arguments: str) -> str:
+    return subprocess.run([str(path), *arguments], check=True, capture_output=True, encoding="utf-8", timeout=30,
+                          stdin=subprocess.DEVNULL).stdout
+
+
+def long_options(text: str) -> list[str]:
+    return sorted({"--help", *LONG_OPTION.findall(text)})
+
+
+def subcommand_names(name: str, text: str) -> list[str]:
+    """From the table of subcommands, or else from the usage lines."""
+    table = re.search(r"^Subcommands:\n((?: .*\n)+)", text, re.MULTILINE)
+    if table:
+        return re.findall(r"^  ([a-z][a-z-]*) ", table[1], re.MULTILINE)
+    return re.findall(rf"^(?:[Uu]sage:)? +{name} ([a-z][a-z-]*) ", text, re.MULTILINE)
+
+
+def inspect(path: Path) -> Program:
+    text = ask(path, "--help")
+    # Only what a line defines: a description may quote another program's options.
+    options = long_options(re.sub(r'"[^"\n]*"', "", text))
+    subcommands = dict.fromkeys(subcommand_names(path.name, text), options)
+    if path.name == "pgvigilctl":
+        options = ["--version", *long_options(text[text.index("\nConnection options"):text.index("\nOther options")])]
+        subcommands = {name: long_options(ask(path, name, "--help").partition(f"\nOptions of {name}:")[2])
+                       for name in subcommands}
+        if not subcommands or not all(len(found) > 1 for found in subcommands.values()):
+            sys.exit(f"cannot read the subcommands in pgvigilctl's help; update {__file__}")
+    return Program(path.name, text, options, subcommands)
+
+
+# ---- manual pages ----
+
+def roff(text: str) -> str:
+    text = text.replace("\\", "\\e").replace("-", "\\-").replace("…", "...")
+    return "\\&" + text if text.startswith((".", "'")) else text
+
+
+def split_usage(program: Program) -> tuple[list[str], list[str]]:
+    """The usage lines, and the other lines."""
+    lines = program.help.splitlines()
+    first = re.sub(r"^[Uu]sage: ", "", lines.pop(0))
+    usage, *description = re.split(r" {2,}", first, maxsplit=1)
+    usages = [usage]
+    while lines and lines[0].lstrip().startswith(program.name + " "):
+        usages.append(lines.pop(0).strip())
+    return usages, [f"{text.capitalize()}." for text in description] + lines
+
+
+def description(lines: list[str]) -> list[str]:
+    """Unindented lines are prose, or a heading if they end in a colon. Indented lines are entries of a list."""
+    out: list[str] = []
+    in_list = False
+    for line in lines:
+        text = line.strip()
+        indent = len(line) - len(line.lstrip())
+        if not text:
+            out.append(".PP")
+            in_list = False
+        elif indent == 0 and text.endswith(":"):
+            out.append(f'.SS "{roff(text[:-1])}"')
+        elif indent == 0:
+            out += [".PP", roff(text)] if in_list else [roff(text)]
+            in_list = False
+        elif indent > 8:
+            arguments = re.match(r"[-\[]|[A-Z]+(…| [-\[]|$)", text) and out[-2] != ".TP"
+            out += [".br", roff(text)] if arguments else [roff(text)]
+        else:
+            # A term that fills its column is followed by only one space.
+            term, *rest = re.split(r" {2,}" if "  " in text or text[0] == "-" else " ", text, maxsplit=1)
+            out += [".TP", f"\\fB{roff(term)}\\fR", *map(roff, rest)]
+            in_list = True
+    following = [*out[1:], ".SH"]
+    return [line for i, line in enumerate(out)
+            if line != ".PP" or (i > 0 and not following[i].startswith((".PP", ".S", ".TP")))]
+
+
+def manual_page(program: Program, version: str) -> str:
+    usages, rest = split_usage(program)
+    date = time.strftime("%Y-%m-%d", time.gmtime(int(os.environ.get("SOURCE_DATE_EPOCH") or time.time())))
+    others = ",\n".join(f"\\fB{roff(name)}\\fR(1)" for name in SUMMARIES if name != program.name)
+    return "\n".join([
+        f'.TH {roff(program.name.upper())} 1 {date} "pgvigil {version}" "pgvigil manual"', ".nh", ".ad l",
+        ".SH NAME", f"{program.name} \\- {SUMMARIES[program.name]}",
+        ".SH SYNOPSIS", "\n.br\n".join(map(roff, usages)),
+        ".SH DESCRIPTION", *description(rest),
+        '.SH "SEE ALSO"', others, ".PP", f"The manual is in {MANUAL}.", ""])
+
+
+# ---- completion ----
+
+def argument_kinds(program: Program) -> tuple[list[str], list[str], dict[str, str]]:
+    """The options that take a path, those that take other text, and those that take one of some words."""
+    paths, texts, choices = set(), set(), {}
+    for short, option, argument in WITH_ARGUMENT.findall(program.help):
+        for name in [short, option] if short else [option]:
+            if argument in PATHS or option == "--socket":
+                paths.add(name)
+            elif "|" in argument:
+                choices[name] = argument.replace("|", " ")
+            else:
+                texts.add(name)
+    for short, option, words in re.findall(r"(-[a-z]), (--[a-z-]+) [A-Z]+ +((?:[a-z]+, )+[a-z]+)$", program.help,
+                                           re.MULTILINE):
+        choices[short] = choices[option] = words.replace(",", "")
+    return sorted(paths), sorted(texts - paths - choices.keys()), choices
+
+
+def chooser(program: Program) -> str:
+    """Shell code for bash and zsh. From $previous, $current and the array $before, it sets $offers to the words to
+    offer, or $files to 1."""
+    paths, texts, choices = argument_kinds(program)
+    lines = ["local offers='' files='' subcommand='' word"]
+    if program.subcommands:
+        lines += ['for word in "${before[@]}"; do',
+                  f"\tcase $word in {' | '.join(program.subcommands)}) subcommand=$word && break ;; esac",
+                  "done"]
+    lines.append("case $previous in")
+    lines += [f"{' | '.join(paths)}) files=1 ;;"] if paths else []
+    lines += [f"{' | '.join(texts)}) ;;"] if texts else []
+    lines += [f"{option}) offers={shlex.quote(words)} ;;" for option, words in sorted(choices.items())]
+    lines += ["*)", "\tcase $subcommand:$current in"]
+    lines += [f"\t{name}:-*) offers={shlex.quote(' '.join(options))} ;;"
+              for name, options in program.subcommands.items()]
+    lines.append(f"\t:-*) offers={shlex.quote(' '.join(program.options))} ;;")
+    lines += [f"\t:*) offers={shlex.quote(' '.join(program.subcommands))} ;;"] if program.subcommands else []
+    if re.search(r"CONFIG|FILE|-- COMMAND", " ".join(split_usage(program)[0])):
+        lines.append("\t*) files=1 ;;")
+    lines += ["\tesac", "\t;;", "esac"]
+    return "\n".join(f"\t{line}" for line in lines)
+
+
+def bash_completion(program: Program) -> str:
+    function = "_" + program.name.replace("-", "_")
+    return f"""# Generated from "{program.name} --help".
+{function}() {{
+	local current=${{COMP_WORDS[COMP_CWORD]}} previous=${{COMP_WORDS[COMP_CWORD - 1]}}
+	local before=("${{COMP_WORDS[@]:1:COMP_CWORD-1}}")
+	# bash splits --option=value into three words.
+	[[ $current != = ]] || current=
+	[[ $previous != = ]] || previous=${{COMP_WORDS[COMP_CWORD - 2]}}
+{chooser(program)}
+	COMPREPLY=()
+	if [[ $files ]]; then
+		compopt -o default 2>/dev/null
+	else
+		mapfile -t COMPREPLY < <(compgen -W "$offers" -- "$current")
+	fi
+}}
+complete -F {function} {program.name}
+"""
+
+
+def zsh_completion(program: Program) -> str:
+    return f"""#compdef {program.name}
+# Generated from "{program.name} --help".
+() {{
+	local current=$PREFIX previous=${{words[CURRENT - 1]}}
+	local before=("${{(@)words[2,CURRENT - 1]}}")
+	if [[ $current = --*=* ]]; then
+		previous=${{current%%=*}}
+		compset -P 1 '*='
+	fi
+{chooser(program)}
+	if [[ -n $files ]]; then
+		_files
+	else
+		compadd -- ${{=offers}}
+	fi
+}}
+"""
+
+
+def write(path: Path, text: str) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(text, encoding="utf-8")
+
+
+def main(prefix: Path) -> None:
+    version = ask(prefix / "bin/pgvigilctl", "--version").split()[-1]
+    for path in sorted((prefix / "bin").iterdir()):
+        if path.name not in SUMMARIES:
+            sys.exit(f"{path.name} has no summary; add one to {__file__}")
+        program = inspect(path)
+        write(prefix / f"share/man/man1/{path.name}.1", manual_page(program, version))
+        if path.name not in NOT_COMPLETED:
+            write(prefix / f"share/bash-completion/completions/{path.name}", bash_completion(program))
+            write(prefix / f"share/zsh/vendor-completions/_{path.name}", zsh_completion(program))
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 2:
+        sys.exit(__doc__)
+    main(Path(sys.argv[1]))

@@ -1,0 +1,165 @@
+"""The package of "make deb" on clean Debian 13 machines with systemd, installed as docs/machines.md describes."""
+import os
+import pathlib
+import re
+import shutil
+import signal
+import tempfile
+
+import yaml
+
+from lab.cluster import Cluster, Node, wait_for
+from lab.docker import CommandFailed, docker, run
+
+from . import case, now, unharmed
+
+REPOSITORY = pathlib.Path(__file__).resolve().parents[3]
+MACHINE = "pgvigil/debian-machine"
+PROGRAMS = ("pgvigilctl", "pgvigil-sidecar", "pgvigil-guard", "pgvigil-backup", "pgvigil-restore", "pgvigil-pooler",
+            "pgvigil-controller")
+INSTALL = "apt-get install -y --no-install-recommends /root/pgvigil.deb"
+# systemd needs to mount file systems for the units' sandboxes.
+RIGHTS = ("--cap-add", "SYS_ADMIN", "--cap-add", "SYS_PTRACE", "--security-opt", "apparmor=unconfined",
+          "--cgroupns", "private", "--tmpfs", "/run", "--tmpfs", "/run/lock")
+
+
+class Machine(Node):
+    @property
+    def unit(self):
+        return "pgvigil-witness" if self.witness else "pgvigil"
+
+    def create(self):
+        docker("create", "--name", self.container, "--hostname", self.name, "--network", self.cluster.network,
+               "--ip", self.ip, "--label", f"pgvigil={self.cluster.name}", "--shm-size", "256m", *RIGHTS,
+               self.cluster.image)
+
+    def shell(self, script, **more):
+        return self.exec("bash", "-ec", script, user="root", timeout=120, **more)
+
+    def state(self):
+        return self.shell(f"systemctl is-enabled {self.unit} || :; systemctl is-active {self.unit} || :").split()
+
+    def logs(self, since=None):
+        return super().logs() + self.shell("journalctl --no-pager -o short-precise", check=False)
+
+
+def build(folder, *options):
+    run("env", "DOCKER_BUILDKIT=0", "docker", "build", *options, str(folder), timeout=900)
+
+
+def with_package(context, name, base, script):
+    """An image that has the package's file and in which the script has run."""
+    packages = list((REPOSITORY / os.environ.get("BUILD", "build")).glob("pgvigil_*.deb"))
+    assert len(packages) == 1, f'expected one package, found {packages}; run "make deb"'
+    image = f"pgvigil/{name}:{context.name}"
+    with tempfile.TemporaryDirectory() as folder:
+        shutil.copy(packages[0], f"{folder}/pgvigil.deb")
+        pathlib.Path(folder, "Dockerfile").write_text(
+            f"FROM {base}\nCOPY pgvigil.deb /root/\nRUN apt-get -o Acquire::Retries=3 update && {script}\n")
+        build(folder, "--force-rm", "-t", image)
+    context.more.append(lambda: docker("rmi", "-f", image, check=False))
+    return image
+
+
+def as_in_the_manual(node, config):
+    del config["pgvigil"]["state_dir"]
+    if not node.witness:
+        for key in ("bin_dir", "pg_hba", "parameters"):
+            del config["postgresql"][key]
+
+
+def install(node):
+    wait_for(f"systemd on {node}", lambda: node.shell("systemctl is-active multi-user.target"), 60, 0.3)
+    node.shell(INSTALL)
+    assert node.state() == ["disabled", "inactive"], "the installation started a member"
+    node.shell(f"install -o {'etcd' if node.witness else 'postgres'} -m 600 /dev/stdin {node.config_path}",
+               stdin=yaml.safe_dump(node.cluster.config_of(node)))
+    node.shell(f"pgvigil-sidecar {'--witness' * node.witness} --check-config {node.config_path}")
+    node.shell(f"systemctl enable --now {node.unit}")
+
+
+def bash_offers(node, *words):
+    return node.exec("bash", "-c", '. /usr/share/bash-completion/bash_completion; _comp_load "$1"; COMP_WORDS=("$@");'
+                     'COMP_CWORD=$(($# - 1)); "_${1//-/_}"; echo "${COMPREPLY[@]}"', "bash", *words).split()
+
+
+def zsh_offers(node, *words):
+    return node.exec("zsh", "-c", 'compadd() { shift; print -- "$@" }; words=("$@") CURRENT=$# PREFIX=${@[-1]};'
+                     'autoload "_$1"; "_$1"', "zsh", *words).split()
+
+
+def check_help(node):
+    for program in PROGRAMS:
+        page = node.shell(f"MANWIDTH=200 man --warnings {program} 2>&1")
+        assert "warning:" not in page, page
+        for option in re.findall(r"--[a-z][a-z-]*", node.exec(program, "--help")):
+            assert option in page, f"the manual page of {program} lacks {option}"
+    for offers in (bash_offers, zsh_offers):
+        assert {"switchover", "recover-quorum"} <= set(offers(node, "pgvigilctl", "-c", "file", ""))
+        assert "--candidate" in offers(node, "pgvigilctl", "failover", "--")
+        assert "--candidate" not in offers(node, "pgvigilctl", "list", "--")
+        assert "json" in offers(node, "pgvigilctl", "list", "-f", "")
+        assert "--check-config" in offers(node, "pgvigil-sidecar", "--")
+        assert offers(node, "pgvigil-restore", "") == ["verify", "restore"]
+
+
+def check_upgrade_and_removal(writer, primary):
+    """Neither disturbs the primary, and a sidecar from the new package takes over under the old guard."""
+    postmaster, began = primary.postmaster(), now()
+    primary.shell("dpkg --install /root/pgvigil.deb")
+    try:
+        primary.shell("apt-get remove -y pgvigil")
+        raise AssertionError("the package was removed under a running primary")
+    except CommandFailed as error:
+        assert "pgvigil.service is running" in error.said, error
+    assert primary.shell("dpkg-query -W -f '${db:Status-Status}' pgvigil") == "installed"
+    assert primary.state() == ["enabled", "active"]
+    enabled = primary.shell("systemctl list-unit-files --no-legend --state=enabled 'pgvigil*'")
+    assert len(enabled.splitlines()) == 1, enabled
+    assert primary.signal(r"^\S*pgvigil-sidecar ", signal.SIGKILL) == 1
+    wait_for("a new sidecar", lambda: primary.rest("/primary")[0] == 200, 20)
+    writer.wait_writes()
+    unharmed(writer, primary, postmaster, began)
+
+
+@case("debian-package")
+def debian_package(context):
+    """The package installs on a bare Debian 13. Its units fail over under load, and it stops and deletes nothing."""
+    versions = " && ".join(f"{program} --version" for program in PROGRAMS)
+    with_package(context, "debian-bare", "debian:trixie-slim", f"{INSTALL} && {versions}")
+    build(REPOSITORY / "tests/package", "-t", MACHINE)
+    image = with_package(context, "debian-downloaded", MACHINE, f"{INSTALL} --download-only")
+
+    cluster = context.cluster = Cluster(context.name, context.lane, ttl=5, image=image, edit=as_in_the_manual)
+    cluster.nodes = cluster.voters = [Machine(cluster, "n1", 1, False), Machine(cluster, "n2", 2, False),
+                                      Machine(cluster, "w", 9, True)]
+    cluster.make()
+    cluster.start()
+    for node in cluster.nodes:
+        install(node)
+    check_help(cluster.witness)
+    first = cluster.wait_healthy()
+    assert "Sync Standby" in first.shell("pgvigilctl list")
+    writer = context.load()
+    check_upgrade_and_removal(writer, first)
+
+    began = now()
+    first.kill()
+    second = cluster.wait_leader(other_than=first)
+    writer.wait_writes()
+    gap = writer.gap(began)
+    first.start()
+    cluster.wait_sync(standby=first)
+    cluster.wait_healthy()
+
+    second.shell("systemctl disable --now pgvigil")
+    assert cluster.wait_leader() is first
+    assert not second.pids(r"^\S*(postgres|etcd|pgvigil-\w+)\b"), "stopping the unit left processes behind"
+    files = "find /var/lib/pgvigil /etc/pgvigil -type f | sort"
+    before = second.shell(files)
+    second.shell("apt-get purge -y pgvigil; ! command -v pgvigil-sidecar")
+    assert second.shell(files) == before, "purging the package deleted data or configuration"
+    second.shell(f"dpkg --install /root/pgvigil.deb; systemctl enable --now {second.unit}")
+    cluster.wait_sync(standby=second)
+    context.settle()
+    return f"writes resumed {gap:.1f} s after the primary's machine was killed"
