@@ -214,6 +214,7 @@ static void build_postgres(struct sidecar *sidecar)
     });
     sidecar->pooler_role = pooler_role_new(sidecar->postgres);
     sidecar->confirmed = confirmed_key_new();
+    sidecar->stale_records = stale_records_new(sidecar->loop, sidecar->etcd, sidecar->cluster);
     sidecar->backups =
         backups_new(sidecar->loop, sidecar->postgres, sidecar->publish, &sidecar->view);
     sidecar->announcer =
@@ -371,6 +372,7 @@ struct sidecar *sidecar_free(struct sidecar *sidecar)
     announcer_free(sidecar->announcer);
     backups_free(sidecar->backups);
     callbacks_free(sidecar->callbacks);
+    stale_records_free(sidecar->stale_records);
     source_free(sidecar->pace);
     source_free(sidecar->urgent);
     etcd_member_free(sidecar->etcd_member);

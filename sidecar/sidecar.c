@@ -111,6 +111,7 @@ static void publish(struct sidecar *sidecar, const struct member *self)
     }
     archive_keys_exchange(postgres_archiver(sidecar->postgres), sidecar->cluster, view,
                           sidecar->publish);
+    stale_records_update(sidecar->stale_records, view);
     backups_update(sidecar->backups);
     callbacks_update(sidecar->callbacks, facts->role);
     announcer_update(sidecar->announcer);

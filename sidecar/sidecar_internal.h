@@ -6,6 +6,7 @@
 #include "sidecar/act/lease_keeper.h"
 #include "sidecar/act/publish.h"
 #include "sidecar/act/runner.h"
+#include "sidecar/act/stale_records.h"
 #include "sidecar/api/control_accept.h"
 #include "sidecar/api/control_local.h"
 #include "sidecar/api/control_store.h"
@@ -78,6 +79,7 @@ struct sidecar {
     struct failsafe_round *failsafe;
     struct confirmed_key *confirmed;
     struct announcer *announcer;
+    struct stale_records *stale_records;
     struct backups *backups;
     struct control_local *control_local;
     struct control_accept *control_accept;

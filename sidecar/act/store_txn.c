@@ -132,7 +132,7 @@ void store_txn_put(struct store_txn *txn, const char *name, const char *value, i
             .key = text_str(&key), .value = value, .value_len = strlen(value), .lease = lease });
 }
 
-static void add_delete(struct store_txn *txn, const char *name)
+void store_txn_delete(struct store_txn *txn, const char *name)
 {
     (void)write_new(txn, name);
     auto_text struct text key = full_key(txn, name);
@@ -154,7 +154,7 @@ void store_txn_add(struct store_txn *txn, const struct txn *built, const char *g
         const struct txn_write *write = &built->writes[at];
         txn_write_name(built, write, name);
         if (write->deletes) {
-            add_delete(txn, name);
+            store_txn_delete(txn, name);
             continue;
         }
         auto_text struct text value = text_new(LIMIT_FILE);

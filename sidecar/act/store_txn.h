@@ -27,6 +27,7 @@ void store_txn_add(struct store_txn *txn, const struct txn *built, const char *g
 void store_txn_expect(struct store_txn *txn, const char *name, enum etcd_target target,
                       int64_t number);
 void store_txn_put(struct store_txn *txn, const char *name, const char *value, int64_t lease);
+void store_txn_delete(struct store_txn *txn, const char *name);
 
 /* Of the reply that said that it was done, in `done` and later; zeros where an earlier try may have done
  * it. */

@@ -75,8 +75,9 @@ bool failsafe_leaves_out(const struct view *view, const char *name)
 bool failsafe_bars(const struct view *view, char ret_why[LIMIT_REASON])
 {
     const struct store_view *store = &view->store;
-    if (!store->holder.exists || store->holder.released)
+    if (store->holder.released)
         return false;
+    /* Also without a holder record: a Patroni leader writes none. */
     if (mono_before(view->now, view->memory.promised_until)) {
         (void)snprintf(
             ret_why, LIMIT_REASON,
@@ -85,7 +86,7 @@ bool failsafe_bars(const struct view *view, char ret_why[LIMIT_REASON])
             view->memory.promised_to, (int)mono_diff(view->memory.promised_until, view->now));
         return true;
     }
-    if (store->failsafe.n == 0)
+    if (!store->holder.exists || store->failsafe.n == 0)
         return false;
     if (mono_before(view->now, quiet_until(view))) {
         (void)snprintf(ret_why, LIMIT_REASON,

@@ -172,6 +172,10 @@ static void read_member(struct etcd_entry *entry, const char *self, struct store
     struct err err;
     if (member_from_json(name, entry->value, entry->len, &peer->member, &err) != ERR_OK)
         complain(entry, &err);
+    /* Patroni before 4.1 publishes one position, the greater of the received and the replayed. */
+    if (!peer->member.has_receive_lsn && peer->member.replay_lsn == LSN_NONE &&
+        peer->member.role == MEMBER_ROLE_REPLICA)
+        peer->member.receive_lsn = peer->member.xlog_location;
 }
 
 static void read_peers(struct etcd_table *table, const char *self, struct store_view *view)

@@ -50,6 +50,13 @@ START_TEST(an_empty_store_is_empty)
 }
 END_TEST
 
+START_TEST(a_patroni_standby_has_a_position)
+{
+    put("members/b", "{\"role\":\"replica\",\"version\":\"4.0.7\",\"xlog_location\":4711}");
+    ck_assert_uint_eq(read()->peers[0].member.receive_lsn, 4711);
+}
+END_TEST
+
 START_TEST(every_key_is_read)
 {
     put("leader", "b");
@@ -210,6 +217,7 @@ int main(void)
     TCase *tcase = tcase_create("view");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, an_empty_store_is_empty);
+    tcase_add_test(tcase, a_patroni_standby_has_a_position);
     tcase_add_test(tcase, every_key_is_read);
     tcase_add_test(tcase, an_unreadable_key_closes_the_way);
     tcase_add_test(tcase, an_emptied_wish_is_none);
