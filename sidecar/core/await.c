@@ -208,6 +208,7 @@ enum await step_await(const struct view *view, const struct step *step,
     case STEP_WRITE_DATA_ID:
     case STEP_ASK_OUT:
     case STEP_WRITE_HISTORY:
+    case STEP_STOP_UNMANAGED:
     case STEP_HANDED_OVER:
     case STEP_START_STANDBY:
     case STEP_START_PRIMARY:

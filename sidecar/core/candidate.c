@@ -211,11 +211,12 @@ static const char *refusal(const struct view *view)
 bool candidate_decide(const struct view *view, struct decision *decision)
 {
     char why[LIMIT_REASON];
-    if (view->policy.pause &&
+    bool reclaims = view->memory.pause.reclaims;
+    if (view->policy.pause && !reclaims &&
         !asked_for_now(view)) /* L8: to the one that a person's failover names */
         return say(decision, ACT_WAIT,
-                   "no leader: the cluster is paused; run \"pgvigilctl resume\" to enable "
-                   "automatic failover");
+                   "no leader: the cluster is paused; run \"pgvigilctl failover --candidate "
+                   "MEMBER\", or \"pgvigilctl resume\" to enable automatic failover");
     if (!candidate_fit(view, why)) {
         decision->refuses = !view->store.recording;
         return say(decision, ACT_WAIT, "no leader: %s", why);
@@ -233,7 +234,7 @@ bool candidate_decide(const struct view *view, struct decision *decision)
     if (other != NULL)
         return say(decision, ACT_WAIT, "no leader: waiting for %s, the requested candidate",
                    other->member.name);
-    if (!named && race_against(view, decision))
+    if (!named && !reclaims && race_against(view, decision))
         return true;
     decision->accepts_loss = named && (outside_sync(view) || !view_has_confirmed(view));
     if (decision->accepts_loss)

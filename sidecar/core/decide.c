@@ -15,6 +15,7 @@ static const struct {
     { "retake", rule_retake },
     { "primary-without-key", rule_primary_without_key },
     { "demote-before-expiry", rule_demote_before_expiry },
+    { "stop-unmanaged", rule_stop_unmanaged },
     { "key-vanished", rule_key_vanished },
     { "holding-ran-out", rule_holding_ran_out },
     { "release-without-guard", rule_release_without_guard },
@@ -130,6 +131,7 @@ static const struct {
     [ACT_HANDOVER] = { 6, 7 },
     [ACT_LEAVE] = { 6, 7 },
     [ACT_STOPPED] = { 6, 7 },
+    [ACT_STOP_UNMANAGED] = { 3, 7 },
     [ACT_RELEASE] = { 3, 7 },
     [ACT_ABANDON] = { 5, 8 }, /* the watch may show our key before the reply to our own TAKE */
     [ACT_DEMOTE] = { 8, 8 },

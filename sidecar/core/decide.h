@@ -38,6 +38,7 @@
     X(CLEAR_FAILOVER, "clear failover request")                                                    \
     X(RESTART, "restart") /* a person asked */                                                     \
     X(BYPASS_ARCHIVE, "restart without restore_command")                                           \
+    X(STOP_UNMANAGED, "stop unmanaged server")                                                     \
     X(RELOAD, "reload")                                                                            \
     X(SETTLE, "settle") /* what follows a promotion: checkpoint, slots, history */
 

@@ -5,6 +5,7 @@
 
 #include "sidecar/core/cascade.h"
 #include "sidecar/core/give_way.h"
+#include "sidecar/core/pause.h"
 #include "sidecar/core/sync.h"
 
 enum {
@@ -53,6 +54,7 @@ static void update_memory(struct machine *machine)
         view->memory.clone_unproven = false;
     cascade_observe(view);
     sync_note_failures(view);
+    pause_observe(view);
 }
 
 static void update_orders(struct view *view, struct effects *effects)
@@ -130,6 +132,7 @@ static bool restarts(enum action action)
 
 static void learn_from_success(struct view *view, enum action action)
 {
+    pause_learn(view, action);
     if (action == ACT_RELOAD)
         view->orders.reload = false;
     if (action == ACT_RECLONE)

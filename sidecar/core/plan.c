@@ -147,10 +147,11 @@ static void plan_retake(struct plan *plan, const struct view *view)
 
 /* L8. The mark is written even where it stands already: a late end of a former lift would else take it
  * away. */
-static void plan_lift(struct plan *plan)
+static void plan_lift(struct plan *plan, const struct view *view)
 {
     add(plan, STEP_MARK_LIFTED, QUICK_MS);
-    add(plan, STEP_GUARD_LIFT, QUICK_MS);
+    if (!view->pg.unmanaged)
+        add(plan, STEP_GUARD_LIFT, QUICK_MS);
 }
 
 /* L8: the deadline is back before anybody may count with it. */
@@ -166,7 +167,7 @@ static void plan_round_the_lease(struct plan *plan, const struct view *view)
     if (plan->action == ACT_RETAKE)
         plan_retake(plan, view);
     else if (plan->action == ACT_LIFT)
-        plan_lift(plan);
+        plan_lift(plan, view);
     else
         plan_unlift(plan, view);
 }
@@ -481,6 +482,7 @@ static void plan_one_step(struct plan *plan, const struct decision *decision)
 {
     static const enum step_kind steps[ACT_MAX] = {
         [ACT_FENCE] = STEP_KILL_TREE,
+        [ACT_STOP_UNMANAGED] = STEP_STOP_UNMANAGED,
         [ACT_ADOPT] = STEP_ADOPT_KEY,
         [ACT_CLAIM] = STEP_CLAIM,
         [ACT_START_STANDBY] = STEP_START_STANDBY,
@@ -488,7 +490,8 @@ static void plan_one_step(struct plan *plan, const struct decision *decision)
         [ACT_FOLLOW] = STEP_FOLLOW,
         [ACT_CLEAR_FAILOVER] = STEP_CLEAR_FAILOVER,
     };
-    int64_t deadline_ms = decision->action == ACT_FENCE ? KILL_MS : QUICK_MS;
+    bool stops = decision->action == ACT_FENCE || decision->action == ACT_STOP_UNMANAGED;
+    int64_t deadline_ms = stops ? KILL_MS : QUICK_MS;
     add_named(plan, steps[decision->action], deadline_ms, decision->peer);
 }
 
@@ -500,6 +503,7 @@ struct plan plan_make(const struct view *view, const struct decision *decision)
     case ACT_MAX:
         break;
     case ACT_FENCE:
+    case ACT_STOP_UNMANAGED:
     case ACT_ADOPT:
     case ACT_CLAIM:
     case ACT_START_STANDBY:

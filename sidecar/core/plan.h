@@ -50,8 +50,9 @@
                                                 the guard says that it is lifted */     \
     X(STOP_FAST, "fast stop")               /* told to; success: nothing of the tree runs (G1) */  \
     X(KILL_TREE, "kill")                    /* success: nothing of the tree runs (G1) */           \
-    X(HANDED_OVER, "handed over")           /* the guard need not wait any longer (G2) */          \
-    X(START_STANDBY, "start standby")       /* conf written, standby.signal, SSN empty; started */ \
+    X(STOP_UNMANAGED, "stop unmanaged server") /* success: none runs (core/pause.h) */             \
+    X(HANDED_OVER, "handed over")              /* the guard need not wait any longer (G2) */       \
+    X(START_STANDBY, "start standby") /* conf written, standby.signal, SSN empty; started */       \
     X(START_PRIMARY, "start primary") /* conf written with step.ssn and step.names on disk, \
                                                 no standby.signal; started under the cookie of     \
                                                 this key */      \

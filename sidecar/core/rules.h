@@ -34,12 +34,15 @@ rule_fn rule_store_unread;
 rule_fn rule_store_away;
 rule_fn rule_lift;
 rule_fn rule_lift_over;
-rule_fn rule_pause;
 rule_fn rule_foreign_system;
 rule_fn rule_stopping;
 rule_fn rule_starting;
 rule_fn rule_data_unknown;
 rule_fn rule_idle;
+
+/* Manual operations in pause (pause.c). */
+rule_fn rule_stop_unmanaged;
+rule_fn rule_pause;
 
 /* Postgres is down and the key is ours (rules_down.c). */
 rule_fn rule_release_to_successor;

@@ -3,6 +3,7 @@
 
 #include "sidecar/core/cascade.h"
 #include "sidecar/core/history.h"
+#include "sidecar/core/pause.h"
 #include "sidecar/core/rules.h"
 
 enum {
@@ -39,7 +40,12 @@ static bool restart_keeps_more(const struct view *view)
 bool rule_release_to_successor(const struct view *view, struct decision *decision)
 {
     bool ended = down(view) || view_is_inert(view);
-    if (!ended || !view->lease.owns_key || view->policy.pause || restart_keeps_more(view))
+    if (!ended || !view->lease.owns_key)
+        return false;
+    if (view->policy.pause)
+        return pause_answer_failover(view, decision);
+    if (restart_keeps_more(view) ||
+        (mono_before(view->now, view->memory.pause.restart_until) && view->pg.start_failures == 0))
         return false;
     const struct peer *successor = view_ready_successor(view);
     if (successor == NULL)

@@ -97,6 +97,10 @@ bool rule_primary_without_key(const struct view *view, struct decision *decision
         return false;
     if (view_holds_lease(view) && !was_replaced(view))
         return false;
+    if (view->guard.lease_id == 0)
+        return say(decision, ACT_FENCE,
+                   "PostgreSQL was promoted by hand, without the leader key; promote a member with "
+                   "\"pgvigilctl failover --candidate MEMBER\" instead");
     return say(decision, ACT_FENCE, "running as primary without a valid leader lease");
 }
 

@@ -88,7 +88,7 @@ bool rule_lift(const struct view *view, struct decision *decision)
 static bool was_lifted_here(const struct view *view)
 {
     const struct lease_holder *holder = &view->store.holder;
-    if (view->guard.tree_alive || view_other_leads(view))
+    if (view->guard.tree_alive || view->pg.unmanaged || view_other_leads(view))
         return false;
     bool same_process = holder->lease_id != 0 && (holder->lease_id == view->lease.id ||
                                                   holder->lease_id == view->lease.tried);
@@ -110,28 +110,6 @@ bool rule_lift_over(const struct view *view, struct decision *decision)
         return false;
     return say(decision, ACT_UNLIFT,
                "the pause has ended; the primary requires a valid lease again");
-}
-
-/* What a person asked for goes through in pause, once it is due. A switchover includes that the former
- * primary follows the new one, where it can as it is: nothing is rewound or removed for that. */
-static bool asked_for(const struct view *view)
-{
-    bool replaced = view->pg.was_primary && view->pg.clean_stop && view_other_leads(view) &&
-                    history_against_leader(view) == HISTORY_SAME;
-    return view_failover_due(view) || view->orders.restart || view->orders.reinit || replaced ||
-           view->pg.fallback_due;
-}
-
-/* L8: in pause nobody races, and nothing is started or stopped. What runs is looked after as ever: S5 has
- * no exception. */
-bool rule_pause(const struct view *view, struct decision *decision)
-{
-    if (!view->policy.pause || view->pg.state == PG_UP || asked_for(view))
-        return false;
-    return say(decision, ACT_WAIT,
-               "the cluster is paused, so PostgreSQL is not started automatically; run "
-               "\"pgvigilctl resume\" or \"pgvigilctl restart %s\"",
-               view->self);
 }
 
 /* Part 6: a wrong system identifier keeps out, says why, and deletes nothing. */

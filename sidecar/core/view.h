@@ -79,6 +79,14 @@ struct cascade_memory {
     struct mono detour_until; /* it did not supply WAL: the leader is followed until then */
 };
 
+/* About manual operations in pause (core/pause.h). */
+struct pause_memory {
+    bool unchecked;  /* PostgreSQL was down in pause: an unmanaged server may run */
+    bool stays_down; /* the key was released for a server that was already down */
+    bool reclaims;   /* the last leader was asked to restart, and may acquire the key in pause */
+    struct mono restart_until; /* an unmanaged primary is not replaced by a standby before */
+};
+
 /* What this process remembers between cycles: facts about its own acts, no opinions. */
 struct memory {
     bool rewind_failed;  /* since the leader changed */
@@ -86,6 +94,7 @@ struct memory {
     bool clone_unproven; /* a clone was put in place here, and has not streamed yet */
     bool handed_over;    /* the guard was told that the requested stop may go on */
     struct cascade_memory cascade;
+    struct pause_memory pause;
     struct mono started_at;     /* of this process */
     struct mono promised_until; /* L6: no race before: a primary asked, and was told yes; 0: none */
     char promised_to[LIMIT_NAME];

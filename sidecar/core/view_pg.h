@@ -57,6 +57,8 @@ struct pg_view {
                           once nothing is left to archive; else LSN_NONE */
     bool rewinding;    /* PG_DOWN: a pg_rewind began here and did not end: only a clone may go on */
     bool restoring;    /* PG_DOWN: a new cluster's restored data have not come to their end */
+    bool unmanaged;    /* PG_DOWN: a server that is not the guard's child runs (core/pause.h), */
+    bool unmanaged_primary;  /* and answers as a primary */
     unsigned start_failures; /* starts in a row that ended before the server answered */
     bool fallback_due; /* the last start failed, and a fallback configuration is yet to be tried */
     struct mono state_since;

@@ -17,6 +17,7 @@
 #include "sidecar/postgres/slots/slots.h"
 #include "sidecar/postgres/storage/retention.h"
 #include "sidecar/postgres/tools.h"
+#include "sidecar/postgres/unmanaged.h"
 
 /* What is known of the postmasters that the guard has started. */
 struct lives {
@@ -59,6 +60,7 @@ struct postgres {
     struct lives lives;
     struct upstream upstream;
     struct restore_watch restore;
+    struct unmanaged unmanaged;
     struct archiver *archiver;
     struct retention *retention;
     struct declared *declared;

@@ -74,6 +74,7 @@ struct postgres *postgres_free(struct postgres *postgres)
     retention_free(postgres->retention);
     archiver_free(postgres->archiver);
     tool_call_free(postgres->restore.tool);
+    tool_call_free(postgres->unmanaged.tool);
     tools_free(postgres->tools);
     source_free(postgres->stale);
     text_done(postgres->warned);
@@ -171,7 +172,7 @@ static void follow_guard(struct postgres *postgres, const struct guard_status *g
         lives->running = running;
     lives->child = guard->children;
     lives->guard_since = guard->guard_since;
-    probe_set_running(postgres->probe, running, guard->children);
+    probe_set_running(postgres->probe, running || postgres->unmanaged.running, guard->children);
     fallback_guard_changed(postgres);
 }
 
@@ -451,6 +452,7 @@ void postgres_fill(struct postgres *postgres, struct view *view)
         text_copy(pg.upstream, sizeof(pg.upstream), postgres->role.upstream);
     pg.no_room = mono_before(view->now, postgres->no_room_until);
     view->pg = pg;
+    unmanaged_update(postgres, view);
     restore_watch_update(postgres, view);
     declared_see(postgres->declared, view);
     slots_see_members(postgres->slots, view, postgres->parts.settings->member_slots_ttl_s);

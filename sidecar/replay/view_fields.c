@@ -83,6 +83,8 @@ static const struct field pg_fields[] = {
     AT(struct pg_view, FIELD_LSN, position),
     AT(struct pg_view, FIELD_BOOL, clean_stop),
     AT(struct pg_view, FIELD_BOOL, was_primary),
+    AT(struct pg_view, FIELD_BOOL, unmanaged),
+    AT(struct pg_view, FIELD_BOOL, unmanaged_primary),
     AT(struct pg_view, FIELD_BOOL, wal_read),
     AT(struct pg_view, FIELD_LSN, wal_whole),
     AT(struct pg_view, FIELD_BOOL, end_sought),
@@ -316,7 +318,16 @@ static const struct field cascade_fields[] = {
     END,
 };
 
+static const struct field pause_fields[] = {
+    AT(struct pause_memory, FIELD_BOOL, unchecked),
+    AT(struct pause_memory, FIELD_BOOL, stays_down),
+    AT(struct pause_memory, FIELD_BOOL, reclaims),
+    AT(struct pause_memory, FIELD_MONO, restart_until),
+    END,
+};
+
 static const struct field memory_fields[] = {
+    STRUCT_AT(struct memory, pause, pause_fields),
     STRUCT_AT(struct memory, cascade, cascade_fields),
     AT(struct memory, FIELD_BOOL, rewind_failed),
     AT(struct memory, FIELD_BOOL, rewind_checked),

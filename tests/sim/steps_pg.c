@@ -455,6 +455,7 @@ static const struct {
 } table[STEP_MAX] = {
     [STEP_STOP_FAST] = { stop_fast, 0, 1 },
     [STEP_KILL_TREE] = { nothing, 0, 1 },
+    [STEP_STOP_UNMANAGED] = { nothing, 2, 20 },
     [STEP_HANDED_OVER] = { nothing, 0, 1 },
     [STEP_GUARD_LIFT] = { nothing, 0, 1 },
     [STEP_START_STANDBY] = { write_standby, 3, 60 },

@@ -130,7 +130,8 @@ bool step_store(struct sim *sim, int i, const struct step *step)
         struct request request = { .purpose = FOR_STEP(step->kind),
                                    .txn = &op->txn,
                                    .given = { .accepts_loss = node->runner.accepts_loss,
-                                              .retake = view_may_retake(&node->view) } };
+                                              .retake = view_may_retake(&node->view) ||
+                                                        node->view.memory.pause.reclaims } };
         txn_send(sim, i, SLOT_STEP, &request, op->deadline, on_txn);
     } else if (code == ERR_OK && op->revokes) {
         start_revoke(sim, i);

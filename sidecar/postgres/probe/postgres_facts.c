@@ -7,6 +7,12 @@
 #include "settings/option.h"
 #include "sidecar/postgres/context.h"
 
+static bool answers_queries(const struct postgres *postgres)
+{
+    return postgres->state == PG_UP ||
+           (postgres->unmanaged.running && probe_state(postgres->probe)->queryable);
+}
+
 static enum member_state state_of(const struct postgres *postgres)
 {
     if (postgres->activity != MEMBER_STATE_UNKNOWN)
@@ -23,8 +29,12 @@ static enum member_state state_of(const struct postgres *postgres)
     case PG_DOWN:
         break;
     }
+    if (postgres->unmanaged.running)
+        return answers_queries(postgres) ? MEMBER_RUNNING : MEMBER_STARTING;
     if (postgres->lives.failures > 0)
         return MEMBER_START_FAILED;
+    if (postgres->parts.settings->pause) /* an immediate shutdown looks like a crash */
+        return MEMBER_STOPPED;
     if (postgres->look.found.control_known && !controldata_clean(&postgres->look.found.control) &&
         postgres->lives.answered)
         return MEMBER_CRASHED;
@@ -34,7 +44,7 @@ static enum member_state state_of(const struct postgres *postgres)
 static enum member_role role_of(const struct postgres *postgres, const struct probe_state *probe)
 {
     const struct look *look = &postgres->look;
-    if (postgres->state == PG_UP)
+    if (answers_queries(postgres))
         return probe->view.in_recovery ? MEMBER_ROLE_REPLICA : MEMBER_ROLE_PRIMARY;
     if (postgres->state != PG_DOWN)
         return postgres->role.standby ? MEMBER_ROLE_REPLICA : MEMBER_ROLE_PRIMARY;
@@ -184,7 +194,7 @@ void facts_fill(struct postgres *postgres)
     struct pg_facts *facts = &postgres->facts;
     *facts = probe->facts;
     facts->answered_at = probe->answered_at;
-    facts->queryable = probe->queryable && postgres->state == PG_UP;
+    facts->queryable = probe->queryable && answers_queries(postgres);
     facts->unmonitored =
         postgres->state == PG_STARTING && (probe->answered || probe->stale) && !probe->view.crashed;
     facts->state = state_of(postgres);

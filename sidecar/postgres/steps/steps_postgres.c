@@ -142,6 +142,7 @@ static const struct {
     [STEP_START_PRIMARY] = { .begin = pg_start_primary, .writes = true },
     [STEP_STOP_FAST] = { .begin = pg_stop_fast },
     [STEP_KILL_TREE] = { .begin = pg_kill_tree },
+    [STEP_STOP_UNMANAGED] = { .begin = pg_stop_unmanaged },
     [STEP_HANDED_OVER] = { .begin = pg_hand_over },
     [STEP_GUARD_LIFT] = { .begin = pg_lift_deadline },
     [STEP_INITDB] = { .begin = pg_initdb, .writes = true },

@@ -1,0 +1,18 @@
+#pragma once
+/* Manual operations in pause (docs/pause.md). An *unmanaged* server runs on this member's data directory
+ * without being the guard's child, usually because an administrator ran pg_ctl start. No deadline fences it. */
+#include <stdbool.h>
+
+#include "sidecar/core/decide.h"
+#include "sidecar/core/view.h"
+
+/* A request needs this member's stopped server to be started, although the cluster is paused. */
+bool pause_start_is_requested(const struct view *view);
+
+/* For a paused leader whose server is down: carries out or refuses a failover request. False: there is none. */
+bool pause_answer_failover(const struct view *view, struct decision *decision);
+
+/* Called in every cycle before the decision: updates view->memory.pause. */
+void pause_observe(struct view *view);
+/* A plan for `action` has succeeded. */
+void pause_learn(struct view *view, enum action action);

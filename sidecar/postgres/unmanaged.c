@@ -1,0 +1,75 @@
+#include "sidecar/postgres/unmanaged.h"
+
+#include "base/log.h"
+#include "sidecar/postgres/processes.h"
+#include "sidecar/postgres/steps/op.h"
+
+enum { ASK_EVERY_MS = 1000, ASK_MS = 3000 };
+
+static void set_running(struct postgres *postgres, bool running)
+{
+    if (running == postgres->unmanaged.running)
+        return;
+    postgres->unmanaged.running = running;
+    if (running)
+        log_warn("a PostgreSQL server that the guard did not start is running on %s",
+                 postgres->place.data);
+    postgres_data_changed(postgres);
+}
+
+static void on_found(void *arg, const struct tool_result *result)
+{
+    struct postgres *postgres = arg;
+    if (result->code == ERR_OK && result->exit_code == 0)
+        set_running(postgres, result->output[0] != '\0');
+    postgres->unmanaged.tool = tool_call_free(postgres->unmanaged.tool);
+}
+
+void unmanaged_update(struct postgres *postgres, struct view *view)
+{
+    struct unmanaged *unmanaged = &postgres->unmanaged;
+    const struct probe_state *probe = probe_state(postgres->probe);
+    if (postgres->state != PG_DOWN) {
+        unmanaged->tool = tool_call_free(unmanaged->tool);
+        unmanaged->running = false;
+        return;
+    }
+    bool answers = unmanaged->running && probe->queryable;
+    view->pg.unmanaged = unmanaged->running;
+    view->pg.unmanaged_primary = answers && !probe->view.in_recovery;
+    view->pg.streaming = answers && probe->view.streaming;
+    /* A step's own tools, such as single-user recovery, write postmaster.pid too. */
+    if (!view->policy.pause || !postgres->usable || mono_before(view->now, unmanaged->ask_at) ||
+        unmanaged->tool != NULL || tools_busy(postgres->tools))
+        return;
+    unmanaged->ask_at = mono_add(view->now, ASK_EVERY_MS);
+    const char *const args[] = { "-c", FIND_POSTMASTER, postgres->place.data, NULL };
+    unmanaged->tool =
+        tools_run(postgres->tools, &(struct tool_spec){ .program = "/bin/sh",
+                                                        .args = args,
+                                                        .deadline = mono_add(view->now, ASK_MS),
+                                                        .done = on_found,
+                                                        .arg = postgres });
+}
+
+static void after_stop(struct pg_op *op, const struct tool_result *result)
+{
+    struct err err = { .code = ERR_OK };
+    if (tool_verdict(result, "stopping the server that was started by hand", &err) != ERR_OK) {
+        op_fail_with(op, err.code, &err);
+        return;
+    }
+    if (result->output[0] != '\0' || op->pg->unmanaged.running)
+        postgres_data_changed(op->pg);
+    op->pg->unmanaged.running = false;
+    op_done(op);
+}
+
+void pg_stop_unmanaged(struct pg_op *op)
+{
+    const char *const args[] = { "-c", STOP_POSTMASTER, op->pg->place.data, NULL };
+    if (op_guard(op)->child != GUARD_CHILD_NONE)
+        op_fail(op, ERR_CONFLICT, "PostgreSQL is running under the guard");
+    else
+        op_tool(op, "/bin/sh", args, NULL, NULL, after_stop);
+}

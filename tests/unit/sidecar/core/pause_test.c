@@ -1,0 +1,222 @@
+/* Manual operations in pause. */
+#include "sidecar/core/pause.h"
+
+#include <check.h>
+
+#include "../../support/view_stub.h"
+#include "sidecar/core/history.h"
+#include "tests/unit/support/suite.h"
+
+static void paused(struct view *view, void (*situation)(struct view *))
+{
+    situation(view);
+    view->policy.pause = true;
+    pause_observe(view);
+}
+
+/* The check for an unmanaged server comes first, and succeeds. */
+static void pass_check(struct view *view)
+{
+    pause_observe(view);
+    PLANS(view, ACT_STOP_UNMANAGED, "stop unmanaged server");
+    view->pg.unmanaged = view->pg.unmanaged_primary = false;
+    pause_learn(view, ACT_STOP_UNMANAGED);
+    pause_observe(view);
+}
+
+static void started_by_hand(struct view *view, bool primary)
+{
+    paused(view, primary ? view_of_lost_postmaster : view_of_stopped);
+    view->pg.unmanaged = true;
+    view->pg.unmanaged_primary = view->store.holder.lifted = primary;
+    pause_observe(view);
+}
+
+START_TEST(no_check_without_a_pause)
+{
+    struct view view;
+    view_of_lost_postmaster(&view);
+    pause_observe(&view);
+    DECIDES(&view, "release-to-successor", ACT_RELEASE);
+    paused(&view, view_of_leader);
+    ck_assert(!view.memory.pause.unchecked);
+}
+END_TEST
+
+/* I1: also if none was seen. */
+START_TEST(checks_before_the_key_is_released)
+{
+    struct view view;
+    paused(&view, view_of_lost_postmaster);
+    DECIDES(&view, "pause", ACT_WAIT);
+    view.policy.pause = false;
+    view.guard.connected = false;
+    DECIDES(&view, "guard-away", ACT_WAIT);
+    view.guard.connected = view.guard.tree_alive = true;
+    view.pg.state = PG_STARTING;
+    DECIDES(&view, "starting", ACT_WAIT);
+    view.guard.tree_alive = false;
+    view.pg.state = PG_DOWN;
+    pass_check(&view);
+    DECIDES(&view, "release-to-successor", ACT_RELEASE);
+}
+END_TEST
+
+START_TEST(unmanaged_primary_bars_the_race_and_stays_leader)
+{
+    struct view view;
+    started_by_hand(&view, true);
+    DECIDES(&view, "pause", ACT_WAIT);
+    view.store.holder.lifted = false;
+    PLANS(&view, ACT_LIFT, "record fencing suspension");
+    view.policy.pause = false;
+    pass_check(&view);
+    DECIDES(&view, "restart-in-place", ACT_START_PRIMARY);
+    view.pg.start_failures = 1;
+    DECIDES(&view, "release-to-successor", ACT_RELEASE);
+}
+END_TEST
+
+START_TEST(unmanaged_primary_stops_before_the_key_goes)
+{
+    struct view view;
+    started_by_hand(&view, true);
+    if (_i == 0)
+        view.guard.stop_requested = true;
+    else if (_i == 1)
+        view.store.leader_exists = false;
+    else if (_i == 2)
+        view.lease.held_until = view.now;
+    else
+        view_ask_failover(&view, "", "b");
+    DECIDES(&view, "stop-unmanaged", ACT_STOP_UNMANAGED);
+}
+END_TEST
+
+START_TEST(unmanaged_primary_outlives_etcd)
+{
+    struct view view;
+    started_by_hand(&view, true);
+    view.lease.held_until = view.now;
+    view.store.reachable = false;
+    DECIDES(&view, "store-away", ACT_WAIT);
+    view.store.reachable = true;
+    view.lease.owns_key = view.store.leader_exists = view.store.holder.exists = false;
+    DECIDES(&view, "pause", ACT_WAIT);
+    view.store.holder.exists = view.store.holder.released = true;
+    DECIDES(&view, "pause", ACT_WAIT);
+}
+END_TEST
+
+START_TEST(unmanaged_standby)
+{
+    struct view view;
+    started_by_hand(&view, false);
+    struct decision decision = DECIDES(&view, "pause", ACT_WAIT);
+    SAYS(decision, "started by hand");
+    view.pg.unmanaged_primary = true;
+    DECIDES(&view, "stop-unmanaged", ACT_STOP_UNMANAGED);
+    view.pg.unmanaged_primary = false;
+    view_ask_failover(&view, "b", "a");
+    DECIDES(&view, "pause", ACT_WAIT);
+    view.store.leader_exists = false;
+    pass_check(&view);
+    DECIDES(&view, "start-standby", ACT_START_STANDBY);
+}
+END_TEST
+
+START_TEST(a_failover_starts_only_its_own_members)
+{
+    struct view view;
+    paused(&view, view_of_stopped);
+    view_ask_failover(&view, "b", "c");
+    DECIDES(&view, "pause", ACT_WAIT);
+    view_ask_failover(&view, "a", "b");
+    ck_assert(pause_start_is_requested(&view));
+    pause_learn(&view, ACT_RELEASE);
+    pause_observe(&view);
+    DECIDES(&view, "pause", ACT_WAIT);
+    view.policy.pause = false;
+    pause_observe(&view);
+    ck_assert(!view.memory.pause.stays_down);
+}
+END_TEST
+
+START_TEST(failover_from_a_stopped_leader)
+{
+    struct view view;
+    paused(&view, view_of_lost_postmaster);
+    struct member *other = &view_add_peer(&view, "c")->member;
+    view_ask_failover(&view, "", "b");
+    pass_check(&view);
+    PLANS(&view, ACT_RELEASE, "kill, release key:b");
+    view.store.failover.mod_revision = VIEW_KEY_REVISION - 1;
+    DECIDES(&view, "release-to-successor", ACT_CLEAR_FAILOVER);
+    view_ask_failover(&view, "c", "b");
+    DECIDES(&view, "release-to-successor", ACT_CLEAR_FAILOVER);
+    view_ask_failover(&view, "a", "absent");
+    DECIDES(&view, "release-to-successor", ACT_CLEAR_FAILOVER);
+    view_ask_failover(&view, "a", "c");
+    DECIDES(&view, "release-to-successor", ACT_CLEAR_FAILOVER); /* S1 */
+    view.store.sync = (struct sync_state){ .exists = false };
+    PLANS(&view, ACT_RELEASE, "kill, release key:c");
+    other->tags.nofailover = true;
+    DECIDES(&view, "release-to-successor", ACT_CLEAR_FAILOVER);
+    other->state = MEMBER_STOPPED;
+    DECIDES(&view, "release-to-successor", ACT_CLEAR_FAILOVER);
+    view_ask_failover(&view, "", "a");
+    DECIDES(&view, "restart-in-place", ACT_START_PRIMARY);
+}
+END_TEST
+
+START_TEST(only_the_last_leader_reclaims_the_key)
+{
+    struct view view;
+    paused(&view, view_of_leaderless);
+    view.orders.restart = true;
+    pause_observe(&view);
+    view.pg.was_primary = true;
+    text_into(view.store.holder.name, "b");
+    pause_observe(&view);
+    DECIDES(&view, "race", ACT_WAIT);
+    text_into(view.store.holder.name, "a");
+    pause_observe(&view);
+    view.orders.restart = view.pg.was_primary = false;
+    pause_observe(&view);
+    struct decision decision = DECIDES(&view, "race", ACT_TAKE);
+    ck_assert(!decision.accepts_loss);
+    view.store.holder = (struct lease_holder){ .exists = true, .lifted = true, .lease_gone = true };
+    DECIDES(&view, "race", ACT_WAIT);
+    view.store.leader_exists = true;
+    pause_observe(&view);
+    ck_assert(!view.memory.pause.reclaims);
+}
+END_TEST
+
+START_TEST(promoted_by_hand)
+{
+    struct view view;
+    paused(&view, view_of_standby);
+    view.pg.in_recovery = false;
+    struct decision decision = DECIDES(&view, "primary-without-key", ACT_FENCE);
+    SAYS(decision, "pgvigilctl failover");
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("core/pause");
+    TCase *tests = tcase_create("pause");
+    tcase_add_test(tests, no_check_without_a_pause);
+    tcase_add_test(tests, checks_before_the_key_is_released);
+    tcase_add_test(tests, unmanaged_primary_bars_the_race_and_stays_leader);
+    tcase_add_loop_test(tests, unmanaged_primary_stops_before_the_key_goes, 0, 4);
+    tcase_add_test(tests, unmanaged_primary_outlives_etcd);
+    tcase_add_test(tests, unmanaged_standby);
+    tcase_add_test(tests, a_failover_starts_only_its_own_members);
+    tcase_add_test(tests, failover_from_a_stopped_leader);
+    tcase_add_test(tests, only_the_last_leader_reclaims_the_key);
+    tcase_add_test(tests, promoted_by_hand);
+    suite_add_tcase(suite, tests);
+    return suite_run(suite);
+}
