@@ -170,11 +170,8 @@ static void warn_conflict(const json_t *object, const char *no_name, const char 
     const json_t *said = json_object_get(object, priority_name);
     if (!is_truth(no) || !is_priority(said) || truth(no) == (priority(said) == 0))
         return;
-    /* Patroni's wording, which log monitors match. */
-    const char *word = truth(no) ? "True" : "False";
-    text_addf(warnings,
-              "tags: Conflicting configuration between %s: %s and %s: %d. Defaulting to %s: %s\n",
-              no_name, word, priority_name, priority(said), no_name, word);
+    text_addf(warnings, "tags.%s: %d is ignored, because %s is %s\n", priority_name, priority(said),
+              no_name, truth(no) ? "true" : "false");
 }
 
 void tags_warn_conflicts(const json_t *object, struct text *warnings)

@@ -315,9 +315,10 @@ static bool impossible(const struct api_state *state, const struct wish *wish,
     }
     if (others(state, sync) > 0)
         return false;
-    *ret_reply = reply_textf(412, "%s is not possible: %s", wish->action,
-                             sync ? "can not find sync_standby"
-                                  : "cluster does not have members except leader");
+    *ret_reply =
+        reply_textf(412, "%s is not possible: %s", wish->action,
+                    others(state, false) > 0 ? "can not find sync_standby"
+                                             : "cluster does not have members except leader");
     return true;
 }
 

@@ -158,6 +158,11 @@ static bool looks_ready(const struct view *view, const struct peer *peer)
            member->receive_lsn + (lsn_t)view->policy.max_lag_on_failover >= view->store.optime;
 }
 
+static int successor_priority(const struct peer *peer)
+{
+    return peer->member.streaming ? peer->member.tags.failover_priority : 1;
+}
+
 /* A cascading standby receives the last WAL of a handover later than its upstream does. */
 static bool succeeds_before(const struct view *view, const struct peer *a, const struct peer *b)
 {
@@ -165,6 +170,8 @@ static bool succeeds_before(const struct view *view, const struct peer *a, const
     bool b_cascades = view_peer(view, b->member.tags.replicatefrom) != NULL;
     if (a_cascades != b_cascades)
         return b_cascades;
+    if (successor_priority(a) != successor_priority(b))
+        return successor_priority(a) > successor_priority(b);
     return a->member.receive_lsn > b->member.receive_lsn;
 }
 

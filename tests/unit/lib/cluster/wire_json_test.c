@@ -122,8 +122,8 @@ END_TEST
 static const struct {
     const char *said, *warning;
 } conflicts[] = {
-    { "{\"nofailover\":false,\"failover_priority\":\"0\"}", "Defaulting to nofailover: False" },
-    { "{\"nosync\":true,\"sync_priority\":2}", "nosync: True and sync_priority: 2" },
+    { "{\"nofailover\":false,\"failover_priority\":\"0\"}", "because nofailover is false" },
+    { "{\"nosync\":true,\"sync_priority\":2}", "tags.sync_priority: 2 is ignored" },
     { "{\"nofailover\":true,\"failover_priority\":0}", NULL },
     { "{\"nofailover\":true,\"sync_priority\":0}", NULL },
 };

@@ -65,7 +65,7 @@ START_TEST(tags_without_effect)
     ck_assert(!reported("tags: {replicatefrom: other}\n", "tags."));
     ck_assert(!reported("tags: {nostream: true}\n", "tags."));
     ck_assert(reported("tags: {nofailover: true, failover_priority: 1}\n",
-                       "between nofailover: True and failover_priority: 1"));
+                       "tags.failover_priority: 1 is ignored"));
     ck_assert(
         !reported("tags: {replicatefrom: null, nostream: false, clonefrom: true}\n", "tags."));
 }

@@ -258,6 +258,12 @@ START_TEST(direct_standbys_succeed_first)
     ck_assert_str_eq(view_ready_successor(&view)->member.name, "c");
     add_relay(&view, "d");
     ck_assert_str_eq(view_ready_successor(&view)->member.name, "d");
+    struct member *preferred = add_relay(&view, "e");
+    preferred->receive_lsn--;
+    preferred->tags.failover_priority = 2;
+    ck_assert_str_eq(view_ready_successor(&view)->member.name, "e");
+    preferred->streaming = false;
+    ck_assert_str_eq(view_ready_successor(&view)->member.name, "d");
 }
 END_TEST
 
