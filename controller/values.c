@@ -63,6 +63,28 @@ json_t *values_patch(const json_t *before, const json_t *now)
     return patch;
 }
 
+/* A slot without attributes is a physical one, so a slot that left the values goes as a whole. Null for a
+ * slot that /config lacks could declare it. */
+void values_remove_slots(json_t *patch, const json_t *now, const json_t *config)
+{
+    json_t *slots = json_copy(json_object_get(patch, "slots")); /* `now` may share the original */
+    const char *name;
+    json_t *entry;
+    void *next;
+    json_object_foreach_safe(slots, next, name, entry)
+    {
+        const json_t *wanted = json_object_get(json_object_get(now, "slots"), name);
+        if (wanted != NULL && !json_is_null(wanted))
+            continue;
+        if (json_object_get(json_object_get(config, "slots"), name) != NULL)
+            json_object_set_new(slots, name, json_null());
+        else
+            json_object_del(slots, name);
+    }
+    if (slots != NULL)
+        json_object_set_new(patch, "slots", slots);
+}
+
 static json_t *parameters_of(const json_t *settings)
 {
     return json_object_get(json_object_get(settings, "postgresql"), "parameters");
@@ -288,6 +310,7 @@ void values_step(struct values *values, const struct cluster_view *cluster)
     if (config == NULL)
         return;
     auto_json json_t *patch = values_patch(before, values->now);
+    values_remove_slots(patch, values->now, config);
     bool changed = false;
     auto_json json_t *result = settings_patch(config, patch, &changed);
     const struct rest_order order = { .api_url = target->api_url,

@@ -46,6 +46,8 @@ void values_due(const struct values *values, const struct cluster_view *cluster,
 /* The JSON merge patch that brings what stands in `before` to what stands in `now`: all of `now`, and
  * null for each key (at any depth) that only `before` has. New reference. */
 json_t *values_patch(const json_t *before, const json_t *now);
+/* Corrects such a patch for the section `slots`, whose entries are removed as a whole. */
+void values_remove_slots(json_t *patch, const json_t *now, const json_t *config);
 
 /* What pgvigil/values shall remember once `now` is in `config`: `now`, and as null each parameter of
  * PostgreSQL that the values had and dropped and nobody has set since. New reference. */

@@ -36,6 +36,11 @@ static void answer_failsafe(void *arg, const struct api_order *order, struct api
     struct sidecar *sidecar = arg;
     sidecar->view.now = clock_mono(); /* not the loop's: the asker counts from before this */
     sidecar->view.lease = *lease_keeper_lease(sidecar->keeper);
+    if (sidecar->postgres != NULL &&
+        text_equal(json_string_value(json_object_get(order->body, "name")),
+                   sidecar->view.store.leader))
+        slot_upkeep_see_failsafe(postgres_slot_upkeep(sidecar->postgres),
+                                 json_object_get(order->body, "slots"));
     control_failsafe_answer(&sidecar->machine, sidecar_send, sidecar, order, pending);
 }
 

@@ -60,6 +60,16 @@ static void observe_cluster(struct sidecar *sidecar)
     sidecar_tls_update(sidecar);
 }
 
+static void observe_slots(struct sidecar *sidecar)
+{
+    struct slot_upkeep *upkeep = postgres_slot_upkeep(sidecar->postgres);
+    struct cluster_key key;
+    if (cluster_get(sidecar->cluster, KEY_STATUS, &key))
+        slot_upkeep_see_status(upkeep, key.value, key.mod_revision);
+    publish_set_slots(sidecar->publish, slot_upkeep_status(upkeep));
+    failsafe_round_set_slots(sidecar->failsafe, slot_upkeep_status(upkeep));
+}
+
 static void observe(struct sidecar *sidecar)
 {
     struct view *view = &sidecar->view;
@@ -76,6 +86,7 @@ static void observe(struct sidecar *sidecar)
     lease_keeper_set_lift(sidecar->keeper, view->guard.lifted,
                           view->guard.lifted && view->policy.pause);
     view->lease = *lease_keeper_lease(sidecar->keeper);
+    observe_slots(sidecar);
     postgres_fill(sidecar->postgres, view);
     view->poolers = pooler_polls_observe(sidecar->pooler_polls, view->now);
 }

@@ -38,6 +38,9 @@ topology: spread
 # leaves other keys unchanged.
 settings:
   maximum_lag_on_failover: 1048576
+  # Replication slots that survive a failover. Logical ones need postgresql.parameters.wal_level: logical.
+  # slots:
+  #   cdc: {type: logical, database: app, plugin: pgoutput}
 
 postgresql:
   # PostgreSQL parameters. If one needs a restart, the controller restarts the standbys first.

@@ -30,6 +30,7 @@ static const struct known_alarm {
       "Repair or stop the standby that commits wait for" },
     { "disk-low", "disk", LEVEL_CRITICAL, "Enlarge the volume or free space" },
     { "slot-retention", "slots", LEVEL_WARNING, "Start the slot's consumer or drop the slot" },
+    { "slot-failing", "slots", LEVEL_WARNING, "Correct the cause before the next failover" },
     { "archive-gap", "archive", LEVEL_CRITICAL,
       "Start the former primary, or take a new base backup" },
     { "archive-failing", "archive", LEVEL_WARNING, "Repair archive_command or its destination" },

@@ -18,6 +18,7 @@
     X(SYNC_STALLED, "sync-stalled")                                                                \
     X(DISK_LOW, "disk-low")                                                                        \
     X(SLOT_RETENTION, "slot-retention")                                                            \
+    X(SLOT_FAILING, "slot-failing")                                                                \
     X(ARCHIVE_GAP, "archive-gap")                                                                  \
     X(BACKUP_FAILING, "backup-failing")                                                            \
     X(BACKUP_VERIFY_FAILED, "backup-verify-failed")                                                \

@@ -29,6 +29,8 @@ struct settings {
     bool failsafe_mode;
     bool pause;
     int64_t member_slots_ttl_s;
+    json_t *slots; /* both as stored, or NULL; settings/slots.h reads them */
+    json_t *ignore_slots;
     int64_t pooler_pause_timeout_s;
     char *archive_ignore_before;
 

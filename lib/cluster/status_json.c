@@ -5,8 +5,11 @@
 #include "json_kind.h"
 #include "json/json.h"
 
-static void read_slots(const json_t *slots, struct status *status)
+#define SLOT_SYNC "pgvigil_slot_sync"
+
+void status_slots_from_json(const json_t *slots, struct status *status)
 {
+    status->n_slots = 0;
     for (void *pair = first_pair(slots); pair != NULL; pair = next_pair(slots, pair)) {
         const json_t *lsn = json_object_iter_value(pair);
         if (status->n_slots == LIMIT_SLOTS || !is_count(lsn))
@@ -45,7 +48,8 @@ static enum err_code read_object(const json_t *object, struct status *status, st
     if (code != ERR_OK)
         return code;
     status->optime = (lsn_t)optime;
-    read_slots(slots, status);
+    status->slot_sync = json_is_true(json_object_get(object, SLOT_SYNC));
+    status_slots_from_json(slots, status);
     read_retain(retain, status);
     return ERR_OK;
 }
@@ -67,22 +71,28 @@ enum err_code status_from_json(const char *bytes, size_t len, struct status *ret
     return code;
 }
 
+json_t *status_slots_to_json(const struct status *status)
+{
+    json_t *slots = json_object();
+    for (size_t i = 0; i < status->n_slots; i++)
+        json_object_set_new(slots, status->slots[i].name,
+                            json_integer((json_int_t)status->slots[i].lsn));
+    return slots;
+}
+
 void status_write(struct text *to, const struct status *status)
 {
     auto_json json_t *object = json_object();
     json_object_set_new(object, "optime", json_integer((json_int_t)status->optime));
-    if (status->n_slots > 0) {
-        json_t *slots = json_object();
-        for (size_t i = 0; i < status->n_slots; i++)
-            json_object_set_new(slots, status->slots[i].name,
-                                json_integer((json_int_t)status->slots[i].lsn));
-        json_object_set_new(object, "slots", slots);
-    }
+    if (status->n_slots > 0)
+        json_object_set_new(object, "slots", status_slots_to_json(status));
     if (status->n_retain > 0) {
         json_t *retain = json_array();
         for (size_t i = 0; i < status->n_retain; i++)
             json_array_append_new(retain, json_string(status->retain[i]));
         json_object_set_new(object, "retain_slots", retain);
     }
+    if (status->slot_sync)
+        json_object_set_new(object, SLOT_SYNC, json_true());
     json_write(to, object);
 }

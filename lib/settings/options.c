@@ -358,13 +358,16 @@ static const struct option rows[] = {
                       "transactions, from 1 to 20 seconds"),
     STORE_ROW("member_slots_ttl", OPTION_DURATION, member_slots_ttl_s, .fallback = "30min",
               .help = "how long the slot of an absent member is kept"),
+    STORE_ROW("slots", OPTION_TREE, slots,
+              .help = "permanent replication slots by name, with type, database, plugin and "
+                      "cluster_type"),
+    STORE_ROW("ignore_slots", OPTION_TREE, ignore_slots,
+              .help = "slots that are never dropped: a list of mappings with name, type, database "
+                      "or plugin"),
     STORE_ROW(
         "archive_ignore_before", OPTION_TEXT, archive_ignore_before,
         .help =
             "a WAL file name; earlier files of former primaries need not be archived (clears the alarm archive-gap)"),
-    IGNORED_STORE("slots", "not implemented; PostgreSQL 17 can synchronize logical slots "
-                           "(sync_replication_slots)"),
-    IGNORED_STORE("ignore_slots", "pgvigil drops only the slots that it created for members"),
     IGNORED_STORE("standby_cluster", "not implemented"),
     IGNORED_STORE("primary_race_backoff", "not needed; candidates compare their WAL positions"),
 

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "cluster/archive.h"
 #include "parameter_table.h"
+#include "settings/slots.h"
 #include "json/json.h"
 
 /* ---- one tree out of store and file --------------------------------------------------- */
@@ -148,6 +149,14 @@ static void warn_local_parameters(const json_t *file, struct text *warnings)
     }
 }
 
+static void warn_slots(const struct settings *settings, struct text *warnings)
+{
+    struct slot_specs specs;
+    slot_specs_read(settings->slots, &specs, warnings);
+    if (specs.n > 0 && !settings->use_slots)
+        text_add(warnings, "config: slots: ignored: postgresql.use_slots is off\n");
+}
+
 static enum err_code build(struct settings *settings, const json_t *store, json_t *file,
                            struct text *warnings, struct err *err)
 {
@@ -164,6 +173,8 @@ static enum err_code build(struct settings *settings, const json_t *store, json_
     lay_file_over(tree, file);
     settings->postgresql = json_deep_copy(json_object_get(tree, "postgresql"));
     code = set_fields(settings, tree, "local file", warnings, err);
+    if (code == ERR_OK)
+        warn_slots(settings, warnings);
     return code == ERR_OK ? check(settings, err) : code;
 }
 

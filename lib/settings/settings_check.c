@@ -6,6 +6,7 @@
 #include "base/clean.h"
 #include "settings/parameters.h"
 #include "settings/settings.h"
+#include "settings/slots.h"
 #include "json/json.h"
 
 /* Which etcd, in the words of a person. */
@@ -57,7 +58,9 @@ static enum err_code check_settings(const struct config *config, bool witness, s
 {
     auto_json json_t *first = settings_default_config(config);
     struct settings *settings;
-    enum err_code code = settings_new(first, config, &settings, report, err);
+    enum err_code code = slot_settings_check(first, first, err);
+    if (code == ERR_OK)
+        code = settings_new(first, config, &settings, report, err);
     if (code != ERR_OK)
         return text_starts_with(err->text, "config: ") ? err_wrap(err, "bootstrap.dcs") : code;
     if (!witness) {

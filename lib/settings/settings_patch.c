@@ -45,10 +45,21 @@ static bool apply(json_t *object, const json_t *patch)
     return changed;
 }
 
+/* As in Patroni, null declares a physical slot while there is no section `slots` to delete from. */
+static bool apply_config(json_t *config, const json_t *patch)
+{
+    json_t *slots = json_object_get(patch, "slots");
+    bool first_slots = json_is_object(slots) && !json_is_object(json_object_get(config, "slots"));
+    bool changed = apply(config, patch);
+    if (first_slots)
+        json_object_update_missing(json_object_get(config, "slots"), slots);
+    return changed;
+}
+
 json_t *settings_patch(const json_t *base, const json_t *patch, bool *ret_changed)
 {
     json_t *merged = json_deep_copy(base);
-    *ret_changed = apply(merged, patch);
+    *ret_changed = apply_config(merged, patch);
     return merged;
 }
 
@@ -62,7 +73,7 @@ json_t *settings_default_config(const struct config *config)
                               1048576, "synchronous_mode", 1, "failsafe_mode", 0, "postgresql",
                               "use_pg_rewind", 1, "use_slots", 1, "auto_reclone", 1, "parameters");
     if (config->bootstrap.dcs != NULL)
-        apply(first, config->bootstrap.dcs);
+        apply_config(first, config->bootstrap.dcs);
     if (!json_is_object(json_object_get(first, "postgresql")))
         json_object_set_new(first, "postgresql", json_object());
     return first;

@@ -28,6 +28,7 @@ struct failsafe_round {
     char *previous_password;
     struct source *timer;
     struct failsafe_list list;
+    const struct status *slots; /* NULL: none */
 
     struct failsafe_rounds state;
     struct question questions[LIMIT_MEMBERS];
@@ -58,6 +59,11 @@ void failsafe_round_set_login(struct failsafe_round *round, const char *username
     round->username = mem_strdup(username);
     round->password = mem_strdup(password);
     round->previous_password = mem_strdup(previous);
+}
+
+void failsafe_round_set_slots(struct failsafe_round *round, const struct status *slots)
+{
+    round->slots = slots;
 }
 
 /* What is under way is forgotten: an answer that comes later counts for nobody here. */
@@ -172,10 +178,11 @@ static bool url_of(const char *api_url, char ret_url[LIMIT_URL])
 static void write_body(const struct failsafe_round *round, const char *member, struct text *to)
 {
     const struct failsafe_list *list = &round->list;
+    json_t *slots = round->slots != NULL ? status_slots_to_json(round->slots) : json_object();
     auto_json json_t *body =
-        json_pack("{s:s,s:s,s:s,s:{},s:{s:I,s:I,s:s}}", "name", list->name, "conn_url",
-                  list->conn_url, "api_url", list->api_url, "slots", "pgvigil", "create_revision",
-                  (json_int_t)lease_of(round)->create_revision, "ttl_ms",
+        json_pack("{s:s,s:s,s:s,s:o,s:{s:I,s:I,s:s}}", "name", list->name, "conn_url",
+                  list->conn_url, "api_url", list->api_url, "slots", slots, "pgvigil",
+                  "create_revision", (json_int_t)lease_of(round)->create_revision, "ttl_ms",
                   (json_int_t)round->state.ttl_ms, "member", member);
     json_write(to, body);
 }

@@ -6,6 +6,7 @@
 #include <stddef.h>
 
 #include "base/limits.h"
+#include "cluster/status.h"
 #include "loop/loop.h"
 #include "sidecar/act/lease_keeper.h"
 
@@ -40,5 +41,7 @@ struct failsafe_round *failsafe_round_free(struct failsafe_round *round);
 /* For the requests from now on; copied. `previous` is tried if a member refuses `password`. */
 void failsafe_round_set_login(struct failsafe_round *round, const char *username,
                               const char *password, const char *previous);
+/* The slot positions that each request carries; borrowed. */
+void failsafe_round_set_slots(struct failsafe_round *round, const struct status *slots);
 /* In every cycle. A change drops the round that is under way. */
 void failsafe_round_set(struct failsafe_round *round, const struct failsafe_list *list);

@@ -51,6 +51,7 @@ struct publish {
     struct notice notices[TOPIC_MAX];
     char *member; /* as it was handed over, without our own asking */
     bool asks_out;
+    const struct status *slots; /* NULL: none */
     struct events *events;
     struct source *again;
     struct mono again_at; /* while it is armed */
@@ -275,13 +276,19 @@ bool publish_failsafe_committed(const struct publish *publish)
     return !in_doubt(&publish->notices[TOPIC_FAILSAFE]);
 }
 
+void publish_set_slots(struct publish *publish, const struct status *slots)
+{
+    publish->slots = slots;
+}
+
 void publish_status(struct publish *publish, lsn_t optime)
 {
     if (optime == LSN_NONE) {
         want(&publish->notices[TOPIC_STATUS], NULL);
         return;
     }
-    struct status status = { .optime = optime };
+    struct status status = publish->slots != NULL ? *publish->slots : (struct status){ 0 };
+    status.optime = optime;
     auto_text struct text value = text_new(LIMIT_FILE);
     status_write(&value, &status);
     want(&publish->notices[TOPIC_STATUS], text_str(&value));

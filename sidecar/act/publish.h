@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "cluster/archive.h"
 #include "cluster/lsn.h"
+#include "cluster/status.h"
 #include "loop/loop.h"
 #include "sidecar/act/lease_keeper.h"
 #include "sidecar/observe/cluster.h"
@@ -38,6 +39,8 @@ void publish_failsafe(struct publish *publish, const char *json);
 /* L6: what the table shows of /failsafe is what was last committed: no write of it by this process is
  * under way or in doubt. */
 bool publish_failsafe_committed(const struct publish *publish);
+/* Where publish_status finds the rest of /status; borrowed. */
+void publish_set_slots(struct publish *publish, const struct status *slots);
 /* {"optime":N} at most once a second. LSN_NONE: leave alone. */
 void publish_status(struct publish *publish, lsn_t optime);
 /* The keys of cluster/archive.h. NULL: leave alone. */

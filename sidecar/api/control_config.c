@@ -9,6 +9,7 @@
 #include "control_store_internal.h"
 #include "etcd/kv.h"
 #include "settings/settings.h"
+#include "settings/slots.h"
 #include "json/json.h"
 
 static char *compact(const json_t *json)
@@ -31,7 +32,8 @@ static bool check_value(struct store_op *op)
     struct err err;
     struct settings *settings = NULL;
     auto_text struct text warnings = text_new(LIMIT_HTTP_BODY);
-    if (settings_new(op->value, op->store->spec.config, &settings, &warnings, &err) != ERR_OK) {
+    if (slot_settings_check(op->value, op->body, &err) != ERR_OK ||
+        settings_new(op->value, op->store->spec.config, &settings, &warnings, &err) != ERR_OK) {
         store_op_end(op, 400, err.text);
         return false;
     }

@@ -80,9 +80,13 @@ bool rule_follow(const struct view *view, struct decision *decision)
 bool rule_restart(const struct view *view, struct decision *decision)
 {
     bool held = standby_up(view) && view->pg.replay_held && !view->policy.pause;
-    if (!(view->orders.restart || held) || view->pg.state != PG_UP)
+    bool slots = view->pg.slot_files_due && view_leader_is_primary(view) && !view->policy.pause;
+    if (!(view->orders.restart || held || slots) || view->pg.state != PG_UP)
         return false;
     text_into(decision->peer, cascade_own_upstream(view));
+    if (slots)
+        return say(decision, ACT_RESTART,
+                   "PostgreSQL reads copied replication slots only at start");
     if (!view->orders.restart)
         return say(decision, ACT_RESTART,
                    "recovery is paused because parameter settings are lower than on the primary");

@@ -88,5 +88,6 @@ struct pg_view {
 
     bool checkpointed;   /* primary: a checkpoint was done since the promotion */
     bool pending_reload; /* settings differ from the files: rewriting and a reload are due */
+    bool slot_files_due; /* standby: logical slots are copied or removed at the next start */
     bool slots_differ;   /* primary: member slots are missing or left over */
 };

@@ -41,3 +41,23 @@ int postgres_version(const struct postgres *postgres)
             ->binary_version; /* the server that ran last may have been another version */
     return running != 0 ? running : postgres->binary_version;
 }
+
+struct session *upkeep_session_to(struct postgres *postgres, const char *database, bool replication,
+                                  const char *settings)
+{
+    const struct session_options options = {
+        .host = postgres->place.local_host,
+        .port = &postgres->place.port,
+        .config = &postgres->parts.config,
+        .database = database,
+        .application_name = "pgvigil_sweep",
+        .settings = settings,
+        .replication = replication,
+    };
+    return session_new(postgres->parts.loop, &options, NULL, NULL);
+}
+
+struct session *upkeep_session(struct postgres *postgres, const char *settings)
+{
+    return upkeep_session_to(postgres, NULL, false, settings);
+}

@@ -53,9 +53,9 @@ struct postgres {
     struct tools *tools;
     struct probe *probe;
     struct slots *slots;
-    struct session *sweeper; /* drops slots that hold WAL on a standby */
-    struct mono swept_at;
-    struct source *stale; /* tells the owner, from the loop */
+    struct slot_upkeep *slot_upkeep;
+    bool slot_feedback, slot_sync; /* of conf_input */
+    struct source *stale;          /* tells the owner, from the loop */
     struct look look;
     struct lives lives;
     struct upstream upstream;
@@ -140,10 +140,10 @@ bool postgres_reads_archive(const struct postgres *postgres);
 void conf_compare(struct postgres *postgres);
 void conf_adopt_disk(struct postgres *postgres);  /* the look has read postgresql.conf */
 void conf_follow_role(struct postgres *postgres); /* the probe has seen whether it is a standby */
-/* postgres_sweep.c */
+/* context.c: sessions for work beside the plans. `database` as in session_options. */
 struct session *upkeep_session(struct postgres *postgres, const char *settings);
-void sweep_begin(struct postgres *postgres);
-void sweep_slots(struct postgres *postgres); /* after a round of the probe */
+struct session *upkeep_session_to(struct postgres *postgres, const char *database, bool replication,
+                                  const char *settings);
 /* postgres_facts.c */
 void facts_fill(struct postgres *postgres);
 bool postgres_replay_held(const struct postgres *postgres);

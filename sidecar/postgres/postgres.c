@@ -47,7 +47,7 @@ struct postgres *postgres_new(const struct postgres_parts *parts)
     hba_begin(postgres);
     postgres->passwords = passwords_new(postgres);
     postgres->slots = slots_new(parts->loop, postgres->place.slots);
-    sweep_begin(postgres);
+    postgres->slot_upkeep = slot_upkeep_new(postgres);
     postgres->archiver = archiver_new(postgres);
     postgres->retention = retention_new(postgres);
     postgres->declared = declared_new(postgres);
@@ -69,7 +69,7 @@ struct postgres *postgres_free(struct postgres *postgres)
     passwords_free(postgres->passwords);
     probe_free(postgres->probe);
     slots_free(postgres->slots);
-    session_free(postgres->sweeper);
+    slot_upkeep_free(postgres->slot_upkeep);
     declared_free(postgres->declared);
     retention_free(postgres->retention);
     archiver_free(postgres->archiver);
@@ -100,6 +100,7 @@ static void reconfigure(struct postgres *postgres)
 void postgres_settings_changed(struct postgres *postgres, const struct settings *settings)
 {
     postgres->parts.settings = settings;
+    slot_upkeep_settings_changed(postgres->slot_upkeep);
     reconfigure(postgres);
 }
 
@@ -319,7 +320,6 @@ static void on_probed(void *arg)
     fallback_probed(postgres);
     hba_probed(postgres);
     look_at_pause(postgres, &probe->facts);
-    sweep_slots(postgres);
     upstream_look(postgres, is_stuck(postgres) || starts_for_long(postgres));
     if (news || postgres->busy || (gist.flags & 8u) != 0)
         postgres_changed(postgres);
@@ -457,6 +457,7 @@ void postgres_fill(struct postgres *postgres, struct view *view)
     declared_see(postgres->declared, view);
     slots_see_members(postgres->slots, view, postgres->parts.settings->member_slots_ttl_s);
     slots_adopt(postgres->slots, &probe_state(postgres->probe)->facts);
+    slot_upkeep_run(postgres->slot_upkeep, view);
     view->pg.slots_differ = slots_differ(postgres, view);
     fill_followers(postgres, view);
     passwords_observe(postgres->passwords, view);
@@ -477,6 +478,11 @@ const struct alarms *postgres_alarms(const struct postgres *postgres)
 struct archiver *postgres_archiver(const struct postgres *postgres)
 {
     return postgres->archiver;
+}
+
+struct slot_upkeep *postgres_slot_upkeep(const struct postgres *postgres)
+{
+    return postgres->slot_upkeep;
 }
 
 void postgres_storage(const struct postgres *postgres, struct storage_usage *ret_usage)

@@ -16,6 +16,7 @@
 #include "sidecar/core/view.h"
 #include "sidecar/guard_client/guard_client.h"
 #include "sidecar/postgres/probe/facts.h"
+#include "sidecar/postgres/slots/slot_upkeep.h"
 #include "sidecar/postgres/storage/archiver.h"
 
 struct postgres;
@@ -53,6 +54,7 @@ const struct pg_facts *postgres_facts(const struct postgres *postgres);
 
 const struct alarms *postgres_alarms(const struct postgres *postgres);
 struct archiver *postgres_archiver(const struct postgres *postgres);
+struct slot_upkeep *postgres_slot_upkeep(const struct postgres *postgres);
 void postgres_storage(const struct postgres *postgres, struct storage_usage *ret_usage);
 
 /* The store's `config` as the data directory keeps it (patroni-compat 1.1); NULL: it does not. Borrowed until the

@@ -114,6 +114,7 @@ static const struct field pg_fields[] = {
     LIST_AT(struct pg_view, walsenders, n_walsenders, walsender_fields),
     AT(struct pg_view, FIELD_BOOL, checkpointed),
     AT(struct pg_view, FIELD_BOOL, pending_reload),
+    AT(struct pg_view, FIELD_BOOL, slot_files_due),
     AT(struct pg_view, FIELD_BOOL, slots_differ),
     END,
 };

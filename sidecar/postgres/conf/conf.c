@@ -189,11 +189,13 @@ static void add_synchronized_slots(struct text *conf, const struct conf_input *i
     auto_text struct text slots = text_new(LIMIT_SSN);
     char slot[LIMIT_NAME];
     bool known = input->server_version == 0 || input->server_version >= 170000;
-    if (!known || role->standby || role->ssn != SSN_NAMES || !input->settings->use_slots ||
+    const struct names *names = role->ssn == SSN_NOBODY ? &role->ssn_former : &role->ssn_names;
+    bool waits = role->ssn == SSN_NAMES || (role->ssn == SSN_NOBODY && names->n > 0);
+    if (!known || role->standby || !waits || !input->settings->use_slots ||
         parameters_get(input->parameters, "synchronized_standby_slots") != NULL)
         return;
-    for (size_t i = 0; i < role->ssn_names.n; i++) {
-        member_slot_name(role->ssn_names.name[i], slot);
+    for (size_t i = 0; i < names->n; i++) {
+        member_slot_name(names->name[i], slot);
         text_addf(&slots, "%s%s", i > 0 ? "," : "", slot);
     }
     conf_add_setting(conf, "synchronized_standby_slots", text_str(&slots));
@@ -234,6 +236,10 @@ static void add_standby(struct text *conf, const struct conf_input *input)
         member_slot_name(input->config->name, slot);
     conf_add_setting(conf, "primary_conninfo", text_str(&conninfo));
     conf_add_setting(conf, "primary_slot_name", slot);
+    if (input->slot_feedback)
+        conf_add_setting(conf, "hot_standby_feedback", "on");
+    if (input->slot_sync && slot[0] != '\0' && input->server_version >= 170000)
+        conf_add_setting(conf, "sync_replication_slots", "on");
     if (input->bypass_archive)
         conf_add_setting(conf, "restore_command", "");
     if (role->end_blockers) {

@@ -21,7 +21,8 @@ struct conf_role {
     int upstream_port;
     enum ssn_kind ssn; /* see conf_ssn_kind */
     struct names ssn_names;
-    bool end_blockers; /* max_standby_*_delay = 0 (design part 6) */
+    struct names ssn_former; /* the names that the placeholder stands in for */
+    bool end_blockers;       /* max_standby_*_delay = 0 (design part 6) */
 };
 
 /* Heap texts; NULL: that file is not ours to write. */
@@ -45,6 +46,8 @@ struct conf_input {
     const struct parameters *parameters;
     const struct conf_role *role;
     bool bypass_archive; /* a standby runs without restore_command */
+    bool slot_feedback;  /* a standby keeps logical slots, or relays for one that does */
+    bool slot_sync;      /* … through slot synchronization */
     int server_version;  /* 170004; 0: 17 */
 };
 void conf_render(const struct conf_input *input, struct conf_files *ret_files);

@@ -137,6 +137,8 @@ void postgres_render(const struct postgres *postgres, struct conf_files *ret_fil
         .parameters = &parameters,
         .role = &postgres->role,
         .bypass_archive = postgres->restore.bypassed,
+        .slot_feedback = postgres->slot_feedback,
+        .slot_sync = postgres->slot_sync,
         .server_version = postgres_version(postgres),
     };
     conf_render(&input, ret_files);

@@ -39,6 +39,14 @@ struct pg_slot_fact {
     bool
         stale; /* standby: a failover slot of its time as primary, in the way of the synchronised */
     lsn_t restart_lsn;
+    bool has_xmin; /* a standby's feedback has left an xmin or a catalog_xmin in it */
+
+    /* Of a logical slot. */
+    lsn_t confirmed_lsn; /* LSN_NONE while it is being created */
+    bool failover;
+    bool synced; /* stays set after a promotion */
+    char database[LIMIT_NAME];
+    char plugin[LIMIT_NAME];
 };
 
 enum archive_mode { ARCHIVE_OFF, ARCHIVE_ON, ARCHIVE_ALWAYS };

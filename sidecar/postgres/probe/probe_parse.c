@@ -81,8 +81,9 @@ const char *const probe_main_sql =
     "   WHERE application_name NOT IN ('pgvigil', 'pgvigil_steps', 'pgvigil_probe',"
     "   'pgvigil_sweep', 'pgvigil_timeline')),"
     " (SELECT json_agg(json_build_array(slot_name, slot_type, active_pid, restart_lsn,"
-    "   wal_status, rec AND current_setting('sync_replication_slots', true) = 'on'"
-    "   AND to_jsonb(slot) @> '{\"failover\": true, \"synced\": false}')"
+    "   wal_status, rec AND current_setting('sync_replication_slots', true) = 'on',"
+    "   coalesce(slot.xmin, catalog_xmin), CASE WHEN plugin IS NOT NULL THEN to_json(slot) END,"
+    "   (pg_identify_object_as_address(1262, datoid, 0)).object_names[1])"
     "   ORDER BY slot_type = 'physical' DESC) FROM pg_get_replication_slots() AS slot"
     "   WHERE NOT temporary),"
     " (SELECT json_build_array(status, received_tli, written_lsn, latest_end_lsn)"
@@ -200,6 +201,19 @@ static void add_sender(struct pg_view *view, const struct pg_facts *facts,
         view->walsenders[view->n_walsenders++] = sender;
 }
 
+static void read_logical(const json_t *row, struct pg_slot_fact *slot)
+{
+    const json_t *columns = json_array_get(row, 7);
+    const char *plugin = json_string_value(json_object_get(columns, "plugin"));
+    slot->confirmed_lsn =
+        to_lsn(json_string_value(json_object_get(columns, "confirmed_flush_lsn")));
+    slot->failover = json_is_true(json_object_get(columns, "failover"));
+    slot->synced = json_is_true(json_object_get(columns, "synced"));
+    slot->stale = json_is_true(json_array_get(row, 5)) && slot->failover && !slot->synced;
+    text_copy(slot->plugin, sizeof(slot->plugin), plugin != NULL ? plugin : "");
+    text_copy(slot->database, sizeof(slot->database), string_at(row, 8));
+}
+
 static void read_slots(const char *text, struct pg_facts *facts)
 {
     json_t *list = json_loads(text, 0, NULL);
@@ -215,8 +229,9 @@ static void read_slots(const char *text, struct pg_facts *facts)
             .active_pid = (int)json_integer_value(json_array_get(row, 2)),
             .restart_lsn = to_lsn(string_at(row, 3)),
             .lost = strcmp(string_at(row, 4), "lost") == 0,
-            .stale = json_is_true(json_array_get(row, 5)),
+            .has_xmin = !json_is_null(json_array_get(row, 6)),
         };
+        read_logical(row, slot);
         slot->active = slot->active_pid != 0;
         text_copy(slot->name, sizeof(slot->name), string_at(row, 0));
     }

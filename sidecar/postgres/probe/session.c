@@ -54,6 +54,8 @@ struct session {
     char *sql;
     bool again;
     char *prepared; /* the text that this connection can be asked again; NULL: none */
+    const struct session_message *messages;
+    size_t n_messages;
     enum session_shape shape;
     int columns;
     session_done_fn *done;
@@ -313,6 +315,28 @@ static void keep_result(struct session *session, PGresult *result)
     session->result = result;
 }
 
+static enum want send_messages(struct session *session)
+{
+    for (size_t i = 0; i < session->n_messages; i++)
+        if (PQputCopyData(session->conn, session->messages[i].bytes,
+                          (int)session->messages[i].len) != 1)
+            return FAILED;
+    if (PQputCopyEnd(session->conn, NULL) != 1)
+        return FAILED;
+    session->state = SESSION_SENDING;
+    return send_step(session);
+}
+
+/* WANT_NOTHING: the stream has ended, and results follow. */
+static enum want skip_stream(struct session *session)
+{
+    char *data;
+    int len;
+    while ((len = PQgetCopyData(session->conn, &data, 1)) > 0)
+        PQfreemem(data);
+    return len == 0 ? WANT_READ : len == -1 ? WANT_NOTHING : FAILED;
+}
+
 static enum want read_step(struct session *session)
 {
     if (PQconsumeInput(session->conn) == 0)
@@ -322,6 +346,15 @@ static enum want read_step(struct session *session)
         if (result == NULL) {
             session->state = SESSION_IDLE;
             return WANT_NOTHING;
+        }
+        ExecStatusType status = PQresultStatus(result);
+        if (status == PGRES_COPY_BOTH || status == PGRES_COPY_OUT) {
+            PQclear(result);
+            enum want want =
+                status == PGRES_COPY_BOTH ? send_messages(session) : skip_stream(session);
+            if (want != WANT_NOTHING)
+                return want;
+            continue;
         }
         keep_result(session, result);
         if (PQstatus(session->conn) == CONNECTION_BAD)
@@ -548,6 +581,8 @@ void session_query(struct session *session, const struct session_query *query)
     session->previous = false;
     session->sql = mem_strdup(query->sql);
     session->again = query->again;
+    session->messages = query->messages;
+    session->n_messages = query->n_messages;
     session->shape = query->shape;
     session->columns = query->columns;
     session->done = query->done;

@@ -47,11 +47,19 @@ struct session_answer {
 typedef void session_done_fn(void *arg, const struct session_answer *answer);
 typedef void session_lost_fn(void *arg);
 
+struct session_message {
+    const void *bytes;
+    size_t len;
+};
+
 struct session_query {
     const char *sql; /* copied */
     /* A SELECT that is asked again and again: a connection plans it once, which is most of its work. It keeps
      * one such text, the last. */
     bool again;
+    /* If the command starts streaming, these are sent and the stream is ended. Borrowed until `done`. */
+    const struct session_message *messages;
+    size_t n_messages;
     enum session_shape shape;
     int columns;           /* with SESSION_ROW: at least so many */
     struct mono deadline;  /* of connecting and the query together */

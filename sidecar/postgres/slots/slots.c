@@ -17,6 +17,7 @@ struct owner {
     bool seen;            /* … was since this process began, */
     struct mono known_at; /* last at; not seen: its slot was found in our file then */
     bool gone;            /* for good, a person says */
+    bool pinned;          /* its slot is declared or ignored, and does not expire */
 };
 
 struct slots_job {
@@ -31,6 +32,7 @@ struct slots {
     struct loop *loop;
     char *path;
     bool read;
+    bool unsaved; /* the file differs from `made` */
     size_t n;
     struct owner owners[LIMIT_SLOTS];
     struct source *work;
@@ -39,6 +41,12 @@ struct slots {
 };
 
 /* ---- members ---- */
+
+/* Names from etcd and from the file end up in SQL. */
+static bool is_slot_name(const char *name)
+{
+    return name[0] != '\0' && name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_")] == '\0';
+}
 
 static struct owner *find(struct slots *slots, const char *name)
 {
@@ -77,6 +85,15 @@ static void see(struct slots *slots, const char *member, struct mono now)
     owner->gone = false;
 }
 
+static void see_no_need(struct slots *slots, const char *member)
+{
+    char name[LIMIT_NAME];
+    member_slot_name(member, name);
+    struct owner *owner = find(slots, name);
+    if (owner != NULL)
+        owner->gone = true;
+}
+
 /* After a power cut a successor may never have seen the key of who led until then; /sync still names it.
  * (With a slash: a /sync that cannot be read.) */
 static bool led_before(const struct view *view)
@@ -91,7 +108,7 @@ static void begin_look(struct slots *slots, const struct view *view, int64_t ttl
 {
     for (size_t i = 0; i < slots->n; i++) {
         struct owner *owner = &slots->owners[i];
-        owner->there = false;
+        owner->there = owner->pinned = false;
         if (view->policy.pause && is_expected(owner, view->now, ttl_s))
             owner->known_at = view->now;
     }
@@ -101,21 +118,59 @@ void slots_see_members(struct slots *slots, const struct view *view, int64_t ttl
 {
     const struct store_view *store = &view->store;
     begin_look(slots, view, ttl_s);
-    for (size_t i = 0; i < store->n_peers; i++)
-        if (store->peers[i].has_key)
-            see(slots, store->peers[i].member.name, view->now);
     if (led_before(view))
         see(slots, store->sync.leader, view->now);
+    for (size_t i = 0; i < store->n_peers; i++) {
+        const struct member *member = &store->peers[i].member;
+        if (store->peers[i].has_key && member->tags.nostream)
+            see_no_need(slots, member->name);
+        else if (store->peers[i].has_key)
+            see(slots, member->name, view->now);
+    }
     for (size_t i = slots->n; i-- > 0;)
         if (!slots->owners[i].made && !is_expected(&slots->owners[i], view->now, ttl_s))
             slots->owners[i] = slots->owners[--slots->n];
+}
+
+void slots_see_retained(struct slots *slots, const struct view *view, const struct status *status)
+{
+    char own[LIMIT_NAME];
+    member_slot_name(view->self, own);
+    for (size_t i = 0; i < status->n_retain; i++) {
+        const char *name = status->retain[i];
+        struct owner *owner = is_slot_name(name) && strcmp(name, own) != 0
+                                  ? owner_named(slots, name, view->now)
+                                  : NULL;
+        if (owner != NULL)
+            owner->seen = true;
+    }
+}
+
+void slots_pin(struct slots *slots, const char *name)
+{
+    struct owner *owner = find(slots, name);
+    if (owner != NULL)
+        owner->pinned = true;
+}
+
+bool slots_member_at(const struct slots *slots, size_t index, struct mono now, int64_t ttl_s,
+                     struct slot_member *ret_member)
+{
+    if (!slots->read || index >= slots->n)
+        return false;
+    const struct owner *owner = &slots->owners[index];
+    memcpy(ret_member->name, owner->name, sizeof(ret_member->name));
+    ret_member->made = owner->made;
+    ret_member->expected = is_expected(owner, now, ttl_s);
+    return true;
 }
 
 /* ---- the file ---- */
 
 static void remember(struct slots *slots, const char *name)
 {
-    struct owner *owner = name[0] != '\0' ? owner_named(slots, name, loop_now(slots->loop)) : NULL;
+    struct owner *owner =
+        is_slot_name(name) ? owner_named(slots, name, loop_now(slots->loop)) : NULL;
     if (owner != NULL)
         owner->made = true;
 }
@@ -169,6 +224,8 @@ static void on_written(void *arg)
     slots->done = NULL;
     if (done != NULL)
         done(slots->arg, job->code, &job->err);
+    else if (job->code != ERR_OK)
+        log_warn("could not record which replication slots pgvigil manages: %s", job->err.text);
     free_job(job);
 }
 
@@ -215,22 +272,42 @@ void slots_remember(struct slots *slots, const struct slot_plan *plan, slots_don
         if (slots->owners[i].made)
             text_addf(&job->content, "%s\n", slots->owners[i].name);
     source_free(slots->work);
+    slots->unsaved = false;
     slots->done = done;
     slots->arg = arg;
     slots->work = loop_work(slots->loop, write_file, on_written, free_job, job);
 }
 
-bool slots_is_members(struct slots *slots, const char *name)
+void slots_save(struct slots *slots)
 {
-    const struct owner *owner = find(slots, name);
-    return owner != NULL && owner->made;
+    static const struct slot_plan nothing = { .n_create = 0 };
+    if (slots->unsaved && slots->read && slots->work == NULL)
+        slots_remember(slots, &nothing, NULL, NULL);
+}
+
+bool slots_is_members(const struct slots *slots, const char *name)
+{
+    for (size_t i = 0; i < slots->n; i++)
+        if (strcmp(slots->owners[i].name, name) == 0)
+            return slots->owners[i].made;
+    return false;
+}
+
+void slots_mark(struct slots *slots, const char *name)
+{
+    slots->unsaved |= !slots_is_members(slots, name);
+    remember(slots, name);
 }
 
 void slots_forget(struct slots *slots, const char *name)
 {
     struct owner *owner = find(slots, name);
-    if (owner != NULL)
-        owner->made = false;
+    if (owner == NULL)
+        return;
+    slots->unsaved |= owner->made;
+    owner->made = false;
+    if (!owner->seen)
+        *owner = slots->owners[--slots->n];
 }
 
 bool slots_drop_soon(struct slots *slots, const char *name)
@@ -257,6 +334,23 @@ void slots_adopt(struct slots *slots, const struct pg_facts *facts)
         const struct pg_slot_fact *slot = slots_find(facts, slots->owners[i].name);
         if (slots->owners[i].there && slot != NULL && slot->physical && slot->active)
             slots->owners[i].made = true;
+    }
+}
+
+void slots_forget_absent(struct slots *slots, const struct pg_facts *facts)
+{
+    for (size_t i = slots->n; i-- > 0;)
+        if (slots_find(facts, slots->owners[i].name) == NULL)
+            slots_forget(slots, slots->owners[i].name);
+}
+
+void slots_adopt_all(struct slots *slots, const struct pg_facts *facts)
+{
+    slots_forget_absent(slots, facts);
+    for (size_t i = 0; i < slots->n; i++) {
+        const struct pg_slot_fact *slot = slots_find(facts, slots->owners[i].name);
+        if (slots->owners[i].seen && slot != NULL && slot->physical)
+            slots_mark(slots, slot->name);
     }
 }
 
@@ -290,27 +384,9 @@ void slots_plan(const struct slots *slots, struct mono now, const struct pg_fact
         bool expected = is_expected(owner, now, ttl_s);
         if (slot == NULL && expected && owner->seen)
             add_create(&plan, owner->name);
-        else if (slot != NULL && owner->made && (!expected || (slot->lost && owner->there)))
+        else if (slot != NULL && owner->made &&
+                 ((!expected && !owner->pinned) || (slot->lost && owner->there)))
             add_drop_of_member(&plan, slot);
     }
-    *ret_plan = plan;
-}
-
-/* Before it streams from a new primary it may become primary again, and then nobody else has these slots. */
-static void add_stale(const struct pg_facts *facts, struct slot_plan *plan)
-{
-    for (size_t i = 0; facts->streaming && i < facts->n_slots; i++)
-        if (facts->slots[i].stale)
-            add_drop(plan, &facts->slots[i]);
-}
-
-void slots_plan_standby(const struct slots *slots, const struct pg_facts *facts,
-                        struct slot_plan *ret_plan)
-{
-    struct slot_plan plan = { .n_create = 0 };
-    for (size_t i = 0; i < slots->n; i++)
-        if (slots->owners[i].made || slots->owners[i].there)
-            add_drop_of_member(&plan, slots_find(facts, slots->owners[i].name));
-    add_stale(facts, &plan);
     *ret_plan = plan;
 }

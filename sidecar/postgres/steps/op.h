@@ -21,6 +21,7 @@ struct op_job {
     struct pg_op *op; /* for the loop only */
     struct place place;
     struct conf_files files;
+    struct slot_files slot_files;
     enum conf_signal signal;
     bool starting;
     bool alone;            /* the guard holds PGDATA's lock and has no child */

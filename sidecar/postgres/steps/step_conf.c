@@ -19,7 +19,8 @@ static enum err_code write_files(struct op_job *job, struct err *err)
         .starting = job->starting,
         .alone = job->starting && job->alone,
     };
-    return conf_write(&write, err);
+    enum err_code code = slot_files_write(job->place.data, &job->slot_files, err);
+    return code == ERR_OK ? conf_write(&write, err) : code;
 }
 
 void pg_write_files(struct pg_op *op, enum conf_signal signal, bool starting, op_after_fn *after)
@@ -30,6 +31,8 @@ void pg_write_files(struct pg_op *op, enum conf_signal signal, bool starting, op
     hba_writing(op->pg, &job->files);
     if (starting)
         fallback_starting(op->pg);
+    if (starting && signal == CONF_SIGNAL_STANDBY)
+        slot_upkeep_take_files(op->pg->slot_upkeep, &job->slot_files);
     job->signal = signal;
     job->starting = starting;
     op_work(op, job, write_files, after);
@@ -168,6 +171,8 @@ void pg_set_ssn(struct pg_op *op)
 {
     if (!may_write(op))
         return;
+    if (op->pg->role.ssn != SSN_NOBODY)
+        op->pg->role.ssn_former = op->pg->role.ssn_names;
     op->pg->role.ssn = op->step.ssn;
     op->pg->role.ssn_names = op->step.names;
     pg_write_files(op, CONF_SIGNAL_KEEP, false, after_write);

@@ -139,7 +139,7 @@ static bool check_slots(struct retention *retention, const struct pg_facts *fact
         bool reserves = slot->restart_lsn != LSN_NONE;
         memcpy(usage->name, slot->name, sizeof(usage->name));
         usage->retained = reserves && slot->restart_lsn < end ? end - slot->restart_lsn : 0;
-        holds |= (member && reserves && !slot->active) ||
+        holds |= (member && reserves && !slot->active && !facts->in_recovery) ||
                  (ours && usage->retained > retention->usage.wal.free / 8);
         check_slot(retention, usage, ours);
     }

@@ -89,11 +89,27 @@ START_TEST(whose_restart_it_is)
 }
 END_TEST
 
+/* Not as an empty mapping, which would be a physical slot. */
+START_TEST(slots_are_removed_as_a_whole)
+{
+    auto_json json_t *before = json_loads(
+        "{\"slots\":{\"a\":{\"plugin\":\"p\"},\"b\":{},\"c\":{\"plugin\":\"p\"}}}", 0, NULL);
+    auto_json json_t *now = json_loads("{\"slots\":{\"c\":{}}}", 0, NULL);
+    auto_json json_t *config = json_loads("{\"slots\":{\"a\":{}}}", 0, NULL);
+    auto_json json_t *wanted =
+        json_loads("{\"slots\":{\"a\":null,\"c\":{\"plugin\":null}}}", 0, NULL);
+    auto_json json_t *patch = values_patch(before, now);
+    values_remove_slots(patch, now, config);
+    ck_assert(json_equal(patch, wanted));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("values");
     TCase *tcase = tcase_create("values");
     tcase_add_test(tcase, patches);
+    tcase_add_test(tcase, slots_are_removed_as_a_whole);
     tcase_add_test(tcase, what_is_remembered);
     tcase_add_test(tcase, whose_restart_it_is);
     suite_add_tcase(suite, tcase);

@@ -131,6 +131,7 @@ static const struct {
 
     { ALARM("disk-low"), 1, "disk=critical(disk-low)" },
     { ALARM("archive-failing"), 3, "archive=warning(archive-failing)" },
+    { ALARM("slot-failing"), 3, "slots=warning(slot-failing)" },
     { ALARM("slot-retention"), 3, "slots=warning(slot-retention)" },
     { ALARM("sync-stalled"), 1, "sync-standby=critical(sync-stalled)" },
     { ALARM("start-failed"), 1, "alarms=critical(start-failed)" },

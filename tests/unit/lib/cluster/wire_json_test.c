@@ -497,7 +497,7 @@ START_TEST(status_there_and_back)
 {
     static const char *const both[] = {
         "{\"optime\":83886080,\"slots\":{\"n2\":83886000},\"retain_slots\":[\"n3\"]}",
-        "{\"optime\":0}",
+        "{\"optime\":0,\"pgvigil_slot_sync\":true}",
     };
     struct status status;
     auto_text struct text text = text_new(LIMIT_FILE);

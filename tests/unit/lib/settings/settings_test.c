@@ -80,7 +80,7 @@ START_TEST(not_built_is_said)
                                       "\"postgresql\":{\"pg_ctl_timeout\":9}}",
                                       "{}");
     ck_assert_int_eq(settings->primary_stop_timeout_s, 5);
-    ck_assert_ptr_nonnull(strstr(text_str(&warnings), "config: slots: ignored: not implemented"));
+    ck_assert_ptr_nonnull(json_object_get(settings->slots, "a"));
     ck_assert_ptr_nonnull(
         strstr(text_str(&warnings), "config: postgresql.pg_ctl_timeout: ignored"));
     settings_free(settings);

@@ -157,6 +157,15 @@ START_TEST(restarts)
     SAYS(decision, "lower than on the primary");
     view.policy.pause = true; /* L8: nothing is stopped but for a person */
     DECIDES(&view, "idle", ACT_WAIT);
+    view_of_standby(&view);
+    view.pg.slot_files_due = true;
+    decision = DECIDES(&view, "restart", ACT_RESTART);
+    SAYS(decision, "copied replication slots");
+    view.policy.pause = true;
+    DECIDES(&view, "idle", ACT_WAIT);
+    view_of_leaderless(&view); /* a takeover comes first */
+    view.pg.slot_files_due = true;
+    ck_assert(!rule_restart(&view, &decision));
     view_of_leaderless(&view); /* it could not promote as it is */
     view.pg.replay_held = true;
     DECIDES(&view, "restart", ACT_RESTART);

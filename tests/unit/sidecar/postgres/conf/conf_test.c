@@ -124,6 +124,10 @@ START_TEST(test_names_of_a_primary)
     ck_assert_int_eq(state.ssn_kind, SSN_NOBODY);
     ck_assert_ptr_null(strstr(files.conf, "synchronized_standby_slots"));
     conf_files_done(&files);
+    names_add(&role.ssn_former, "node-2"); /* it is still in /sync */
+    render(&role, &files);
+    ck_assert_ptr_nonnull(strstr(files.conf, "synchronized_standby_slots = 'node_2'"));
+    conf_files_done(&files);
 }
 END_TEST
 

@@ -180,8 +180,7 @@ START_TEST(test_drop)
 }
 END_TEST
 
-/* Made by Patroni before the cluster moved: one on the primary that its member uses goes like ours, one that is
- * kept on a standby goes at once. Another one stays. */
+/* Made by Patroni before the cluster moved: one on the primary that its member uses goes like ours. Others stay. */
 START_TEST(test_adopted)
 {
     add_peer("node-2", true);
@@ -192,8 +191,6 @@ START_TEST(test_adopted)
     struct slot_plan plan = look(1800);
     slots_adopt(slots, &facts);
     facts.slots[0].active = facts.slots[2].active = false;
-    slots_plan_standby(slots, &facts, &plan);
-    ck_assert_uint_eq(plan.n_drop, 2);
     view.store.n_peers = 0;
     view.now = mono_add(view.now, 1800 * 1000 + 1);
     plan = look(1800);
@@ -201,23 +198,31 @@ START_TEST(test_adopted)
 }
 END_TEST
 
-/* Also when there is nothing else to drop; not while somebody reads it, or before another one is primary. */
-START_TEST(test_stale_failover_slot)
+/* A declared or ignored slot outlives its member. */
+START_TEST(test_pinned)
 {
-    struct slot_plan plan;
-    add_slot("feed", true);
-    add_slot("other", false);
-    facts.slots[0].physical = facts.slots[1].physical = false;
-    facts.slots[0].stale = true;
-    facts.streaming = true;
-    slots_plan_standby(slots, &facts, &plan);
+    add_peer("node-2", true);
+    struct slot_plan plan = look(0);
+    make(&plan);
+    view.store.n_peers = 0;
+    view.now = mono_add(view.now, 1);
+    plan = look(0);
+    expect_drop(&plan, "node_2");
+    slots_pin(slots, "node_2");
+    slots_plan(slots, view.now, &facts, 0, &plan);
     expect_nothing(&plan);
-    facts.slots[0].active = facts.streaming = false;
-    slots_plan_standby(slots, &facts, &plan);
-    expect_nothing(&plan);
-    facts.streaming = true;
-    slots_plan_standby(slots, &facts, &plan);
-    expect_drop(&plan, "feed");
+}
+END_TEST
+
+START_TEST(test_nostream)
+{
+    add_peer("node-2", true);
+    struct slot_plan plan = look(1800);
+    make(&plan);
+    add_peer("node-3", true);
+    view.store.peers[0].member.tags.nostream = view.store.peers[1].member.tags.nostream = true;
+    plan = look(1800);
+    expect_drop(&plan, "node_2");
 }
 END_TEST
 
@@ -286,12 +291,16 @@ START_TEST(test_remembered)
     expect_nothing(&plan); /* the file was not read yet */
     add_slot("node_2", false);
     run(50);
-    slots_plan_standby(slots, &facts, &plan);
-    expect_drop(&plan, "node_2");
-    slots_forget(slots, "node_2");
+    ck_assert(slots_is_members(slots, "node_2"));
     facts.n_slots = 0;
-    slots_plan_standby(slots, &facts, &plan);
-    expect_nothing(&plan);
+    slots_forget_absent(slots, &facts);
+    slots_mark(slots, "other");
+    slots_save(slots);
+    run(200);
+    slots_free(slots);
+    slots = slots_new(loop, path);
+    run(50);
+    ck_assert(!slots_is_members(slots, "node_2") && slots_is_members(slots, "other"));
 }
 END_TEST
 
@@ -324,7 +333,8 @@ int main(void)
     tcase_add_test(tcase, test_create_for_who_led);
     tcase_add_test(tcase, test_drop);
     tcase_add_test(tcase, test_adopted);
-    tcase_add_test(tcase, test_stale_failover_slot);
+    tcase_add_test(tcase, test_pinned);
+    tcase_add_test(tcase, test_nostream);
     tcase_add_test(tcase, test_lost_slot);
     tcase_add_test(tcase, test_drop_soon);
     tcase_add_test(tcase, test_remembered);

@@ -1,0 +1,39 @@
+#pragma once
+/* The settings `slots` and `ignore_slots` (docs/replication-slots.md). Earlier versions stored any value
+ * there, so a bad entry costs only itself when /config is read. A request that writes one is refused. */
+#include <jansson.h>
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "base/err.h"
+#include "base/limits.h"
+#include "base/text.h"
+
+/* pgvigil's own slots begin with it. */
+#define SLOT_RESERVED_PREFIX "pgvigil_"
+
+enum slot_cluster { SLOT_ANY_CLUSTER, SLOT_PRIMARY_CLUSTER, SLOT_STANDBY_CLUSTER };
+
+struct slot_spec {
+    char name[LIMIT_NAME];
+    bool logical;
+    char database[LIMIT_NAME]; /* both "" for a physical slot */
+    char plugin[LIMIT_NAME];
+    enum slot_cluster cluster;
+};
+
+struct slot_specs {
+    size_t n;
+    struct slot_spec item[LIMIT_PERMANENT_SLOTS];
+    bool
+        incomplete; /* an entry was left out, so a missing name does not mean that it was removed */
+};
+
+/* `slots` may be NULL. `warnings` (may be NULL) gets a line for each entry that is left out. */
+void slot_specs_read(const json_t *slots, struct slot_specs *ret_specs, struct text *warnings);
+
+/* Whether an entry of `ignore_slots` (may be NULL) matches the slot in every attribute that it names. */
+bool slot_is_ignored(const json_t *ignore_slots, const struct slot_spec *slot);
+
+/* Checks the entries of `config` that `written` (a patch, or the same tree) names. Errors: ERR_INVALID. */
+enum err_code slot_settings_check(const json_t *config, const json_t *written, struct err *err);

@@ -1,0 +1,403 @@
+#include "sidecar/postgres/slots/slot_fetch.h"
+
+#include <openssl/crypto.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/mem.h"
+#include "sidecar/postgres/context.h"
+#include "sidecar/postgres/steps/options.h"
+#include "json/json.h"
+
+#define ANCHOR SLOT_RESERVED_PREFIX "seed"
+
+enum { ASK_MS = 5000, QUERY_MS = 12000, REPLAY_MS = 10000, READY_MS = 3000, POLL_MS = 100 };
+
+struct slot_fetch {
+    struct postgres *pg;
+    struct slot_fetch_spec spec;
+    struct tool_call *tool;
+    struct source *timer, *work;
+    struct session *session, *anchor;
+    void (*tick)(struct slot_fetch *fetch);
+    struct mono until; /* of the present wait */
+    struct err err;
+    bool replacing; /* the local slot of this name is being dropped */
+
+    /* The primary's slot. */
+    lsn_t restart_lsn, confirmed_lsn;
+    uint64_t catalog_xmin; /* with its epoch */
+    bool synced;
+    size_t len; /* of the snapshot or the state file */
+    unsigned char bytes[LIMIT_SLOT_SNAPSHOT];
+
+    unsigned char reply[34], feedback[25];
+    struct session_message messages[2];
+};
+
+static const struct pg_facts *facts_of(const struct slot_fetch *fetch)
+{
+    return &probe_state(fetch->pg->probe)->facts;
+}
+
+static void fail(struct slot_fetch *fetch, const char *why)
+{
+    struct err err;
+    err_set(&err, ERR_REFUSED, "%s", why);
+    fetch->spec.done(fetch->spec.arg, &err, NULL);
+}
+
+static void query(struct slot_fetch *fetch, struct session *session, const char *sql,
+                  session_done_fn *done)
+{
+    const struct session_query request = {
+        .sql = sql,
+        .messages = fetch->messages,
+        .n_messages = sizeof(fetch->messages) / sizeof(fetch->messages[0]),
+        .deadline = mono_add(loop_now(fetch->pg->parts.loop), QUERY_MS),
+        .done = done,
+        .arg = fetch,
+    };
+    session_query(session, &request);
+}
+
+static void on_timer(void *arg)
+{
+    struct slot_fetch *fetch = arg;
+    fetch->tick(fetch);
+}
+
+static void begin_wait(struct slot_fetch *fetch, void (*tick)(struct slot_fetch *), int64_t ms)
+{
+    fetch->tick = tick;
+    fetch->until = mono_add(loop_now(fetch->pg->parts.loop), ms);
+    source_arm_in(fetch->timer, 0);
+}
+
+/* False: the wait is over. */
+static bool look_again_soon(struct slot_fetch *fetch)
+{
+    if (!mono_before(loop_now(fetch->pg->parts.loop), fetch->until))
+        return false;
+    probe_look(fetch->pg->probe);
+    source_arm_in(fetch->timer, POLL_MS);
+    return true;
+}
+
+/* ---- synchronize ---- */
+
+static void await_ready(struct slot_fetch *fetch)
+{
+    const struct pg_slot_fact *slot = slots_find(facts_of(fetch), fetch->spec.slot.name);
+    if (slot != NULL && slot->synced)
+        fetch->spec.done(fetch->spec.arg, NULL, NULL);
+    else if (!look_again_soon(fetch))
+        fail(fetch, fetch->err.code != ERR_OK
+                        ? fetch->err.text
+                        : "PostgreSQL has not synchronized it yet; see the server log");
+}
+
+static void synchronize(struct slot_fetch *fetch);
+
+/* A local slot of the same name is dropped only after the primary has accepted the connection. */
+static void on_synchronized(void *arg, const struct session_answer *answer)
+{
+    struct slot_fetch *fetch = arg;
+    const struct pg_slot_fact *slot = slots_find(facts_of(fetch), fetch->spec.slot.name);
+    bool in_the_way = slot != NULL && !slot->synced && strcmp(answer->sqlstate, "55000") == 0;
+    fetch->err = *answer->err;
+    if (text_starts_with(answer->sqlstate, "08")) {
+        err_wrap(&fetch->err, "pg_hba.conf on the primary must admit the replication role to "
+                              "postgresql.database");
+        fail(fetch, fetch->err.text);
+    } else if (in_the_way && !fetch->replacing && strstr(answer->err->text, "same name") != NULL) {
+        fetch->replacing = true;
+        synchronize(fetch);
+    } else {
+        begin_wait(fetch, await_ready, READY_MS);
+    }
+}
+
+/* The worker's temporary slot has the old horizon and goes with it. Either the function or a new worker then
+ * starts over. */
+static void synchronize(struct slot_fetch *fetch)
+{
+    auto_text struct text sql = text_new(1024);
+    if (fetch->replacing)
+        text_addf(&sql,
+                  "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots"
+                  " WHERE slot_name = '%s' AND NOT synced AND pg_is_in_recovery();",
+                  fetch->spec.slot.name);
+    text_add(&sql, "SELECT pg_terminate_backend(pid, 1000) FROM pg_stat_activity"
+                   " WHERE backend_type = 'slotsync worker'; SELECT pg_sync_replication_slots()");
+    query(fetch, fetch->session, text_str(&sql), on_synchronized);
+}
+
+/* ---- the anchor ---- */
+
+static void on_anchored(void *arg, const struct session_answer *answer)
+{
+    if (answer->code == ERR_OK)
+        synchronize(arg);
+    else
+        fail(arg, answer->err->text);
+}
+
+static void put_number(unsigned char *to, uint64_t number, size_t bytes)
+{
+    for (size_t i = 0; i < bytes; i++)
+        to[i] = (unsigned char)(number >> (8 * (bytes - 1 - i)));
+}
+
+/* A physical slot takes its restart_lsn from a status update, and its catalog_xmin from a hot standby
+ * feedback message. */
+static void on_anchor_created(void *arg, const struct session_answer *answer)
+{
+    struct slot_fetch *fetch = arg;
+    auto_text struct text command = text_new(256);
+    char lsn[LSN_TEXT_MAX];
+    if (answer->code != ERR_OK) {
+        fail(fetch, answer->err->text);
+        return;
+    }
+    fetch->reply[0] = 'r';
+    put_number(fetch->reply + 9, fetch->restart_lsn, 8);
+    fetch->feedback[0] = 'h';
+    put_number(fetch->feedback + 17, fetch->catalog_xmin, 4);
+    put_number(fetch->feedback + 21, fetch->catalog_xmin >> 32, 4);
+    fetch->messages[0] = (struct session_message){ fetch->reply, sizeof(fetch->reply) };
+    fetch->messages[1] = (struct session_message){ fetch->feedback, sizeof(fetch->feedback) };
+    text_addf(&command, "START_REPLICATION SLOT " ANCHOR " PHYSICAL %s",
+              lsn_format(facts_of(fetch)->replayed, lsn));
+    query(fetch, fetch->anchor, text_str(&command), on_anchored);
+}
+
+/* ---- the snapshot ---- */
+
+struct snapshot_job {
+    struct slot_fetch *fetch; /* for the loop only */
+    char data_dir[LIMIT_PATH];
+    lsn_t lsn;
+    size_t len;
+    unsigned char bytes[LIMIT_SLOT_SNAPSHOT];
+    enum err_code code;
+    struct err err;
+};
+
+static void write_snapshot(void *arg)
+{
+    struct snapshot_job *job = arg;
+    if (job->len > 0)
+        job->code = slot_snapshot_write(job->data_dir, job->lsn, job->bytes, job->len, &job->err);
+}
+
+static void on_snapshot(void *arg)
+{
+    auto_free struct snapshot_job *job = arg;
+    struct slot_fetch *fetch = job->fetch;
+    fetch->work = source_free(fetch->work);
+    if (job->code == ERR_OK)
+        query(fetch, fetch->anchor, "CREATE_REPLICATION_SLOT " ANCHOR " TEMPORARY PHYSICAL",
+              on_anchor_created);
+    else
+        fail(fetch, job->err.text);
+}
+
+/* Without the primary's snapshot, decoding may not become consistent before the confirmed position. */
+static void save_snapshot(struct slot_fetch *fetch)
+{
+    struct snapshot_job *job = mem_struct(struct snapshot_job);
+    job->fetch = fetch;
+    job->lsn = fetch->restart_lsn;
+    job->len = fetch->len;
+    memcpy(job->bytes, fetch->bytes, fetch->len);
+    text_copy(job->data_dir, sizeof(job->data_dir), fetch->pg->place.data);
+    fetch->work = loop_work(fetch->pg->parts.loop, write_snapshot, on_snapshot, free, job);
+}
+
+/* ---- the copy ---- */
+
+static void finish_copy(struct slot_fetch *fetch)
+{
+    struct slot_file file = { .len = fetch->len <= LIMIT_SLOT_STATE ? fetch->len : 0 };
+    text_copy(file.name, sizeof(file.name), fetch->spec.slot.name);
+    memcpy(file.bytes, fetch->bytes, file.len);
+    if (!slot_file_is_intact(&file) ||
+        (fetch->synced && !slot_file_clear_synced(&file, fetch->spec.slot.plugin)))
+        fail(fetch, "the primary's state file has an unknown format, so it cannot be copied");
+    else
+        fetch->spec.done(fetch->spec.arg, NULL, &file);
+}
+
+/* ---- what the standby must have ---- */
+
+static void on_checked(void *arg, const struct session_answer *answer)
+{
+    struct slot_fetch *fetch = arg;
+    if (answer->code != ERR_OK)
+        fail(fetch, answer->err->text);
+    else if (*PQgetvalue(answer->result, 0, 0) != 't')
+        fail(fetch,
+             "this standby lacks the WAL at the slot's restart_lsn, so a failover to it would "
+             "lose the slot. Let the slot's consumer catch up");
+    else if (*PQgetvalue(answer->result, 0, 1) != 't')
+        fail(fetch, "all replication slots are in use; raise max_replication_slots");
+    else if (fetch->spec.seed)
+        save_snapshot(fetch);
+    else
+        finish_copy(fetch);
+}
+
+/* A server with more slots on disk than max_replication_slots does not start. */
+static void check_standby(struct slot_fetch *fetch)
+{
+    auto_text struct text sql = text_new(2048);
+    char lsn[LSN_TEXT_MAX];
+    text_addf(
+        &sql,
+        "SELECT EXISTS (SELECT FROM pg_ls_waldir() WHERE length(name) = 24 AND substr(name, 9) ="
+        " upper(lpad(to_hex(at >> 32), 8, '0') || lpad(to_hex(at %% 4294967296 / segment), 8, '0'))),"
+        " (SELECT count(*) FROM pg_replication_slots WHERE slot_name <> '%s') + %zu"
+        " < current_setting('max_replication_slots')::int"
+        " FROM (SELECT ('%s'::pg_lsn - '0/0')::bigint AS at, setting::bigint AS segment"
+        " FROM pg_settings WHERE name = 'wal_segment_size') AS s",
+        fetch->spec.slot.name, fetch->spec.reserved, lsn_format(fetch->restart_lsn, lsn));
+    query(fetch, fetch->session, text_str(&sql), on_checked);
+}
+
+/* A slot that is ahead of the WAL would skip the first changes after a promotion. */
+static void await_replay(struct slot_fetch *fetch)
+{
+    if (facts_of(fetch)->replayed >= fetch->confirmed_lsn)
+        check_standby(fetch);
+    else if (!look_again_soon(fetch))
+        fail(fetch, "this standby's replay is behind the slot's consumer");
+}
+
+/* ---- the primary ---- */
+
+static bool read_lsn(const json_t *row, const char *key, lsn_t *ret_lsn)
+{
+    const char *text = json_string_value(json_object_get(row, key));
+    return text != NULL && lsn_parse(text, ret_lsn);
+}
+
+static bool read_answer(struct slot_fetch *fetch, const char *output)
+{
+    const char *start = strchr(output, '{');
+    auto_json json_t *row = start != NULL ? json_loads(start, JSON_DISABLE_EOF_CHECK, NULL) : NULL;
+    const char *hex = json_string_value(json_object_get(row, "file"));
+    uint64_t next_xid = (uint64_t)json_integer_value(json_object_get(row, "next_xid"));
+    uint32_t xmin = (uint32_t)json_integer_value(json_object_get(row, "horizon"));
+    fetch->catalog_xmin = next_xid + (uint64_t)(int64_t)(int32_t)(xmin - (uint32_t)next_xid);
+    fetch->synced = json_is_true(json_object_get(row, "synced"));
+    if (hex != NULL &&
+        OPENSSL_hexstr2buf_ex(fetch->bytes, sizeof(fetch->bytes), &fetch->len, hex, '\0') != 1)
+        return false;
+    return read_lsn(row, "restart_lsn", &fetch->restart_lsn) &&
+           read_lsn(row, "confirmed_flush_lsn", &fetch->confirmed_lsn);
+}
+
+static void on_told(void *arg, const struct tool_result *result)
+{
+    struct slot_fetch *fetch = arg;
+    struct err err = { .code = ERR_OK };
+    if (tool_verdict(result, "psql", &err) != ERR_OK)
+        err_wrap(&err, "cannot read it from the primary");
+    else if (!read_answer(fetch, result->output))
+        err_set(&err, ERR_NOT_FOUND, "the primary has no usable slot of this name; see its alarms");
+    fetch->tool = tool_call_free(fetch->tool);
+    if (err.code == ERR_OK)
+        begin_wait(fetch, await_replay, REPLAY_MS);
+    else
+        fail(fetch, err.text);
+}
+
+/* The rewind role may call pg_read_binary_file. A snapshot that is too large is left out. */
+static void write_question(const struct slot_fetch *fetch, struct text *sql)
+{
+    const struct slot_spec *slot = &fetch->spec.slot;
+    auto_free char *database = session_quote_literal(slot->database);
+    auto_free char *plugin = session_quote_literal(slot->plugin);
+    text_addf(sql,
+              "SELECT json_build_object('restart_lsn', restart_lsn, 'confirmed_flush_lsn',"
+              " confirmed_flush_lsn, 'horizon', catalog_xmin::text::bigint, 'next_xid',"
+              " pg_snapshot_xmax(pg_current_snapshot())::text::bigint, 'synced',"
+              " to_jsonb(s) -> 'synced', 'file', CASE WHEN length(file) <= %d THEN"
+              " encode(file, 'hex') END) FROM pg_replication_slots AS s,"
+              " pg_read_binary_file(%s, 0, %d, true) AS file WHERE slot_name = '%s'"
+              " AND database = %s AND plugin = %s AND wal_status <> 'lost'"
+              " AND NOT pg_is_in_recovery()%s",
+              LIMIT_SLOT_SNAPSHOT,
+              fetch->spec.seed
+                  ? "'pg_logical/snapshots/' || replace(restart_lsn::text, '/', '-') || '.snap'"
+                  : "'pg_replslot/' || slot_name || '/state'",
+              LIMIT_SLOT_SNAPSHOT + 1, slot->name, database, plugin,
+              fetch->spec.seed ? " AND failover" : "");
+}
+
+static void lacks_address(struct slot_fetch *fetch)
+{
+    fail(fetch, "the leader's member key has no valid conn_url");
+}
+
+static void ask_primary(struct slot_fetch *fetch, const char *host, int port)
+{
+    struct postgres *postgres = fetch->pg;
+    const struct config_postgresql *pg = &postgres->parts.config->postgresql;
+    struct arguments arguments = { .n = 0 };
+    auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
+    auto_text struct text sql = text_new(4096);
+    const struct conf_target target = {
+        .login = pg->rewind.username != NULL ? &pg->rewind : &pg->superuser,
+        .superuser = pg->rewind.username == NULL,
+        .host = host,
+        .port = port,
+        .database = pg->database,
+        .application_name = "pgvigil_upstream",
+        .version = postgres_version(postgres),
+    };
+    conf_conninfo(&postgres->place, &target, &conninfo);
+    write_question(fetch, &sql);
+    arguments_add_question(&arguments, text_str(&conninfo), text_str(&sql));
+    const struct tool_spec spec = {
+        .program = "psql",
+        .args = (const char *const *)arguments.item,
+        .deadline = mono_add(loop_now(postgres->parts.loop), ASK_MS),
+        .done = on_told,
+        .arg = fetch,
+    };
+    fetch->tool = tools_run(postgres->tools, &spec);
+    arguments_done(&arguments);
+}
+
+struct slot_fetch *slot_fetch_start(struct postgres *postgres, const struct slot_fetch_spec *spec)
+{
+    struct slot_fetch *fetch = mem_struct(struct slot_fetch);
+    char host[LIMIT_URL];
+    int port;
+    fetch->pg = postgres;
+    fetch->spec = *spec;
+    fetch->timer = loop_timer(postgres->parts.loop, on_timer, fetch);
+    fetch->session = upkeep_session(postgres, "-c statement_timeout=10000");
+    fetch->anchor = upkeep_session_to(postgres, NULL, true, NULL);
+    if (conf_parse_url(spec->conn_url, host, &port))
+        ask_primary(fetch, host, port);
+    else
+        begin_wait(fetch, lacks_address, 0);
+    return fetch;
+}
+
+struct slot_fetch *slot_fetch_free(struct slot_fetch *fetch)
+{
+    if (fetch == NULL)
+        return NULL;
+    tool_call_free(fetch->tool);
+    source_free(fetch->timer);
+    source_free(fetch->work);
+    session_free(fetch->session);
+    session_free(fetch->anchor);
+    free(fetch);
+    return NULL;
+}

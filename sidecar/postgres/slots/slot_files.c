@@ -1,0 +1,86 @@
+#include "sidecar/postgres/slots/slot_files.h"
+
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "sidecar/postgres/datadir/files.h"
+
+/* PostgreSQL's ReplicationSlotOnDisk. The header is the same in all versions. */
+enum { AT_CHECKSUM = 4, AT_VERSION = 8, AT_LENGTH = 12, HEADER = 16, MAGIC = 0x1051CA1 };
+enum { V5_SIZE = 200, V5_AT_PLUGIN = HEADER + 113, V5_AT_SYNCED = V5_AT_PLUGIN + 64 };
+
+static uint32_t word_at(const struct slot_file *file, size_t offset)
+{
+    uint32_t word;
+    memcpy(&word, file->bytes + offset, sizeof(word));
+    return word;
+}
+
+/* CRC-32C */
+static uint32_t checksum_of(const struct slot_file *file)
+{
+    uint32_t crc = UINT32_MAX;
+    for (size_t i = AT_VERSION; i < file->len; i++) {
+        crc ^= file->bytes[i];
+        for (int bit = 0; bit < 8; bit++)
+            crc = (crc >> 1) ^ ((crc & 1) != 0 ? 0x82F63B78u : 0);
+    }
+    return ~crc;
+}
+
+bool slot_file_is_intact(const struct slot_file *file)
+{
+    return file->len > HEADER && word_at(file, 0) == MAGIC &&
+           word_at(file, AT_LENGTH) == file->len - HEADER &&
+           word_at(file, AT_CHECKSUM) == checksum_of(file);
+}
+
+bool slot_file_clear_synced(struct slot_file *file, const char *plugin)
+{
+    if (file->len != V5_SIZE || word_at(file, AT_VERSION) != 5 ||
+        strncmp((const char *)file->bytes + V5_AT_PLUGIN, plugin, LIMIT_NAME) != 0)
+        return false;
+    file->bytes[V5_AT_SYNCED] = 0;
+    uint32_t checksum = checksum_of(file);
+    memcpy(file->bytes + AT_CHECKSUM, &checksum, sizeof(checksum));
+    return true;
+}
+
+/* The server removes directories named *.tmp when it starts. */
+static enum err_code write_one(const char *data_dir, const struct slot_file *file, struct err *err)
+{
+    char path[LIMIT_PATH + 128], temporary[LIMIT_PATH + 160], state[LIMIT_PATH + 192];
+    snprintf(path, sizeof(path), "%s/pg_replslot/%s", data_dir, file->name);
+    snprintf(temporary, sizeof(temporary), "%s.tmp", path);
+    snprintf(state, sizeof(state), "%s/state", temporary);
+    enum err_code code = dir_remove(temporary, err);
+    if (code == ERR_OK && file_exists(path))
+        code = dir_rename(path, temporary, err);
+    if (code == ERR_OK)
+        code = dir_remove(temporary, err);
+    if (code != ERR_OK || file->len == 0)
+        return code;
+    code = dir_make(temporary, 0700, err);
+    if (code == ERR_OK)
+        code = file_replace(state, (const char *)file->bytes, file->len, 0600, err);
+    return code == ERR_OK ? dir_rename(temporary, path, err) : code;
+}
+
+enum err_code slot_files_write(const char *data_dir, const struct slot_files *files,
+                               struct err *err)
+{
+    enum err_code code = ERR_OK;
+    for (size_t i = 0; code == ERR_OK && i < files->n; i++)
+        code = write_one(data_dir, &files->item[i], err);
+    return code;
+}
+
+enum err_code slot_snapshot_write(const char *data_dir, lsn_t lsn, const unsigned char *bytes,
+                                  size_t len, struct err *err)
+{
+    char path[LIMIT_PATH + 64];
+    snprintf(path, sizeof(path), "%s/pg_logical/snapshots/%X-%X.snap", data_dir,
+             (unsigned)(lsn >> 32), (unsigned)lsn);
+    return file_exists(path) ? ERR_OK : file_replace(path, (const char *)bytes, len, 0600, err);
+}

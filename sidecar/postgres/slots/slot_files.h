@@ -1,0 +1,33 @@
+#pragma once
+/* Files of logical slots that a standby takes from the primary. The functions that write may block. */
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "base/err.h"
+#include "base/limits.h"
+#include "cluster/lsn.h"
+
+/* pg_replslot/<name>/state */
+struct slot_file {
+    char name[LIMIT_NAME];
+    size_t len; /* 0: the slot is to be removed */
+    unsigned char bytes[LIMIT_SLOT_STATE];
+};
+
+struct slot_files {
+    size_t n;
+    struct slot_file item[LIMIT_PERMANENT_SLOTS];
+};
+
+/* A damaged state file would keep the server from starting. */
+bool slot_file_is_intact(const struct slot_file *file);
+/* A promoted standby's slots stay marked as synchronized, and a standby cannot advance such a slot. False:
+ * the format is not that of PostgreSQL 17 and 18, and nothing was changed. */
+bool slot_file_clear_synced(struct slot_file *file, const char *plugin);
+
+/* Only while no server runs. A crash leaves the old slot, the new one or none. */
+enum err_code slot_files_write(const char *data_dir, const struct slot_files *files,
+                               struct err *err);
+/* The decoding snapshot at `lsn`, unless the server has one already. */
+enum err_code slot_snapshot_write(const char *data_dir, lsn_t lsn, const unsigned char *bytes,
+                                  size_t len, struct err *err);

@@ -1,0 +1,74 @@
+#pragma once
+/* What to do about permanent slots, and about member slots on a standby (design part 6). Pure: slot_upkeep.h
+ * carries the tasks out. The leader creates and drops its member slots in a plan step (slots.h). */
+#include "cluster/status.h"
+#include "settings/slots.h"
+#include "sidecar/postgres/slots/slots.h"
+
+struct slot_scene {
+    const struct view *view;
+    const struct pg_facts *facts;
+    const struct slot_specs *specs;
+    const json_t *ignored;       /* ignore_slots */
+    const struct status *status; /* the leader's positions, or its predecessor's */
+    const struct status *seen;   /* logical slots that this primary has had */
+    const struct slots *members;
+    const struct slots *managed; /* slots that were declared while they existed here */
+    int64_t ttl_s;               /* member_slots_ttl */
+    bool queryable;              /* `facts` are current */
+    bool use_slots;
+    bool standby_cluster;
+    bool wal_logical;  /* wal_level as configured */
+    bool config_known; /* `specs` is what /config says now, and not a default or a copy */
+    bool await_clones; /* a new logical slot may still wait for members that are being cloned */
+};
+
+enum slot_act {
+    SLOT_CREATE,
+    SLOT_DROP,
+    SLOT_ADVANCE,
+    SLOT_ADOPT,    /* primary: set `failover` */
+    SLOT_SEED,     /* standby: have PostgreSQL synchronize a slot that is missing here */
+    SLOT_WAKE,     /* standby: the synchronization is behind */
+    SLOT_COPY,     /* standby: take the leader's state file, with a restart */
+    SLOT_UNLOAD,   /* standby: remove a slot that SQL cannot drop, with a restart */
+    SLOT_COMPLAIN, /* requires manual intervention */
+};
+
+struct slot_task {
+    enum slot_act act;
+    struct slot_spec slot;
+    bool permanent;  /* a failure raises an alarm */
+    lsn_t lsn;       /* ADVANCE: the target. WAKE: the local position */
+    const char *why; /* DROP and COMPLAIN; static */
+};
+
+struct slot_tasks {
+    size_t n;
+    struct slot_task item[LIMIT_SLOTS];
+};
+
+enum slot_role {
+    SLOT_ROLE_NONE, /* not running, or between two roles */
+    SLOT_ROLE_LEADER,
+    SLOT_ROLE_STANDBY,
+};
+enum slot_role slot_role_of(const struct slot_scene *scene);
+
+void slot_rules_plan(const struct slot_scene *scene, struct slot_tasks *ret_tasks);
+
+/* The parameters that this member needs whenever it is a standby. */
+struct slot_parameters {
+    bool feedback; /* hot_standby_feedback */
+    bool sync;     /* sync_replication_slots, where the server has it */
+};
+struct slot_parameters slot_rules_parameters(const struct slot_scene *scene);
+
+/* What a leader publishes in /status, except for optime. */
+void slot_rules_status(const struct slot_scene *scene, struct status *ret_status);
+
+/* The declaration of this name that applies to this cluster, or NULL. */
+const struct slot_spec *slot_declared(const struct slot_scene *scene, const char *name);
+/* The slot is as declared. */
+bool slot_matches(const struct slot_spec *spec, const struct pg_slot_fact *slot);
+bool slot_fact_is_ignored(const struct slot_scene *scene, const struct pg_slot_fact *slot);

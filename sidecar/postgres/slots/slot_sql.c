@@ -1,0 +1,68 @@
+#include "sidecar/postgres/slots/slot_sql.h"
+
+#include "base/clean.h"
+#include "sidecar/postgres/probe/session.h"
+
+const char *const slot_sql_end_sync =
+    "SELECT pg_terminate_backend(pid) FROM pg_stat_get_activity(NULL)"
+    " WHERE wait_event ILIKE 'libpqwalreceiver%' AND pg_is_in_recovery()"
+    " AND (backend_type = 'slotsync worker' OR application_name = 'pgvigil_sweep')";
+
+static void add_create(struct text *sql, const struct slot_spec *slot, const struct pg_facts *facts)
+{
+    auto_free char *plugin = session_quote_literal(slot->plugin);
+    if (slot->logical)
+        text_addf(sql, "SELECT pg_create_logical_replication_slot('%s', %s%s)", slot->name, plugin,
+                  facts->server_version >= 170000 ? ", failover => true" : "");
+    else
+        text_addf(sql, "SELECT pg_create_physical_replication_slot('%s', true)", slot->name);
+    text_addf(sql, " WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = '%s')",
+              slot->name);
+}
+
+void slot_sql_add(struct text *sql, const struct slot_task *task, const struct pg_facts *facts)
+{
+    const char *name = task->slot.name;
+    char lsn[LSN_TEXT_MAX];
+    lsn_format(task->lsn, lsn);
+    switch (task->act) {
+    case SLOT_CREATE:
+        add_create(sql, &task->slot, facts);
+        break;
+    case SLOT_DROP:
+        text_addf(sql,
+                  "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots"
+                  " WHERE slot_name = '%s' AND NOT active",
+                  name);
+        break;
+    case SLOT_ADVANCE:
+        text_addf(sql,
+                  "SELECT pg_replication_slot_advance(slot_name, '%s') FROM pg_replication_slots"
+                  " WHERE slot_name = '%s' AND NOT active AND %s < '%s'",
+                  lsn, name, task->slot.logical ? "confirmed_flush_lsn" : "restart_lsn", lsn);
+        break;
+    case SLOT_ADOPT:
+        text_addf(sql,
+                  "SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots"
+                  " WHERE slot_name = '%s' AND NOT failover AND (NOT active"
+                  " OR active_pid IN (SELECT pid FROM pg_stat_replication))",
+                  name);
+        break;
+    case SLOT_WAKE: /* an idle worker sleeps for up to 30 s, and a failed one is down for 10 s */
+        text_add(sql, "SELECT CASE WHEN EXISTS (SELECT FROM pg_stat_get_activity(NULL)"
+                      " WHERE backend_type = 'slotsync worker') THEN pg_reload_conf()::text"
+                      " ELSE pg_sync_replication_slots()::text END WHERE true");
+        break;
+    case SLOT_SEED:
+    case SLOT_COPY:
+    case SLOT_UNLOAD:
+    case SLOT_COMPLAIN:
+        return;
+    }
+    text_addf(sql, " AND %spg_is_in_recovery();", facts->in_recovery ? "" : "NOT ");
+}
+
+void slot_sql_adopt(struct text *sql, const char *name)
+{
+    text_addf(sql, "ALTER_REPLICATION_SLOT \"%s\" (FAILOVER true)", name);
+}

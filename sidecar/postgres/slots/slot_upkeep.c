@@ -1,0 +1,179 @@
+#include "sidecar/postgres/slots/slot_upkeep.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/mem.h"
+#include "sidecar/postgres/context.h"
+#include "sidecar/postgres/datadir/files.h"
+#include "sidecar/postgres/slots/slot_runner.h"
+
+/* From the start of PostgreSQL, a new logical slot waits this long for members that are being cloned. */
+enum { AWAIT_CLONES_MS = 30000 };
+
+struct slot_upkeep {
+    struct postgres *pg;
+    struct slot_runner *runner;
+    struct slots *managed;
+    struct slot_specs specs;
+    bool wal_logical;
+    int64_t status_revision;
+    int64_t postmaster_start_us;
+    struct status status; /* as read */
+    struct status seen;
+    struct status published;
+    struct slot_tasks tasks;
+};
+
+void slot_upkeep_settings_changed(struct slot_upkeep *upkeep)
+{
+    const struct settings *settings = upkeep->pg->parts.settings;
+    const char *name;
+    json_t *value;
+    slot_specs_read(settings->slots, &upkeep->specs, NULL);
+    upkeep->wal_logical = false;
+    json_object_foreach (settings->store_parameters, name, value) {
+        if (strcasecmp(name, "wal_level") == 0 && json_is_string(value))
+            upkeep->wal_logical = strcasecmp(json_string_value(value), "logical") == 0;
+    }
+    slot_runner_retry(upkeep->runner);
+}
+
+struct slot_upkeep *slot_upkeep_new(struct postgres *postgres)
+{
+    struct slot_upkeep *upkeep = mem_struct(struct slot_upkeep);
+    char path[LIMIT_PATH];
+    upkeep->pg = postgres;
+    upkeep->runner = slot_runner_new(postgres);
+    upkeep->managed = slots_new(postgres->parts.loop,
+                                path_join(path, postgres->place.state_dir, "permanent_slots"));
+    slot_upkeep_settings_changed(upkeep);
+    return upkeep;
+}
+
+struct slot_upkeep *slot_upkeep_free(struct slot_upkeep *upkeep)
+{
+    if (upkeep == NULL)
+        return NULL;
+    slot_runner_free(upkeep->runner);
+    slots_free(upkeep->managed);
+    free(upkeep);
+    return NULL;
+}
+
+void slot_upkeep_see_status(struct slot_upkeep *upkeep, const char *value, int64_t revision)
+{
+    if (revision != upkeep->status_revision &&
+        status_from_json(value, strlen(value), &upkeep->status, NULL) == ERR_OK)
+        upkeep->status_revision = revision;
+}
+
+/* Earlier versions send no positions. */
+void slot_upkeep_see_failsafe(struct slot_upkeep *upkeep, const json_t *slots)
+{
+    if (json_object_size(slots) > 0)
+        status_slots_from_json(slots, &upkeep->status);
+}
+
+static bool is_newly_seen(const struct slot_scene *scene, const struct pg_slot_fact *slot)
+{
+    return slot_role_of(scene) == SLOT_ROLE_LEADER &&
+           status_slot_position(scene->seen, slot->name) == LSN_NONE;
+}
+
+/* A slot is managed from the time when it exists as declared until it is gone or ignored. */
+static void track_slot(struct slot_upkeep *upkeep, const struct slot_scene *scene,
+                       const struct pg_slot_fact *slot)
+{
+    const struct slot_spec *spec = slot_declared(scene, slot->name);
+    bool ignored = slot_fact_is_ignored(scene, slot);
+    if (spec != NULL && scene->use_slots && slot_matches(spec, slot)) {
+        slots_mark(upkeep->managed, slot->name);
+        if (is_newly_seen(scene, slot))
+            status_add_slot(&upkeep->seen, slot->name, scene->view->pg.position);
+    } else if (spec == NULL && scene->config_known &&
+               (ignored || slots_is_members(scene->members, slot->name))) {
+        slots_forget(upkeep->managed, slot->name);
+    }
+    if (spec != NULL || ignored)
+        slots_pin(upkeep->pg->slots, slot->name);
+}
+
+static void track_slots(struct slot_upkeep *upkeep, const struct slot_scene *scene)
+{
+    enum slot_role role = slot_role_of(scene);
+    if (scene->view->pg.in_recovery)
+        upkeep->seen.n_slots = 0;
+    if (role == SLOT_ROLE_NONE)
+        return;
+    for (size_t i = 0; i < scene->facts->n_slots; i++)
+        track_slot(upkeep, scene, &scene->facts->slots[i]);
+    slots_forget_absent(upkeep->managed, scene->facts);
+    slots_save(upkeep->managed);
+    if (role == SLOT_ROLE_STANDBY) {
+        slots_see_retained(upkeep->pg->slots, scene->view, scene->status);
+        slots_adopt_all(upkeep->pg->slots, scene->facts);
+        slots_save(upkeep->pg->slots);
+    }
+}
+
+static void update_parameters(struct postgres *postgres, const struct slot_scene *scene)
+{
+    struct slot_parameters wanted = slot_rules_parameters(scene);
+    wanted.sync = wanted.sync && postgres_version(postgres) >= 170000;
+    if (wanted.feedback == postgres->slot_feedback && wanted.sync == postgres->slot_sync)
+        return;
+    postgres->slot_feedback = wanted.feedback;
+    postgres->slot_sync = wanted.sync;
+    conf_compare(postgres);
+}
+
+void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
+{
+    struct postgres *postgres = upkeep->pg;
+    const struct settings *settings = postgres->parts.settings;
+    const struct slot_scene scene = {
+        .view = view,
+        .facts = &probe_state(postgres->probe)->facts,
+        .queryable = probe_state(postgres->probe)->queryable,
+        .specs = &upkeep->specs,
+        .ignored = settings->ignore_slots,
+        .status = &upkeep->status,
+        .seen = &upkeep->seen,
+        .members = postgres->slots,
+        .managed = upkeep->managed,
+        .ttl_s = settings->member_slots_ttl_s,
+        .use_slots = settings->use_slots,
+        .standby_cluster =
+            json_object_size(json_object_get(settings->config, "standby_cluster")) > 0,
+        .wal_logical = upkeep->wal_logical,
+        .config_known = view->store.loaded && view->store.config_exists && settings->config != NULL,
+        .await_clones = mono_diff(view->now, view->pg.state_since) < AWAIT_CLONES_MS,
+    };
+    if (scene.facts->postmaster_start_us != upkeep->postmaster_start_us)
+        slot_runner_retry(upkeep->runner);
+    upkeep->postmaster_start_us = scene.facts->postmaster_start_us;
+    track_slots(upkeep, &scene);
+    update_parameters(postgres, &scene);
+    slot_rules_plan(&scene, &upkeep->tasks);
+    slot_runner_run(upkeep->runner, &scene, &upkeep->tasks);
+    if (postgres->slot_sync && view->pg.state == PG_UP && view->pg.in_recovery &&
+        view_self_leads(view))
+        slot_runner_end_sync(upkeep->runner);
+    if (slot_role_of(&scene) == SLOT_ROLE_LEADER && settings->config != NULL)
+        slot_rules_status(&scene, &upkeep->published);
+    else if (view_self_leads(view))
+        upkeep->published = upkeep->status; /* nothing is known to have changed */
+    view->pg.slot_files_due = slot_runner_wants_restart(upkeep->runner);
+}
+
+const struct status *slot_upkeep_status(const struct slot_upkeep *upkeep)
+{
+    return &upkeep->published;
+}
+
+void slot_upkeep_take_files(struct slot_upkeep *upkeep, struct slot_files *ret_files)
+{
+    slot_runner_take_files(upkeep->runner, ret_files);
+}

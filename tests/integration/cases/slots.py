@@ -1,0 +1,212 @@
+"""Permanent slots and member slots survive a change of the primary."""
+import json
+import os
+import re
+import signal
+
+from lab.cluster import PASSWORDS, PG, wait_for
+from lab.docker import docker
+
+from . import case
+from .archive import roles, write_segments
+
+LOGICAL = {"postgresql": {"parameters": {"wal_level": "logical", "max_connections": 60}}}
+CDC = {"type": "logical", "database": "postgres", "plugin": "test_decoding"}
+ROW = re.compile(r"table public\.load: INSERT: node\[text\]:'(\w+)' lane\[integer\]:(\d+) number\[bigint\]:(\d+)\n")
+SYNCHRONIZES = int(PG) >= 17
+
+
+def patch(cluster, body):
+    status, reply = cluster.wait_leader().rest("/config", "PATCH", body, timeout=10)
+    assert status == 200, (status, reply)
+
+
+def slots_of(node):
+    """{name: position} of the slots that a promotion would keep."""
+    return dict(node.sql("select slot_name, (coalesce(confirmed_flush_lsn, restart_lsn) - '0/0')::bigint"
+                         " from pg_replication_slots where not temporary"))
+
+
+def wait_slot(node, name, at_least=1):
+    return wait_for(f"slot {name} on {node} at {at_least}",
+                    lambda: (at := slots_of(node).get(name) or 0) >= at_least and at, 60, 0.2)
+
+
+def wait_synchronized(node, name):
+    if SYNCHRONIZES:
+        wait_for(f"{name} is synchronized to {node}", lambda: node.sql(
+            "select 1 from pg_replication_slots where slot_name = %s and synced and not temporary", name), 60, 0.2)
+    wait_slot(node, name)
+
+
+def switch_over(context, old, new):
+    context.cluster.wait_sync(60, standby=new)
+    status, body = old.rest("/switchover", "POST", {"leader": old.name, "candidate": new.name}, timeout=60)
+    assert status == 200, (status, body)
+    context.writer.wait_writes(30)
+
+
+def rows_in(text):
+    return {(node, int(lane), int(number)) for node, lane, number in ROW.findall(text)}
+
+
+def consume(node, name="cdc"):
+    changes = node.sql("select data from pg_logical_slot_get_changes(%s, null, null)", name, timeout=60)
+    return rows_in("".join(f"{data}\n" for data, in changes))
+
+
+def check_stream(context, leader, received):
+    """The consumer has every acknowledged row, and none that the primary lacks."""
+    acknowledged = {(ack.node, ack.lane, ack.number) for ack in context.writer.acks}
+    assert acknowledged and not acknowledged - received, f"missed {sorted(acknowledged - received)[:5]}"
+    phantoms = received - set(leader.sql("select node, lane, number from load"))
+    assert not phantoms or not SYNCHRONIZES, f"{leader} lacks {sorted(phantoms)[:5]}"
+    return f"{len(acknowledged)} rows"
+
+
+@case("slots-logical", short=True)
+def logical(context):
+    """A consumer misses nothing across a crash and a switchover back, although it is idle in between."""
+    cluster = context.up(ttl=5, dcs=LOGICAL)
+    old, new = roles(cluster)
+    patch(cluster, {"slots": {"cdc": CDC}})
+    wait_slot(old, "cdc")
+    writer = context.load(pause=0.01)
+    wait_synchronized(new, "cdc")
+    received = consume(old)
+    wait_slot(new, "cdc", slots_of(old)["cdc"])
+
+    writer.wait_writes(30)
+    os.kill(old.postmaster(), signal.SIGKILL)
+    cluster.wait_leader(40, other_than=old)
+    cluster.wait_sync(90, standby=old)
+    wait_synchronized(old, "cdc")
+    switch_over(context, new, old)
+    leader = context.settle()
+    words = check_stream(context, leader, received | consume(leader))
+
+    old.sql("select pg_create_logical_replication_slot('by_hand', 'test_decoding')", timeout=30)
+    patch(cluster, {"slots": {"cdc": None}})
+    for node in cluster.data:
+        wait_for(f"cdc is dropped on {node}", lambda n=node: "cdc" not in slots_of(n), 60, 0.2)
+        assert "slot-failing" not in node.alarms()
+    assert "by_hand" in slots_of(old)
+    return words
+
+
+@case("slots-adopted")
+def adopted(context):
+    """A slot made by hand keeps its position when it is declared, and its reader never overtakes the standby."""
+    cluster = context.up(ttl=5, dcs=LOGICAL)
+    old, new = roles(cluster)
+    old.sql("select pg_create_logical_replication_slot('cdc', 'test_decoding')", timeout=30)
+    context.load(pause=0.01)
+    source = f"host={old.ip},{new.ip} user=postgres password={PASSWORDS['postgres']} dbname=postgres " \
+             "target_session_attrs=read-write connect_timeout=2 tcp_user_timeout=3000"
+    docker("exec", "-d", cluster.witness.container, "sh", "-c",
+           f"while :; do pg_recvlogical -S cdc --start -n -s 1 -F 1 -f /tmp/cdc -d '{source}'; sleep 0.5; done")
+
+    def received():
+        return rows_in(cluster.witness.exec("cat", "/tmp/cdc") + "\n")
+    wait_for("the consumer reads", received, 30, 0.5)
+    patch(cluster, {"slots": {"cdc": CDC}})
+    wait_synchronized(new, "cdc")
+    wait_slot(new, "cdc", slots_of(old)["cdc"] + 1)
+    cluster.wait_sync(60, standby=new)
+
+    new.cut_ports([old], [5432])
+    old.sql("insert into load values ('lost', 0, 1)", options="-c synchronous_commit=local")
+    old.sql("select pg_logical_emit_message(true, 'flush', ''), pg_sleep(0.5)", options="-c synchronous_commit=local")
+    old.kill()
+    new.heal()
+    cluster.wait_leader(40, other_than=old)
+    context.writer.wait_writes(30)
+    context.settle(sync=False)
+    new.sql("insert into load values ('last', 0, 1)")
+    wait_for("the consumer has caught up", lambda: ("last", 0, 1) in received(), 60, 0.5)
+    return check_stream(context, new, received())
+
+
+@case("slots-copied")
+def copied(context):
+    """A cascading standby cannot synchronize slots, so it copies and advances them. It takes over without a gap."""
+    cluster = context.up(ttl=5, data=3, dcs=LOGICAL)
+    old = cluster.leader()
+    relay = cluster.node(cluster.wait_sync()[0])
+    last = next(n for n in cluster.data if n not in (old, relay))
+    wait_for(f"{last} streams", lambda: last.rest("/patroni")[1].get("replication_state") == "streaming", 60, 0.2)
+    patch(cluster, {"slots": {"cdc": CDC}})
+    wait_slot(old, "cdc")
+    context.load(pause=0.01)
+    wait_synchronized(last, "cdc")
+    last.configure({**cluster.config_of(last), "tags": {"replicatefrom": relay.name}})
+    assert last.rest("/reload", "POST", {})[0] == 202
+    wait_for(f"{last} streams from {relay}", lambda: relay.sql(
+        "select 1 from pg_replication_slots where slot_name = %s and active", last.name), 60, 0.2)
+    wait_for("a copy that can be advanced", lambda: last.sql(
+        "select 1 from pg_replication_slots s where slot_name = 'cdc' and not to_jsonb(s) @> '{\"synced\": true}'"),
+        60, 0.2)
+    received = consume(old)
+    wait_slot(last, "cdc", slots_of(old)["cdc"])
+    wait_slot(old, last.name, slots_of(old)["cdc"])
+
+    relay.stop()
+    cluster.wait_sync(60, standby=last)
+    os.kill(old.postmaster(), signal.SIGKILL)
+    assert cluster.wait_leader(40, other_than=old) is last
+    context.settle()
+    return check_stream(context, last, received | consume(last))
+
+
+@case("slots-left-behind")
+def left_behind(context):
+    """A standby whose WAL begins after the slot's reports that, and does not replace the slot when promoted."""
+    cluster = context.up(ttl=5, dcs=LOGICAL)
+    old, new = roles(cluster)
+    patch(cluster, {"slots": {"cdc": CDC}})
+    wait_slot(old, "cdc")
+    context.load(pause=0.01)
+    write_segments(old, 1)
+    status, body = new.rest("/reinitialize", "POST", {"force": True}, timeout=60)
+    assert status == 200, (status, body)
+    wait_for(f"the alarm on {new}", lambda: "slot-failing" in new.alarms(), 90, 0.3)
+
+    switch_over(context, old, new)
+    wait_for("the new primary has no alarm from its time as a standby, but its own", lambda: (
+        "pg_create_logical_replication_slot" in new.alarms().get("slot-failing", "")), 30, 0.3)
+    assert "cdc" not in slots_of(new)
+    switch_over(context, new, old)
+    leader = context.settle()
+    return check_stream(context, leader, consume(leader))
+
+
+@case("slots-physical", short=True)
+def physical(context):
+    """Permanent and member slots follow the primary's on a standby. Only what was declared is dropped."""
+    cluster = context.up(ttl=3)
+    context.load(pause=0.01)
+    old, new = roles(cluster)
+    for bad in ({"slots": {"A-b": {}}}, {"slots": {"a": {"type": "logical"}}}, {"ignore_slots": {"name": "a"}}):
+        assert old.rest("/config", "PATCH", bad)[0] == 400, bad
+    new.sql("select pg_create_physical_replication_slot('by_hand')")
+    patch(cluster, {"slots": {"wal": None, "kept": {"type": "physical"}, "there": {"cluster_type": "standby"}}})
+    wait_slot(new, "wal")
+    (position,), = old.sql("select (end_lsn - '0/0')::bigint"
+                           " from pg_replication_slot_advance('wal', pg_current_wal_flush_lsn())")
+    assert wait_slot(new, "wal", position) == position
+    wait_slot(new, old.name, position)
+    status = json.loads(cluster.key("status"))
+    assert set(status["slots"]) == {"wal", "kept", old.name, new.name}, status
+    assert sorted(status["retain_slots"]) == sorted([old.name, new.name]), status
+
+    old.kill()
+    cluster.wait_leader(40, other_than=old)
+    assert slots_of(new)["wal"] == position
+    old.start()
+    cluster.wait_sync(90, standby=old)
+    wait_slot(old, new.name, position)
+    wait_slot(old, "kept")
+    patch(cluster, {"slots": {"wal": None, "kept": None}, "ignore_slots": [{"name": "kept"}]})
+    for node, others in ((new, {old.name, "by_hand"}), (old, {new.name})):
+        wait_for(f"the slots on {node}", lambda n=node, o=others: set(slots_of(n)) == o | {"kept"}, 30, 0.2)
+    context.settle()

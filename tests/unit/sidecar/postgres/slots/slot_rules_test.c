@@ -1,0 +1,371 @@
+#include "sidecar/postgres/slots/slot_rules.h"
+
+#include <check.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "tests/unit/support/suite.h"
+#include "json/json.h"
+
+static struct loop *loop;
+static struct slots *members, *managed;
+static struct view view;
+static struct pg_facts facts;
+static struct slot_specs specs;
+static struct status status, seen;
+static struct slot_scene scene;
+static json_t *ignored;
+
+static void stop(void *arg)
+{
+    (void)arg;
+    loop_stop(loop);
+}
+
+static struct member *add_peer(const char *name)
+{
+    struct peer *peer = &view.store.peers[view.store.n_peers++];
+    *peer = (struct peer){ .has_key = true,
+                           .member = { .state = MEMBER_RUNNING,
+                                       .role = MEMBER_ROLE_REPLICA,
+                                       .streaming = true,
+                                       .xlog_location = 500 } };
+    text_copy(peer->member.name, LIMIT_NAME, name);
+    return &peer->member;
+}
+
+/* Member a streams from b, on PostgreSQL 17. */
+static void setup(void)
+{
+    struct slot_member member;
+    loop = loop_new();
+    members = slots_new(loop, "/nonexistent/slots");
+    managed = slots_new(loop, "/nonexistent/permanent_slots");
+    view = (struct view){ .now = loop_now(loop),
+                          .self = "a",
+                          .pg = { .state = PG_UP, .in_recovery = true, .position = 1000 },
+                          .store = { .leader_exists = true, .leader = "b" } };
+    facts = (struct pg_facts){
+        .server_version = 170005, .in_recovery = true, .streaming = true, .replayed = 1000
+    };
+    specs.n = 0;
+    specs.incomplete = false;
+    status = seen = (struct status){ .slot_sync = true };
+    ignored = json_array();
+    scene = (struct slot_scene){ .view = &view,
+                                 .facts = &facts,
+                                 .specs = &specs,
+                                 .ignored = ignored,
+                                 .status = &status,
+                                 .seen = &seen,
+                                 .members = members,
+                                 .managed = managed,
+                                 .ttl_s = 1800,
+                                 .queryable = true,
+                                 .use_slots = true,
+                                 .wal_logical = true,
+                                 .config_known = true };
+    add_peer("b")->role = MEMBER_ROLE_PRIMARY;
+    slots_see_members(members, &view, 1800);
+    struct source *timer = loop_timer(loop, stop, NULL);
+    while (!slots_member_at(members, 0, view.now, 1800, &member)) {
+        source_arm_in(timer, 5);
+        loop_run(loop);
+    }
+    source_free(timer);
+}
+
+static void teardown(void)
+{
+    json_decref(ignored);
+    slots_free(members);
+    slots_free(managed);
+    loop_free(loop);
+}
+
+static void lead(void)
+{
+    text_copy(view.store.leader, LIMIT_NAME, "a");
+    view.lease.owns_key = true;
+    view.pg.in_recovery = facts.in_recovery = false;
+    view.store.peers[0].member.role = MEMBER_ROLE_REPLICA;
+    facts.location = 1000;
+}
+
+static struct slot_spec *declare(const char *name, bool logical)
+{
+    struct slot_spec *spec = &specs.item[specs.n++];
+    *spec = logical ? (struct slot_spec){ .logical = true, .database = "d", .plugin = "p" }
+                    : (struct slot_spec){ .logical = false };
+    text_copy(spec->name, LIMIT_NAME, name);
+    return spec;
+}
+
+static struct pg_slot_fact *add_slot(const char *name, bool logical)
+{
+    struct pg_slot_fact *slot = &facts.slots[facts.n_slots++];
+    *slot = logical ? (struct pg_slot_fact){ .database = "d", .plugin = "p", .confirmed_lsn = 100 }
+                    : (struct pg_slot_fact){ .physical = true };
+    slot->restart_lsn = 100;
+    text_copy(slot->name, LIMIT_NAME, name);
+    return slot;
+}
+
+/* The tasks as "act name lsn," each. */
+static const char *plan(void)
+{
+    static const char *const acts[] = { "create", "drop", "advance", "adopt",   "seed",
+                                        "wake",   "copy", "unload",  "complain" };
+    static struct slot_tasks tasks;
+    static char words[256];
+    auto_text struct text text = text_new(sizeof(words) - 1);
+    slots_see_members(members, &view, scene.ttl_s);
+    slot_rules_plan(&scene, &tasks);
+    for (size_t i = 0; i < tasks.n; i++) {
+        text_addf(&text, "%s%s %s", i > 0 ? ", " : "", acts[tasks.item[i].act],
+                  tasks.item[i].slot.name);
+        if (tasks.item[i].act == SLOT_ADVANCE)
+            text_addf(&text, " %d", (int)tasks.item[i].lsn);
+    }
+    text_copy(words, sizeof(words), text_str(&text));
+    return words;
+}
+
+#define PLANS(words) ck_assert_str_eq(plan(), words)
+
+START_TEST(standby_follows_the_leaders_member_slots)
+{
+    PLANS(""); /* without a position it would retain WAL for ever */
+    status_add_slot(&status, "b", 2000);
+    PLANS("create b");
+    struct pg_slot_fact *slot = add_slot("b", false);
+    PLANS("advance b 1000");
+    slot->restart_lsn = 1000;
+    PLANS("");
+    slot->has_xmin = true;
+    PLANS("drop b");
+    slot->has_xmin = false;
+    scene.ttl_s = 0;
+    PLANS("drop b");
+    scene.ttl_s = 1800;
+    view.tags.nofailover = true;
+    PLANS("drop b");
+    view.policy.pause = true;
+    PLANS("");
+}
+END_TEST
+
+START_TEST(retained_member_is_learnt_from_status)
+{
+    status = (struct status){ .n_retain = 3, .retain = { "a", "c", "x'y" } };
+    status_add_slot(&status, "a", 300);
+    status_add_slot(&status, "c", 300);
+    status_add_slot(&status, "x'y", 300);
+    slots_see_retained(members, &view, &status);
+    PLANS("create c");
+}
+END_TEST
+
+START_TEST(downstream_has_a_slot_in_any_case)
+{
+    struct member *member = add_peer("c");
+    view.tags.nofailover = true;
+    view.pg.streaming = true;
+    text_copy(member->tags.replicatefrom, LIMIT_NAME, "a");
+    PLANS("create c");
+    add_slot("c", false)->has_xmin = true;
+    PLANS("");
+    slots_adopt_all(members, &facts);
+    member->tags.nostream = true;
+    PLANS("drop c");
+}
+END_TEST
+
+START_TEST(leader_advances_for_a_cascading_member)
+{
+    lead();
+    text_copy(add_peer("c")->tags.replicatefrom, LIMIT_NAME, "b");
+    add_slot("b", false);
+    add_slot("c", false);
+    slots_mark(members, "b");
+    slots_mark(members, "c");
+    PLANS("advance c 500");
+}
+END_TEST
+
+START_TEST(only_managed_slots_are_dropped)
+{
+    lead();
+    add_slot("by_hand", true);
+    struct pg_slot_fact *slot = add_slot("cdc", true);
+    PLANS("");
+    slots_mark(managed, "cdc");
+    PLANS("drop cdc");
+    bool *const bars[] = { &slot->active, &view.policy.pause, &specs.incomplete,
+                           &scene.config_known, &scene.use_slots };
+    for (size_t i = 0; i < sizeof(bars) / sizeof(bars[0]); i++) {
+        *bars[i] = !*bars[i];
+        PLANS("");
+        *bars[i] = !*bars[i];
+    }
+    json_array_append_new(ignored, json_pack("{s:s}", "plugin", "p"));
+    PLANS("");
+}
+END_TEST
+
+START_TEST(other_slot_of_a_declared_name)
+{
+    lead();
+    declare("cdc", false);
+    add_slot("cdc", true);
+    PLANS("complain cdc");
+    slots_mark(managed, "cdc");
+    PLANS("drop cdc");
+}
+END_TEST
+
+START_TEST(primary_creates_and_adopts)
+{
+    lead();
+    declare("cdc", true);
+    declare("a", false);
+    declare("elsewhere", false)->cluster = SLOT_STANDBY_CLUSTER;
+    PLANS("create cdc");
+    scene.await_clones = true;
+    view.store.peers[0].member.state = MEMBER_CREATING_REPLICA;
+    PLANS("");
+    struct pg_slot_fact *slot = add_slot("cdc", true);
+    PLANS("adopt cdc");
+    slot->failover = true;
+    PLANS("");
+    slot->lost = true;
+    PLANS("complain cdc");
+}
+END_TEST
+
+START_TEST(lost_logical_slot_is_not_replaced)
+{
+    struct status published;
+    lead();
+    declare("cdc", true);
+    status_add_slot(&status, "cdc", 300);
+    PLANS("complain cdc");
+    slot_rules_status(&scene, &published);
+    ck_assert_uint_eq(status_slot_position(&published, "cdc"), 300);
+    status_add_slot(&seen, "cdc", 300); /* a user has dropped it here */
+    PLANS("create cdc");
+}
+END_TEST
+
+START_TEST(standby_synchronizes)
+{
+    declare("cdc", true);
+    PLANS("");
+    ck_assert(slot_rules_parameters(&scene).sync && slot_rules_parameters(&scene).feedback);
+    status_add_slot(&status, "cdc", 300);
+    PLANS("seed cdc");
+    struct pg_slot_fact *slot = add_slot("cdc", true);
+    slot->stale = true; /* of its time as primary: replaced, and not just dropped */
+    PLANS("seed cdc, advance cdc 300");
+    slot->stale = false;
+    slot->synced = true;
+    PLANS("wake cdc");
+    slots_mark(managed, "cdc");
+    specs.n = 0;
+    PLANS("");
+    ck_assert(slot_rules_parameters(&scene).sync);
+    facts.n_slots = 0;
+    ck_assert(!slot_rules_parameters(&scene).sync && !slot_rules_parameters(&scene).feedback);
+}
+END_TEST
+
+/* Under Patroni or PostgreSQL 16, or behind another standby. */
+START_TEST(standby_copies)
+{
+    if (_i == 0)
+        status.slot_sync = false;
+    else
+        text_copy(view.tags.replicatefrom, LIMIT_NAME, "c");
+    declare("cdc", true);
+    status_add_slot(&status, "cdc", 300);
+    PLANS("copy cdc");
+    struct pg_slot_fact *slot = add_slot("cdc", true);
+    PLANS("advance cdc 300");
+    slot->lost = true;
+    PLANS("copy cdc");
+    view.tags.nostream = true;
+    PLANS("drop cdc");
+    slot->synced = true;
+    PLANS("unload cdc");
+}
+END_TEST
+
+/* Not while somebody reads it, or before another member is primary. */
+START_TEST(stale_failover_slot)
+{
+    struct pg_slot_fact *slot = add_slot("feed", true);
+    add_slot("other", true);
+    slot->stale = slot->active = true;
+    PLANS("");
+    slot->active = facts.streaming = false;
+    PLANS("");
+    facts.streaming = true;
+    PLANS("drop feed");
+}
+END_TEST
+
+START_TEST(standby_leader_has_physical_slots_only)
+{
+    lead();
+    view.pg.in_recovery = facts.in_recovery = true;
+    declare("cdc", true);
+    declare("here", false)->cluster = SLOT_STANDBY_CLUSTER;
+    declare("there", false)->cluster = SLOT_PRIMARY_CLUSTER;
+    PLANS(""); /* it is being promoted */
+    scene.standby_cluster = true;
+    PLANS("create here");
+}
+END_TEST
+
+START_TEST(status_has_patronis_form)
+{
+    struct status published = { .optime = 1000 };
+    auto_text struct text text = text_new(1000);
+    lead();
+    add_peer("c");
+    declare("cdc", true);
+    declare("c", false);
+    add_slot("cdc", true)->failover = true;
+    add_slot("b", false);
+    add_slot("c", false);
+    add_slot("by_hand", false);
+    PLANS("");
+    slot_rules_status(&scene, &published);
+    status_write(&text, &published);
+    ck_assert_str_eq(text_str(&text),
+                     "{\"optime\":1000,\"slots\":{\"cdc\":100,\"c\":100,\"a\":1000,\"b\":100},"
+                     "\"retain_slots\":[\"a\",\"b\"],\"pgvigil_slot_sync\":true}");
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("slot rules");
+    TCase *tcase = tcase_create("tasks");
+    tcase_add_checked_fixture(tcase, setup, teardown);
+    tcase_add_test(tcase, standby_follows_the_leaders_member_slots);
+    tcase_add_test(tcase, retained_member_is_learnt_from_status);
+    tcase_add_test(tcase, downstream_has_a_slot_in_any_case);
+    tcase_add_test(tcase, leader_advances_for_a_cascading_member);
+    tcase_add_test(tcase, only_managed_slots_are_dropped);
+    tcase_add_test(tcase, other_slot_of_a_declared_name);
+    tcase_add_test(tcase, primary_creates_and_adopts);
+    tcase_add_test(tcase, lost_logical_slot_is_not_replaced);
+    tcase_add_test(tcase, standby_synchronizes);
+    tcase_add_loop_test(tcase, standby_copies, 0, 2);
+    tcase_add_test(tcase, stale_failover_slot);
+    tcase_add_test(tcase, standby_leader_has_physical_slots_only);
+    tcase_add_test(tcase, status_has_patronis_form);
+    suite_add_tcase(suite, tcase);
+    return suite_run(suite);
+}
