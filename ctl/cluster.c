@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/clean.h"
 #include "base/mem.h"
@@ -86,7 +87,12 @@ static void on_keys(void *arg, const struct etcd_range_result *result)
 static void build(struct keys *keys)
 {
     struct ctl_cluster *cluster = keys->cluster;
-    const struct cluster_facts facts = { keys->leader, &keys->sync, keys->optime };
+    const char *mode = json_string_value(json_object_get(cluster->config, "synchronous_mode"));
+    const struct cluster_facts facts = { .leader = keys->leader,
+                                         .sync = &keys->sync,
+                                         .optime = keys->optime,
+                                         .quorum_mode =
+                                             mode != NULL && strcasecmp(mode, "quorum") == 0 };
     const char *name;
     json_t *value;
     json_t *members = json_array(), *witnesses = json_array();

@@ -39,14 +39,27 @@ static void explain_data(const struct recover_survey *survey)
         puts(" Synchronous mode was off: the most recent commits may be lost.");
         return;
     }
+    int voters = 0;
     for (size_t i = 0; i < survey->n; i++) {
         const struct recover_word *word = &survey->words[i];
-        if (word->rest && word->pgdata && sync_names(sync, word->name)) {
+        if (!word->rest || !word->pgdata || !sync_names(sync, word->name))
+            continue;
+        if (sync->quorum == 0 || !names_has(&sync->standbys, word->name)) {
             printf(
                 " %s is listed in /sync: it has every commit acknowledged up to that etcd revision.\n",
                 word->name);
             return;
         }
+        voters++;
+    }
+    if (voters > 0) {
+        printf(
+            " Quorum commit: %d of the %d voters that a failover needs were found. %s\n", voters,
+            sync->quorum + 1,
+            voters > sync->quorum
+                ? "The one with the most\n WAL has every commit acknowledged up to that etcd revision."
+                : "Acknowledged commits\n may be LOST unless more voters or the last leader are started first.");
+        return;
     }
     puts(" No member listed in /sync is reachable: acknowledged commits will be LOST unless the\n"
          " member that has them is started first.");

@@ -21,6 +21,8 @@ commonLabels: {}
 #   on      A standby has flushed it, which costs one round trip. While no standby is available the primary
 #           continues alone and reports it.
 #   strict  A standby has flushed it, always. While no standby is available commits block; consider replicas: 3.
+#   quorum  Any one of the standbys has flushed it, so a slow or lost standby delays no commit. For replicas: 3 or
+#           more. A failover needs all other standbys; see docs/quorum-commit.md.
 #   off     The primary has flushed it. Fastest, but a failover can lose the most recent commits.
 synchronousMode: "on"
 

@@ -28,7 +28,10 @@ void check_sync_standby(struct check *check)
     json_array_foreach (value_at(details, "replication"), i, link)
         if (true_at(link, "sync"))
             text_addf(&check->summary, "%s%s", n++ > 0 ? ", " : "", name_of(link));
-    text_add(&check->summary, n == 1 ? " is synchronous" : " are synchronous");
+    if (true_at(details, "settings.quorum_commit"))
+        text_addf(&check->summary, ": commits wait for any %" PRId64, n < wanted ? n : wanted);
+    else
+        text_add(&check->summary, n == 1 ? " is synchronous" : " are synchronous");
     bool strict = true_at(details, "settings.synchronous_mode_strict");
     if (n == 0)
         check_add(check,

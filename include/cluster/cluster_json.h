@@ -11,6 +11,7 @@ struct cluster_facts {
     const char *leader;            /* "" when nobody leads */
     const struct sync_state *sync; /* NULL: not known */
     lsn_t optime;                  /* of the key status */
+    bool quorum_mode;              /* synchronous_mode is quorum */
 };
 
 /* New reference. `member` is the parsed value of members/<name>, or any object. */

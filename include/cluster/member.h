@@ -48,6 +48,7 @@ struct member {
     bool checkpoint_pending; /* checkpoint_after_promote: false */
     bool pending_restart;
     bool pause;
+    bool votes;     /* pgvigil_votes: it is in quorum mode, and votes in a leader race (S9) */
     bool streaming; /* replication_state is "streaming" */
     bool has_receive_lsn;
     lsn_t xlog_location; /* primary: LSN_NONE when not known */

@@ -29,7 +29,9 @@ static const char *role_of(const struct cluster_facts *facts, const char *name)
         return "leader";
     bool sync = facts->sync != NULL && sync_in_force(facts->sync) &&
                 names_has(&facts->sync->standbys, name);
-    return sync ? "sync_standby" : "replica";
+    if (!sync)
+        return "replica";
+    return facts->quorum_mode || facts->sync->quorum > 0 ? "quorum_standby" : "sync_standby";
 }
 
 /* LSN as text and the bytes behind the leader, or "unknown" for both. */

@@ -86,6 +86,8 @@ static enum err_code read_flags(struct json_reader reader, struct member *member
         code = json_opt_bool(reader, "pending_restart", false, &member->pending_restart, err);
     if (code == ERR_OK)
         code = json_opt_bool(reader, "pause", false, &member->pause, err);
+    if (code == ERR_OK)
+        code = json_opt_bool(reader, "pgvigil_votes", false, &member->votes, err);
     if (code != ERR_OK)
         return code;
     member->checkpoint_pending = !checkpoint_done; /* absence means done (trap 5) */
@@ -186,6 +188,7 @@ json_t *member_to_json(const struct member *member, const json_t *extras)
     if (member->timeline != 0)
         json_object_set_new(object, "timeline", json_integer(member->timeline));
     put_mark(object, "pause", member->pause);
+    put_mark(object, "pgvigil_votes", member->votes);
     if (extras != NULL)
         json_object_update(object, (json_t *)(uintptr_t)extras);
     return object;

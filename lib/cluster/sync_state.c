@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* ASCII only and without the locale: PostgreSQL and Patroni compare member names this way. */
@@ -102,6 +103,31 @@ bool sync_names(const struct sync_state *sync, const char *member)
            (same_name(sync->leader, member) || names_has(&sync->standbys, member));
 }
 
+struct commit_rule sync_rule(const struct sync_state *sync)
+{
+    int needed = (int)sync->standbys.n - sync->quorum;
+    return (struct commit_rule){ sync->standbys, needed > 0 ? needed : 0 };
+}
+
+struct commit_rule ssn_rule(const struct names *names, int any)
+{
+    return (struct commit_rule){ *names, any > 0 ? any : (int)names->n };
+}
+
+bool commit_rule_equal(const struct commit_rule *a, const struct commit_rule *b)
+{
+    return a->needed == b->needed && names_equal(&a->names, &b->names);
+}
+
+/* At worst, every standby that `other` does not name is among those that confirmed. */
+bool commit_rule_implies(const struct commit_rule *rule, const struct commit_rule *other)
+{
+    int certain = rule->needed;
+    for (size_t i = 0; i < rule->names.n && certain > 0; i++)
+        certain -= !names_has(&other->names, rule->names.name[i]);
+    return certain >= other->needed;
+}
+
 /* ---- synchronous_standby_names ------------------------------------------------------ */
 
 static bool is_word_start(char c)
@@ -145,13 +171,14 @@ static size_t add_name(char *ssn, size_t used, const char *name)
     return quoted ? add_char(ssn, used, '"') : used;
 }
 
-void ssn_format(const struct names *names, char ret_ssn[LIMIT_SSN])
+void ssn_format(const struct names *names, int any, char ret_ssn[LIMIT_SSN])
 {
     size_t used = 0;
-    bool several = names->n > 1;
+    bool several = names->n > 1 || any > 0;
 
-    /* Every name is waited for (S1, mode on), so the count is the number of names. */
-    if (several)
+    if (any > 0)
+        used = (size_t)snprintf(ret_ssn, LIMIT_SSN, "ANY %d (", any);
+    else if (several) /* every name is waited for (S1, mode on) */
         used = (size_t)snprintf(ret_ssn, LIMIT_SSN, "%zu (", names->n);
     for (size_t i = 0; i < names->n; i++) {
         if (i > 0)
@@ -195,27 +222,42 @@ static bool take_names(const char *text, struct names *names)
     return true;
 }
 
-enum ssn_kind ssn_parse(const char *ssn, struct names *ret_names)
+bool ssn_is_reserved(const char *name)
 {
+    /* Quoted or not, a star stands for everybody. */
+    return same_name(name, "*") || same_name(name, SSN_NOBODY_NAME) ||
+           same_name(name, SSN_QUORUM_NOBODY_NAME);
+}
+
+enum ssn_kind ssn_parse(const char *ssn, struct names *ret_names, int *ret_any)
+{
+    static const char any_word[] = "ANY ";
     struct names names = { .n = 0 };
     char again[LIMIT_SSN];
 
+    *ret_any = 0;
     if (ssn[strspn(ssn, " \t\r\n")] == '\0')
         return SSN_EMPTY;
-    if (strcmp(ssn, SSN_NOBODY_NAME) == 0)
+    if (strcmp(ssn, SSN_NOBODY_NAME) == 0 || strcmp(ssn, SSN_QUORUM_NOBODY) == 0)
         return SSN_NOBODY;
 
     const char *list = strchr(ssn, '(');
     if (!take_names(list == NULL || ssn[0] == '"' ? ssn : list + 1, &names))
         return SSN_FOREIGN;
-    /* Only what we would write ourselves is ours: a smaller count, a repeated name or ANY would
-     * acknowledge commits that not every name has (S1). */
-    ssn_format(&names, again);
+    long any = 0;
+    if (strncmp(ssn, any_word, sizeof(any_word) - 1) == 0)
+        any = strtol(ssn + sizeof(any_word) - 1, NULL, 10);
+    if (any < 0 || any > (long)names.n)
+        return SSN_FOREIGN;
+    /* Only what we would write ourselves is ours: with a smaller count or a repeated name, commits
+     * would wait for fewer standbys than we think (S1). */
+    ssn_format(&names, (int)any, again);
     if (strcmp(again, ssn) != 0)
         return SSN_FOREIGN;
-    /* Quoted or not, a star stands for everybody. */
-    if (names_has(&names, "*") || names_has(&names, SSN_NOBODY_NAME))
-        return SSN_FOREIGN;
+    for (size_t i = 0; i < names.n; i++)
+        if (ssn_is_reserved(names.name[i]))
+            return SSN_FOREIGN;
     *ret_names = names;
+    *ret_any = (int)any;
     return SSN_NAMES;
 }

@@ -341,7 +341,7 @@ static const struct option rows[] = {
     STORE_ROW("synchronous_mode", OPTION_CHOICE, synchronous_mode, .choices = "off|on|quorum",
               .fallback = "off",
               .help = "whether commits wait for a synchronous standby; on in a new cluster; "
-                      "quorum is not implemented and acts as on"),
+                      "with quorum, any synchronous_node_count of the standbys confirm a commit"),
     STORE_ROW("synchronous_mode_strict", OPTION_BOOL, synchronous_mode_strict, .fallback = "false",
               .help = "block commits while no synchronous standby is available"),
     STORE_ROW("synchronous_node_count", OPTION_INT, synchronous_node_count, .min = 1,

@@ -124,10 +124,7 @@ static enum err_code check(const struct settings *settings, struct err *err)
         return err_set(
             err, ERR_INVALID,
             "config: archive_ignore_before: expected the name of a WAL segment or history file, such as 00000002.history");
-    if (settings->synchronous_mode == SYNC_QUORUM)
-        return err_set(err, ERR_INVALID,
-                       "config: synchronous_mode: quorum is not implemented; use on or off");
-    if (settings->synchronous_mode == SYNC_ON && !settings->use_slots)
+    if (settings->synchronous_mode != SYNC_OFF && !settings->use_slots)
         return err_set(err, ERR_INVALID,
                        "config: synchronous_mode needs postgresql.use_slots, because standbys "
                        "are identified by their slots; set use_slots to true, or "

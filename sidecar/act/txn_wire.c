@@ -43,7 +43,7 @@ void txn_write_name(const struct txn *txn, const struct txn_write *write,
 
 static void add_sync(const struct txn *txn, struct text *to)
 {
-    struct sync_state sync = { .exists = true, .standbys = txn->standbys };
+    struct sync_state sync = { .exists = true, .standbys = txn->standbys, .quorum = txn->quorum };
     text_copy(sync.leader, sizeof(sync.leader), txn->self);
     sync_state_write(to, &sync);
 }

@@ -22,6 +22,7 @@ static json_t *members_list(const struct api_state *state)
         .leader = store != NULL && store->leader_exists ? store->leader : "",
         .sync = store != NULL ? &store->sync : NULL,
         .optime = state->store.optime,
+        .quorum_mode = store != NULL && state->view->policy.sync_quorum,
     };
     json_t *list = json_array();
     for (size_t i = 0; i < state->store.n_members; i++) {

@@ -129,6 +129,8 @@ static void add_cluster(json_t *details, const struct details_input *input)
                                   policy->sync_strict, "synchronous_node_count", policy->sync_count,
                                   "maximum_lag_on_failover",
                                   (json_int_t)policy->max_lag_on_failover));
+    if (policy->sync_quorum)
+        json_object_set_new(json_object_get(details, "settings"), "quorum_commit", json_true());
 }
 
 static json_t *etcd_json(const struct details_input *input)

@@ -12,6 +12,7 @@ struct facts {
     bool running;
     bool standby_ok; /* "R": a replica that runs and may serve */
     bool sync;
+    bool quorum;
     bool fresh; /* the view of the store is not older than ttl */
 };
 
@@ -55,7 +56,7 @@ static bool is_sync(const struct facts *facts)
 
 static bool is_async(const struct facts *facts)
 {
-    return facts->fresh && !facts->sync && facts->standby_ok;
+    return facts->fresh && !facts->sync && !facts->quorum && facts->standby_ok;
 }
 
 static bool is_readable_sync(const struct facts *facts)
@@ -63,10 +64,14 @@ static bool is_readable_sync(const struct facts *facts)
     return facts->fresh && (facts->holds_lock || (facts->sync && facts->standby_ok));
 }
 
-/* Patroni's rows 8 and 10; there are no quorum standbys in mode `on`. */
+static bool is_quorum(const struct facts *facts)
+{
+    return facts->fresh && facts->quorum && facts->standby_ok;
+}
+
 static bool is_readable_quorum(const struct facts *facts)
 {
-    return facts->fresh && facts->holds_lock;
+    return (facts->fresh && facts->holds_lock) || is_quorum(facts);
 }
 
 enum match {
@@ -93,7 +98,7 @@ static const struct {
     { CONTAINS, "health", is_running, true },
     { EXACTLY, "/sync", is_sync, true },
     { EXACTLY, "/synchronous", is_sync, true },
-    { EXACTLY, "/quorum", never, true },
+    { EXACTLY, "/quorum", is_quorum, true },
     { EXACTLY, "/async", is_async, true },
     { EXACTLY, "/asynchronous", is_async, true },
     { EXACTLY, "/read-only-quorum", is_readable_quorum, true },
@@ -226,6 +231,7 @@ int health_status(const struct api_state *state, const struct request *request)
         .running = running,
         .standby_ok = is_standby_ok(state, request, running),
         .sync = api_is_sync_standby(state),
+        .quorum = api_is_quorum_standby(state),
         .fresh = store_is_fresh(state, request->now),
     };
     for (size_t i = 0; i < sizeof(checks) / sizeof(checks[0]); i++) {

@@ -74,7 +74,7 @@ static void add_roles(struct metrics *to, const struct api_state *state)
     gauge(to, "patroni_sync_standby", "Value is 1 if this node is a sync standby, 0 otherwise.",
           replica && api_is_sync_standby(state));
     gauge(to, "patroni_quorum_standby", "Value is 1 if this node is a quorum standby, 0 otherwise.",
-          0);
+          replica && api_is_quorum_standby(state));
     number(to, "patroni_xlog_received_location", "counter",
            "Current location of the received Postgres transaction log, 0 if this node is not a "
            "replica.",

@@ -36,12 +36,23 @@ bool api_cluster_unlocked(const struct api_state *state)
            !state->view->store.reachable;
 }
 
-bool api_is_sync_standby(const struct api_state *state)
+static bool is_in_sync(const struct api_state *state)
 {
     if (state->view == NULL || state->postgres.role == MEMBER_ROLE_PRIMARY)
         return false;
     const struct sync_state *sync = &state->view->store.sync;
     return sync_in_force(sync) && names_has(&sync->standbys, state->name);
+}
+
+bool api_is_quorum_standby(const struct api_state *state)
+{
+    return is_in_sync(state) &&
+           (state->view->policy.sync_quorum || state->view->store.sync.quorum > 0);
+}
+
+bool api_is_sync_standby(const struct api_state *state)
+{
+    return is_in_sync(state) && !api_is_quorum_standby(state);
 }
 
 bool api_one_copy(const struct api_state *state, struct mono now)

@@ -116,6 +116,7 @@ enum member_state api_postgres_state(const struct api_state *state);
 bool api_paused(const struct api_state *state);
 bool api_cluster_unlocked(const struct api_state *state);
 bool api_is_sync_standby(const struct api_state *state);
+bool api_is_quorum_standby(const struct api_state *state); /* never both */
 /* A commit is acknowledged with one copy only, although synchronous mode is asked for (S5). */
 bool api_one_copy(const struct api_state *state, struct mono now);
 const char *api_action_under_way(const struct api_state *state); /* NULL: none */

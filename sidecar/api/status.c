@@ -11,6 +11,7 @@
 #include "sidecar/api/patroni.h"
 #include "sidecar/api/routes.h"
 #include "sidecar/core/accept.h"
+#include "sidecar/core/vote.h"
 #include "sidecar/replay/view_json.h"
 #include "json/json.h"
 
@@ -107,6 +108,8 @@ static void add_postgres(json_t *body, const struct api_state *state)
     json_object_set_new(body, "xlog", xlog_json(postgres));
     if (api_is_sync_standby(state))
         json_object_set_new(body, "sync_standby", json_true());
+    if (api_is_quorum_standby(state))
+        json_object_set_new(body, "quorum_standby", json_true());
     if (state->view->pg.timeline.tli != 0)
         json_object_set_new(body, "timeline", json_integer(state->view->pg.timeline.tli));
     add_replica(body, state);
@@ -222,6 +225,15 @@ static void add_leading(json_t *object, const struct api_state *state, struct mo
         json_object_set_new(object, "leader_key", json_integer(leading.create_revision));
 }
 
+static void add_vote(json_t *object, const struct view *view)
+{
+    struct vote vote = vote_cast(view);
+    if (vote.position != LSN_NONE)
+        json_object_set_new(object, "vote",
+                            json_pack("{s:I,s:I}", "revision", (json_int_t)vote.revision,
+                                      "location", (json_int_t)vote.position));
+}
+
 json_t *status_pgvigil(const struct api_state *state, struct mono now)
 {
     json_t *object = json_object();
@@ -245,6 +257,8 @@ json_t *status_pgvigil(const struct api_state *state, struct mono now)
         json_object_set_new(object, "etcd_voter", json_boolean(state->etcd.voter));
     add_lease(object, state, now);
     add_leading(object, state, now);
+    if (state->view != NULL)
+        add_vote(object, state->view);
     return object;
 }
 

@@ -86,18 +86,6 @@ static json_t *parse_config(const char *text, const char *what)
     return config;
 }
 
-/* What Patroni has left: that one word must not cost all the other settings. New reference. */
-static json_t *without_quorum(json_t *config)
-{
-    const char *mode = json_string_value(json_object_get(config, "synchronous_mode"));
-    if (mode == NULL || strcasecmp(mode, "quorum") != 0)
-        return json_incref(config);
-    log_warn("settings: synchronous_mode \"quorum\" is not implemented; using \"on\"");
-    json_t *copy = json_copy(config);
-    json_object_set_new(copy, "synchronous_mode", json_true());
-    return copy;
-}
-
 static bool is_cpu_limited(const struct live_settings *live, const struct config *local)
 {
     return local->cpu_limited || live->spec.cpu_limited;
@@ -108,17 +96,19 @@ static void use_config(struct live_settings *live, const struct config *local, j
                        const char *what)
 {
     auto_text struct text warnings = text_new(LIMIT_LOG_LINE);
-    auto_json json_t *built = without_quorum(config);
+    static const char *const sync_modes[] = {
+        [SYNC_OFF] = "off", [SYNC_ON] = "on", [SYNC_QUORUM] = "quorum"
+    };
     struct settings *settings;
     struct err err;
-    if (settings_new(built, local, &settings, &warnings, &err) != ERR_OK) {
+    if (settings_new(config, local, &settings, &warnings, &err) != ERR_OK) {
         log_error("settings: %s; keeping the previous settings", err.text);
         return;
     }
     settings->config = json_incref(config);
     log_warn_lines("settings", text_str(&warnings));
     log_info("settings: applied %s: ttl %d s, synchronous_mode %s%s, pause %s", what,
-             (int)settings->ttl_s, settings->synchronous_mode == SYNC_ON ? "on" : "off",
+             (int)settings->ttl_s, sync_modes[settings->synchronous_mode],
              settings->synchronous_mode_strict ? " (strict)" : "", settings->pause ? "on" : "off");
     if (follows_elsewhere(settings))
         log_error("settings: standby_cluster is not implemented; no member becomes leader while "
@@ -173,7 +163,8 @@ struct policy live_settings_policy(const struct live_settings *live, const struc
     return (struct policy){
         .ttl_ms = settings->ttl_s * 1000,
         .cpu_limited = is_cpu_limited(live, local),
-        .sync_on = settings->synchronous_mode == SYNC_ON,
+        .sync_on = settings->synchronous_mode != SYNC_OFF,
+        .sync_quorum = settings->synchronous_mode == SYNC_QUORUM,
         .sync_strict = settings->synchronous_mode_strict,
         .sync_count = (int)settings->synchronous_node_count,
         .max_lag_on_failover = settings->maximum_lag_on_failover,

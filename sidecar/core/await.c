@@ -36,7 +36,25 @@ static enum await lifted(const struct view *view)
 static enum await ssn_shown(const struct view *view, const struct step *step)
 {
     return when(view->pg.ssn == step->ssn &&
-                (step->ssn != SSN_NAMES || names_equal(&view->pg.ssn_names, &step->names)));
+                (step->ssn != SSN_NAMES || (names_equal(&view->pg.ssn_names, &step->names) &&
+                                            view->pg.ssn_any == step->any)));
+}
+
+/* S8: as below, for any k of the names. S5: the wait ends as soon as too few of them work. */
+static enum await quorum_reached(const struct view *view, const struct step *step, lsn_t flush)
+{
+    int working = 0, reached = 0;
+    for (size_t i = 0; i < step->names.n; i++) {
+        const struct walsender *sender = view_walsender(view, step->names.name[i]);
+        if (sender == NULL || !sender->only_one || sync_fault(view, step->names.name[i]) != NULL)
+            continue;
+        working++;
+        reached +=
+            sender->streaming && sender->holds_slot && sender->sync && sender->flush >= flush;
+    }
+    if (working < step->any)
+        return AWAIT_FAILED;
+    return reached >= step->any ? ssn_shown(view, step) : AWAIT_NOT_YET;
 }
 
 /* S2: "until exactly one walsender of that name, whose pid is the active_pid of that member's slot, is
@@ -46,6 +64,8 @@ static enum await sync_reached(const struct view *view, const struct step *step,
 {
     if (memory->flush == LSN_NONE)
         return AWAIT_FAILED;
+    if (step->any > 0)
+        return quorum_reached(view, step, memory->flush);
     for (size_t i = 0; i < step->names.n; i++) {
         const struct walsender *sender = view_walsender(view, step->names.name[i]);
         if (sender == NULL || !sender->only_one)
@@ -74,6 +94,20 @@ bool await_replay_lags(const struct view *view, const char *name)
 static bool is_shut_down(const struct view *view)
 {
     return view_is_inert(view) && view->pg.shutdown_at != LSN_NONE;
+}
+
+struct names await_complete_standbys(const struct view *view)
+{
+    const struct names *standbys = &view->store.sync.standbys;
+    struct names complete = { .n = 0 };
+    if (view->guard.tree_alive ? !is_shut_down(view)
+                               : view->pg.dir != DATA_DIR_VALID || !view->pg.clean_stop)
+        return complete;
+    for (size_t i = 0; i < standbys->n; i++)
+        if (has_shutdown_record(view, standbys->name[i]) &&
+            view_peer(view, standbys->name[i])->timeline.tli == view->pg.timeline.tli)
+            names_add(&complete, standbys->name[i]);
+    return complete;
 }
 
 static bool is_silent(const struct peer *peer)
@@ -202,6 +236,7 @@ enum await step_await(const struct view *view, const struct step *step,
     case STEP_RELEASE_KEY:
     case STEP_REVOKE_LEASE:
     case STEP_WRITE_SYNC:
+    case STEP_NARROW_SYNC:
     case STEP_DELETE_SYNC:
     case STEP_DROP_CONFIRMED:
     case STEP_CLEAR_FAILOVER:

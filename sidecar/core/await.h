@@ -24,3 +24,6 @@ enum await step_await(const struct view *view, const struct step *step,
 
 /* Has this standby of the running primary received much more WAL than it has replayed? */
 bool await_replay_lags(const struct view *view, const char *name);
+
+/* The standbys in /sync that have reported the shutdown record of this primary, and so have all its WAL. */
+struct names await_complete_standbys(const struct view *view);

@@ -5,6 +5,7 @@
 
 #include "sidecar/core/failsafe.h"
 #include "sidecar/core/rules.h"
+#include "sidecar/core/vote.h"
 
 static int compare(uint64_t a, uint64_t b)
 {
@@ -49,13 +50,6 @@ static bool outside_sync(const struct view *view)
     return sync_in_force(&view->store.sync) && !sync_names(&view->store.sync, view->self);
 }
 
-/* Patroni's quorum commit: each commit is on some of those that it names. Our own /sync says 0. */
-static bool one_of_a_quorum(const struct view *view)
-{
-    const struct sync_state *sync = &view->store.sync;
-    return sync_in_force(sync) && sync->quorum > 0 && strcmp(sync->leader, view->self) != 0;
-}
-
 bool candidate_fit(const struct view *view, char ret_why[LIMIT_REASON])
 {
     const struct store_view *store = &view->store;
@@ -78,12 +72,6 @@ bool candidate_fit(const struct view *view, char ret_why[LIMIT_REASON])
             ret_why,
             "/sync does not name this member, so it may lack acknowledged commits; start a "
             "member named there, or accept the loss with \"pgvigilctl failover\"");
-    if (one_of_a_quorum(view) && !loss_accepted(view))
-        return not_fit(
-            ret_why,
-            "/sync was written in quorum commit mode, so this member may lack acknowledged "
-            "commits; start the previous leader, or accept the loss with "
-            "\"pgvigilctl failover\"");
     if (!view_has_confirmed(view) && !loss_accepted(view))
         return not_fit(
             ret_why,
@@ -208,6 +196,20 @@ static const char *refusal(const struct view *view)
     return NULL;
 }
 
+static bool wait_for_votes(const struct view *view, struct decision *decision)
+{
+    decision->ask_peers = true;
+    decision->refuses = vote_is_out_of_reach(view);
+    if (!decision->refuses)
+        return say(decision, ACT_WAIT,
+                   "no leader: waiting for other voters in /sync to report that they have no more "
+                   "WAL than this member");
+    return say(decision, ACT_WAIT,
+               "no leader: too few voters in /sync respond, so this member may lack acknowledged "
+               "commits; start them or %s, or accept the loss with \"pgvigilctl failover\"",
+               view->store.sync.leader);
+}
+
 bool candidate_decide(const struct view *view, struct decision *decision)
 {
     char why[LIMIT_REASON];
@@ -236,11 +238,28 @@ bool candidate_decide(const struct view *view, struct decision *decision)
                    other->member.name);
     if (!named && !reclaims && race_against(view, decision))
         return true;
-    decision->accepts_loss = named && (outside_sync(view) || !view_has_confirmed(view));
+    bool unproven = vote_missing(view) > 0;
+    if (unproven && !loss_accepted(view))
+        return wait_for_votes(view, decision);
+    decision->accepts_loss = named && (outside_sync(view) || !view_has_confirmed(view) || unproven);
     if (decision->accepts_loss)
         return say(decision, ACT_TAKE,
                    "no leader and a manual failover to this member was requested; accepting the "
                    "loss of any commits that it lacks");
     return say(decision, ACT_TAKE, "no leader and %s",
                named ? "this member is the requested candidate" : "no better candidate is known");
+}
+
+/* Not while the last leader may still be serving (L6, L7, L8): its commits would stall. */
+void candidate_prepare_vote(const struct view *view, struct decision *decision)
+{
+    char text[LIMIT_REASON];
+    if (decision->action != ACT_WAIT || !vote_is_wanted(view) || view->pg.upstream[0] == '\0')
+        return;
+    if ((view->policy.pause && !view_failover_due(view)) || hindrance(view, text) != NULL ||
+        barred_by_lift(view))
+        return;
+    decision->refuses = false;
+    (void)say(decision, ACT_FOLLOW, "no leader: disconnecting from %s in order to vote",
+              view->pg.upstream);
 }

@@ -12,6 +12,9 @@ bool candidate_fit(const struct view *view, char ret_why[LIMIT_REASON]);
  * Always true. */
 bool candidate_decide(const struct view *view, struct decision *decision);
 
+/* S9: a voter that `decision` keeps waiting stops streaming instead, so that it can vote. */
+void candidate_prepare_vote(const struct view *view, struct decision *decision);
+
 /* What a race compares. */
 struct candidate {
     const struct timeline *timeline;

@@ -51,6 +51,7 @@ struct decision {
     const char *rule;          /* name, for log, metrics and tests; never NULL */
     char reason[LIMIT_REASON]; /* the fact, in words */
     struct names names;        /* sync actions: the set that is wanted */
+    int any;                   /* and the k of its "ANY k"; 0: commits wait for all of it */
     char peer[LIMIT_NAME];     /* clone, follow, rewind: from whom; hand over: to whom, "" anyone */
     bool ask_peers;            /* a race needs the peers' positions: ask their REST API */
     bool accepts_loss;         /* a failover outside /sync that a person asked for (part 4) */

@@ -12,6 +12,7 @@ enum {
     RETRY_MS = 100, /* after a plan that failed; doubles up to … */
     RETRY_MAX_MS = 5000,
     RACE_ASK_MS = 500,
+    VOTE_ASK_MS = 50, /* a vote is ready only after a reload */
     CLOCK_JUMP_MS = 1000,
 };
 
@@ -102,6 +103,7 @@ void machine_show(const struct machine *machine, struct member *member)
     if (view_pre_promote_failed(view))
         tags_forbid_failover(&member->tags);
     member->pause = view->policy.pause;
+    member->votes = view->policy.sync_quorum;
     /* A request ends a running checkpoint and adds another, which removes WAL too (STEP_AWAIT_CHECKPOINT). */
     bool settles =
         run_action(&machine->run) == ACT_SETTLE && run_step(&machine->run)->kind == STEP_CHECKPOINT;
@@ -227,7 +229,7 @@ static void act(struct machine *machine, struct effects *effects)
     if (hands_over(run))
         effects->ask_peers_ms = CYCLE_HANDOVER_MS;
     else if (machine->decision.ask_peers)
-        effects->ask_peers_ms = RACE_ASK_MS;
+        effects->ask_peers_ms = machine->view->store.sync.quorum > 0 ? VOTE_ASK_MS : RACE_ASK_MS;
 }
 
 /* --- the next cycle --- */

@@ -9,6 +9,7 @@
 #include "sidecar/core/checkpoint.h"
 #include "sidecar/core/history.h"
 #include "sidecar/core/plan_scripts.h"
+#include "sidecar/core/quorum.h"
 #include "sidecar/core/sync.h"
 
 #define STEP_NAME(name, text) [STEP_##name] = (text),
@@ -61,6 +62,15 @@ static void add_names(struct plan *plan, enum step_kind kind, int64_t deadline_m
                       const struct names *names)
 {
     add(plan, kind, deadline_ms)->names = *names;
+}
+
+static struct step *add_rule(struct plan *plan, enum step_kind kind, int64_t deadline_ms,
+                             const struct names *names, int any)
+{
+    struct step *step = add(plan, kind, deadline_ms);
+    step->names = *names;
+    step->any = any;
+    return step;
 }
 
 static void add_ssn(struct plan *plan, enum ssn_kind kind, const struct names *names)
@@ -222,12 +232,16 @@ static void plan_start_primary(struct plan *plan, const struct view *view)
 {
     const struct sync_state *sync = &view->store.sync;
     struct names standbys = { .n = 0 };
-    if (strcmp(sync->leader, view->self) == 0)
+    int any = 0;
+    if (strcmp(sync->leader, view->self) == 0 && sync_rule(sync).needed > 0) {
         standbys = sync->standbys;
+        any = quorum_any_in_sync(view);
+    }
     add(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
     if (view->policy.sync_on || sync_in_force(sync))
-        add_names(plan, STEP_WRITE_SYNC, QUICK_MS, &standbys);
+        add_rule(plan, STEP_WRITE_SYNC, QUICK_MS, &standbys, any);
     add_start_primary(plan, view, &standbys);
+    plan->steps[plan->n - 1].any = any;
 }
 
 /* G1: the guard's word about everything that was asked of it before, a start included; or the proof that
@@ -273,6 +287,8 @@ static void add_succession(struct plan *plan, const struct view *view,
     received->optional = true;
     received->names = view->store.sync.standbys;
     (void)text_copy(received->name, LIMIT_NAME, decision->peer);
+    if (view->store.sync.quorum > 0) /* S9: the successor then needs no votes */
+        add_optional(plan, STEP_NARROW_SYNC, QUICK_MS);
     add_named(plan, STEP_RELEASE_KEY, QUICK_MS, decision->peer);
     add_hurried_stop(plan, &successor);
 }
@@ -442,6 +458,30 @@ static void plan_sync_grow(struct plan *plan, const struct view *view,
     add_names(plan, STEP_WRITE_SYNC, QUICK_MS, &decision->names);
 }
 
+/* S8: /sync first promises only what holds under both the old and the new names. It promises more once
+ * no commit can be acknowledged under the old ones, and enough voters have all that were. The first write
+ * also makes any delayed write of an earlier change fail. */
+static void plan_quorum(struct plan *plan, const struct view *view, const struct decision *decision)
+{
+    const struct names *voters = &decision->names;
+    const struct commit_rule target = ssn_rule(voters, decision->any);
+    const struct commit_rule interim = quorum_interim(view, &target);
+    bool promises_more = !commit_rule_equal(&interim, &target);
+    add_rule(plan, STEP_WRITE_SYNC, QUICK_MS, &interim.names, interim.needed);
+    if (view->pg.ssn == SSN_EMPTY)
+        add(plan, STEP_PROBE_FREE, PROBE_MS);
+    add_ssn(plan, SSN_NOBODY, voters);
+    add(plan, STEP_PROBE_WAITS, PROBE_MS);
+    if (promises_more)
+        add(plan, STEP_READ_FLUSH, QUICK_MS);
+    add_rule(plan, STEP_SET_SSN, QUICK_MS, voters, decision->any)->ssn = SSN_NAMES;
+    enum step_kind await = promises_more ? STEP_AWAIT_SYNC : STEP_AWAIT_SSN_SHOWN;
+    add_rule(plan, await, SYNC_MS, voters, decision->any)->ssn = SSN_NAMES;
+    add_rule(plan, STEP_WAKE_WAITERS, PROBE_MS, voters, decision->any)->optional = true;
+    if (promises_more)
+        add_rule(plan, STEP_WRITE_SYNC, QUICK_MS, voters, decision->any);
+}
+
 static void plan_sync_off(struct plan *plan, const struct view *view)
 {
     const struct names nobody = { .n = 0 };
@@ -452,12 +492,15 @@ static void plan_sync_off(struct plan *plan, const struct view *view)
 
 static void plan_sync(struct plan *plan, const struct view *view, const struct decision *decision)
 {
-    if (decision->action == ACT_SYNC_SHRINK)
+    bool changes_set = decision->action == ACT_SYNC_SHRINK || decision->action == ACT_SYNC_GROW;
+    if (changes_set && decision->names.n > 0 && quorum_in_use(view))
+        plan_quorum(plan, view, decision);
+    else if (decision->action == ACT_SYNC_SHRINK)
         plan_sync_shrink(plan, view, decision);
     else if (decision->action == ACT_SYNC_GROW)
         plan_sync_grow(plan, view, decision);
     else if (decision->action == ACT_SYNC_WAKE)
-        add_names(plan, STEP_WAKE_WAITERS, PROBE_MS, &decision->names);
+        add_rule(plan, STEP_WAKE_WAITERS, PROBE_MS, &decision->names, decision->any);
     else
         plan_sync_off(plan, view);
 }

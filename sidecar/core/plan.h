@@ -31,6 +31,7 @@
     X(REVOKE_LEASE, "revoke lease")     /* gives the lease up, then a new one is granted */        \
     X(WRITE_SYNC, "write /sync")        /* CAS; {leader: self, standbys: step.names}; also    \
                                                 compares the data ids of the names */    \
+    X(NARROW_SYNC, "narrow /sync")      /* CAS; to the voters that have the shutdown record */     \
     X(DELETE_SYNC, "delete /sync")      /* CAS as WRITE_SYNC: synchronous mode ends */             \
     X(DROP_CONFIRMED, "drop confirmed") /* CAS; a person gave up what was confirmed (S7) */        \
     X(CLEAR_FAILOVER, "clear failover") /* CAS; value {} */                                        \
@@ -112,6 +113,7 @@ struct step {
     char name[LIMIT_NAME];
     enum ssn_kind ssn;  /* SET_SSN, AWAIT_SSN_SHOWN, START_PRIMARY */
     struct names names; /* WRITE_SYNC, SET_SSN, AWAIT_SYNC, START_PRIMARY, AWAIT_RECEIVED */
+    int any;            /* so many of `names` confirm a commit, as in "ANY k"; 0: all of them */
 };
 
 struct plan {

@@ -5,6 +5,7 @@
 #include "sidecar/core/history.h"
 #include "sidecar/core/pause.h"
 #include "sidecar/core/rules.h"
+#include "sidecar/core/vote.h"
 
 enum {
     START_FAILURES_MAX = 3,
@@ -48,7 +49,7 @@ bool rule_release_to_successor(const struct view *view, struct decision *decisio
         (mono_before(view->now, view->memory.pause.restart_until) && view->pg.start_failures == 0))
         return false;
     const struct peer *successor = view_ready_successor(view);
-    if (successor == NULL)
+    if (successor == NULL || !vote_can_elect(view))
         return false;
     return say(decision, ACT_RELEASE, "PostgreSQL is down and %s is ready to take over",
                successor->member.name);

@@ -3,6 +3,7 @@
 
 #include "sidecar/core/checkpoint.h"
 #include "sidecar/core/history.h"
+#include "sidecar/core/quorum.h"
 #include "sidecar/core/rules.h"
 #include "sidecar/core/sync.h"
 
@@ -66,7 +67,8 @@ static const char *switchover_hindrance(const struct view *view, const struct pe
     if (sync_in_force(&view->store.sync) &&
         !names_has(&view->store.sync.standbys, peer->member.name))
         return "is not a synchronous standby";
-    if (!sync_in_force(&view->store.sync) && is_behind(view, peer->member.name))
+    bool may_lag = !sync_in_force(&view->store.sync) || view->store.sync.quorum > 0;
+    if (may_lag && is_behind(view, peer->member.name))
         return "is not streaming or lags more than maximum_lag_on_failover";
     return NULL;
 }
@@ -115,6 +117,18 @@ static bool names_match(enum ssn_kind kind, const struct names *names, enum ssn_
     return kind == want && (kind != SSN_NAMES || names_equal(names, wanted));
 }
 
+/* Do /sync, the running server and its file all have the standbys of /sync with this "ANY k"? */
+static bool is_aligned(const struct view *view, int any)
+{
+    const struct pg_view *pg = &view->pg;
+    const struct sync_state *sync = &view->store.sync;
+    enum ssn_kind want = sync_ssn_for(view, &sync->standbys);
+    return names_match(pg->ssn, &pg->ssn_names, want, &sync->standbys) && pg->ssn_any == any &&
+           names_match(pg->ssn_disk, &pg->ssn_disk_names, want, &sync->standbys) &&
+           pg->ssn_disk_any == any &&
+           sync_rule(sync).needed == ssn_rule(&sync->standbys, any).needed;
+}
+
 /* S2: "shrink `/sync` first, then SSN". The same plan makes the names agree with /sync after a growth
  * or a shrink that was cut short, and meets a foreign value ("a foreign value shrinks /sync at once"). */
 bool rule_sync_shrink(const struct view *view, struct decision *decision)
@@ -124,28 +138,27 @@ bool rule_sync_shrink(const struct view *view, struct decision *decision)
     const struct sync_state *sync = &view->store.sync;
     if (!sync->exists || strcmp(sync->leader, view->self) != 0)
         return say(decision, ACT_SYNC_SHRINK, "/sync does not name this leader");
-    bool covered =
-        view->pg.ssn == SSN_NOBODY ||
-        (view->pg.ssn == SSN_NAMES && names_covers(&view->pg.ssn_names, &sync->standbys));
-    if (sync->standbys.n > 0 && !covered)
+    if (!sync_is_covered(view))
         return say(decision, ACT_SYNC_SHRINK,
                    "synchronous_standby_names does not include all standbys in /sync");
     char why[LIMIT_REASON];
-    struct names keep = sync_keep(view, why);
+    struct names keep = view->policy.sync_quorum ? quorum_keep(view, why) : sync_keep(view, why);
     /* Strict mode keeps the last one and blocks (S5), unless somebody else can take its place or it
      * needs a clone. Commits block with an empty set, too. */
     bool blocks = keep.n == 0 && view->policy.sync_strict && !sync_has_joiner(view) &&
                   !sync_awaits_clone(view);
+    int any = blocks ? quorum_any_in_sync(view) : quorum_any_for(view, &keep);
     if (!names_equal(&keep, &sync->standbys) && !blocks) {
         decision->names = keep;
+        decision->any = any;
         return say(decision, ACT_SYNC_SHRINK, "%s", why);
     }
-    enum ssn_kind want = sync_ssn_for(view, &sync->standbys);
-    if (names_match(view->pg.ssn, &view->pg.ssn_names, want, &sync->standbys) &&
-        names_match(view->pg.ssn_disk, &view->pg.ssn_disk_names, want, &sync->standbys))
+    if (is_aligned(view, any))
         return false;
     decision->names = sync->standbys;
-    return say(decision, ACT_SYNC_SHRINK, "synchronous_standby_names does not match /sync");
+    decision->any = any;
+    return say(decision, ACT_SYNC_SHRINK, "synchronous_standby_names does not match /sync%s",
+               quorum_in_use(view) ? " or the settings" : "");
 }
 
 /* S5: PostgreSQL lets no commit go on for an answer that comes while the walsender catches up. A standby that
@@ -155,12 +168,27 @@ bool rule_sync_wake(const struct view *view, struct decision *decision)
 {
     if (!leading(view) || !sync_overlooked(view))
         return false;
-    if (!names_match(view->pg.ssn, &view->pg.ssn_names, SSN_NAMES, &view->store.sync.standbys))
+    const struct commit_rule promised = sync_rule(&view->store.sync);
+    const struct commit_rule enforced = ssn_rule(&view->pg.ssn_names, view->pg.ssn_any);
+    if (view->pg.ssn != SSN_NAMES || !commit_rule_equal(&promised, &enforced))
         return false; /* they wait for somebody else: rule_sync_shrink */
     decision->names = view->store.sync.standbys;
+    decision->any = view->pg.ssn_any;
     char list[LIMIT_REASON / 2];
     return say(decision, ACT_SYNC_WAKE, "commits are waiting for WAL that %s already confirmed",
                names_join(&decision->names, list, sizeof(list)));
+}
+
+static bool grow_quorum(const struct view *view, struct decision *decision)
+{
+    struct commit_rule grown;
+    char list[LIMIT_REASON / 2];
+    if (!quorum_grown(view, &grown))
+        return false;
+    decision->names = grown.names;
+    decision->any = grown.needed;
+    return say(decision, ACT_SYNC_GROW, "commits can wait for any %d of %s", grown.needed,
+               names_join(&grown.names, list, sizeof(list)));
 }
 
 /* S2: "grow SSN first, then /sync", by way of the name that nobody has. */
@@ -170,6 +198,8 @@ bool rule_sync_grow(const struct view *view, struct decision *decision)
         return false;
     if (mono_diff(view->now, view->memory.grow_failed_at) < SYNC_GROW_RETRY_MS)
         return false;
+    if (view->policy.sync_quorum)
+        return grow_quorum(view, decision);
     struct names grown = sync_grown(view);
     if (grown.n <= view->store.sync.standbys.n)
         return false;

@@ -36,7 +36,9 @@ bool rule_race(const struct view *view, struct decision *decision)
     if (!standby_up(view) || view->pg.replay_held || view->store.leader_exists ||
         view->lease.owns_key)
         return false;
-    return candidate_decide(view, decision);
+    (void)candidate_decide(view, decision);
+    candidate_prepare_vote(view, decision);
+    return true;
 }
 
 bool rule_rewind_running(const struct view *view, struct decision *decision)

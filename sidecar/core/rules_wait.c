@@ -5,6 +5,7 @@
 #include "sidecar/core/history.h"
 #include "sidecar/core/rules.h"
 #include "sidecar/core/sync.h"
+#include "sidecar/core/vote.h"
 
 /* A stop that no plan watches any more (the process that began it is no more) is ended after this. */
 enum { STOPPING_MAX_MS = 30000 };
@@ -197,7 +198,7 @@ bool rule_starting(const struct view *view, struct decision *decision)
         return false;
     int64_t for_ms = mono_diff(view->now, view->pg.state_since);
     if (view->lease.owns_key && !view->pg.in_recovery && for_ms > start_patience_ms(view) &&
-        view_ready_successor(view) != NULL)
+        view_ready_successor(view) != NULL && vote_can_elect(view))
         return say(decision, ACT_RELEASE, "the primary has been starting for %d s and %s is ready",
                    (int)(for_ms / 1000), view_ready_successor(view)->member.name);
     if (starts_behind_another(view) && for_ms > STARTING_FOLLOW_MS) {
@@ -237,7 +238,7 @@ static bool lead(const struct view *view, struct decision *decision)
                    late->name, late->times);
     if (view->pg.ssn != SSN_NAMES)
         return say(decision, ACT_WAIT, "leading with no synchronous standby");
-    if (sync_keep(view, why).n < view->store.sync.standbys.n)
+    if (sync_keep(view, why).n == 0 && view->store.sync.standbys.n > 0)
         return say(decision, ACT_WAIT,
                    "leading; no commit is acknowledged "
                    "(synchronous_mode_strict): %s",

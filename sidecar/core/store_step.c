@@ -259,8 +259,20 @@ static enum err_code write_sync(const struct build *b)
 {
     expect_leadership(b);
     put_sync(b, &b->in->step->names);
+    b->txn->quorum = (int)b->txn->standbys.n - ssn_rule(&b->txn->standbys, b->in->step->any).needed;
     for (size_t standby = 0; standby < b->txn->standbys.n; standby++)
         expect_data_id(b, standby);
+    return ERR_OK;
+}
+
+/* S9: after a clean shutdown, a voter with the shutdown record has every commit. */
+static enum err_code narrow_sync(const struct build *b)
+{
+    struct names complete = await_complete_standbys(b->view);
+    if (complete.n == 0)
+        return ERR_OK;
+    expect_leadership(b);
+    put_sync(b, &complete);
     return ERR_OK;
 }
 
@@ -337,6 +349,7 @@ static const struct {
     [STEP_RELEASE_KEY] = { release_key, true },
     [STEP_REVOKE_LEASE] = { revoke_lease, false },
     [STEP_WRITE_SYNC] = { write_sync, true },
+    [STEP_NARROW_SYNC] = { narrow_sync, true },
     [STEP_DELETE_SYNC] = { delete_sync, true },
     [STEP_DROP_CONFIRMED] = { drop_confirmed, true },
     [STEP_CLEAR_FAILOVER] = { clear_failover, false },

@@ -222,10 +222,12 @@ const struct late *sync_late(const struct view *view)
     return NULL;
 }
 
+/* A voter is in /sync before commits have to wait for it. */
 static void note_late(struct memory *memory, const struct view *view, const char *name)
 {
     const struct walsender *sender = view_walsender(view, name);
-    if (sender == NULL || names_has(&view->store.sync.standbys, name))
+    if (sender == NULL ||
+        (names_has(&view->store.sync.standbys, name) && !view->policy.sync_quorum))
         return;
     const struct late *former = find_late(memory, name);
     struct late late = { .times = 1, .goal = view->pg.position };
@@ -254,7 +256,7 @@ void sync_note_growth(struct memory *memory, const struct view *view, const stru
 
 /* ---- who joins ---- */
 
-static bool may_join(const struct view *view, const struct peer *peer)
+bool sync_may_join(const struct view *view, const struct peer *peer)
 {
     const struct walsender *sender = view_walsender(view, peer->member.name);
     if (!peer->has_key || peer->member.state != MEMBER_RUNNING || peer->member.tags.nosync)
@@ -291,7 +293,7 @@ static const struct peer *best_joiner(const struct view *view, const struct name
     const struct peer *best = NULL;
     for (size_t i = 0; i < view->store.n_peers; i++) {
         const struct peer *peer = &view->store.peers[i];
-        if (names_has(present, peer->member.name) || !may_join(view, peer))
+        if (names_has(present, peer->member.name) || !sync_may_join(view, peer))
             continue;
         if (best == NULL || joins_before(view, peer, best))
             best = peer;
@@ -354,37 +356,68 @@ enum ssn_kind sync_ssn_for(const struct view *view, const struct names *standbys
     return view->policy.sync_strict && view->policy.sync_on ? SSN_NOBODY : SSN_EMPTY;
 }
 
+bool sync_is_covered(const struct view *view)
+{
+    const struct commit_rule promised = sync_rule(&view->store.sync);
+    const struct commit_rule enforced = ssn_rule(&view->pg.ssn_names, view->pg.ssn_any);
+    if (promised.needed == 0)
+        return promised.names.n == 0;
+    return view->pg.ssn == SSN_NOBODY ||
+           (view->pg.ssn == SSN_NAMES && commit_rule_implies(&enforced, &promised));
+}
+
+/* While the voters change, /sync also names those that leave (S8). What only they have must not bar the
+ * others later, so only voters that commits wait for count. */
+static lsn_t confirmed_by(const struct view *view, const char *name)
+{
+    const struct walsender *sender = view_walsender(view, name);
+    bool counts = sender != NULL && (sender->sync || view->store.sync.quorum == 0);
+    return counts ? sender->flush : LSN_NONE;
+}
+
 lsn_t sync_confirmed(const struct view *view)
 {
-    const struct names *standbys = &view->store.sync.standbys;
-    lsn_t lowest = LSN_NONE;
-    for (size_t i = 0; i < standbys->n; i++) {
-        const struct walsender *sender = view_walsender(view, standbys->name[i]);
-        if (sender == NULL || sender->flush == LSN_NONE)
-            return LSN_NONE;
-        if (lowest == LSN_NONE || sender->flush < lowest)
-            lowest = sender->flush;
+    struct commit_rule rule = sync_rule(&view->store.sync);
+    int enforced = ssn_rule(&view->pg.ssn_names, view->pg.ssn_any).needed;
+    if (view->store.sync.quorum > 0 && enforced > rule.needed)
+        rule.needed = enforced;
+    lsn_t confirmed = LSN_NONE;
+    for (size_t i = 0; i < rule.names.n; i++) {
+        lsn_t flush = confirmed_by(view, rule.names.name[i]);
+        int having = 0;
+        for (size_t other = 0; other < rule.names.n; other++)
+            having += confirmed_by(view, rule.names.name[other]) >= flush;
+        if (having >= rule.needed && flush > confirmed)
+            confirmed = flush;
     }
-    return lowest;
+    return confirmed;
 }
 
 bool sync_overlooked(const struct view *view)
 {
-    const struct names *standbys = &view->store.sync.standbys;
-    for (size_t i = 0; i < standbys->n; i++) {
-        const struct walsender *sender = view_walsender(view, standbys->name[i]);
-        if (sender == NULL || !sender->sync || sender->replay < view->pg.position)
-            return false;
+    const struct commit_rule rule = sync_rule(&view->store.sync);
+    int complete = 0;
+    for (size_t i = 0; i < rule.names.n; i++) {
+        const struct walsender *sender = view_walsender(view, rule.names.name[i]);
+        complete += sender != NULL && sender->sync && sender->replay >= view->pg.position;
     }
-    return standbys->n > 0 && view->pg.stalled_ms >= SYNC_OVERLOOKED_MS;
+    return rule.needed > 0 && complete >= rule.needed && view->pg.stalled_ms >= SYNC_OVERLOOKED_MS;
+}
+
+static bool is_stuck(const struct view *view, const struct peer *peer)
+{
+    return names_has(&view->store.sync.standbys, peer->member.name) && view->pg.waiters > 0 &&
+           mono_diff(view->now, peer->progress_at) > view->policy.ttl_ms / 2;
 }
 
 const struct peer *sync_stalled(const struct view *view)
 {
+    int stuck = 0;
+    for (size_t i = 0; i < view->store.n_peers; i++)
+        stuck += is_stuck(view, &view->store.peers[i]);
     for (size_t i = 0; i < view->store.n_peers; i++) {
         const struct peer *peer = &view->store.peers[i];
-        bool blocks = view->pg.waiters > 0 &&
-                      mono_diff(view->now, peer->progress_at) > view->policy.ttl_ms / 2;
+        bool blocks = stuck > view->store.sync.quorum && is_stuck(view, peer);
         if (names_has(&view->store.sync.standbys, peer->member.name) ? blocks : peer->replay_owed)
             return peer;
     }

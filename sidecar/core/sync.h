@@ -34,6 +34,9 @@ struct names sync_keep(const struct view *view, char ret_why[LIMIT_REASON]);
  * one is to replace a member with a lower sync_priority. */
 struct names sync_grown(const struct view *view);
 
+/* It streams from its slot and has caught up, so commits could wait for it now. */
+bool sync_may_join(const struct view *view, const struct peer *peer);
+
 /* Is there somebody outside /sync who may join it now? */
 bool sync_has_joiner(const struct view *view);
 
@@ -52,11 +55,14 @@ const struct late *sync_late(const struct view *view);
  * empty, else the names themselves. */
 enum ssn_kind sync_ssn_for(const struct view *view, const struct names *standbys);
 
-/* S7: the lowest flush position that /sync's standbys have confirmed; LSN_NONE when /sync names none,
- * or not all of them are connected. */
+/* S2: does synchronous_standby_names enforce at least what /sync promises? */
+bool sync_is_covered(const struct view *view);
+
+/* S7: the highest position that as many of /sync's standbys have flushed as a commit waits for; LSN_NONE
+ * when /sync names none, or too few of them are connected. */
 lsn_t sync_confirmed(const struct view *view);
 
-/* S5: do commits wait although each standby of /sync has replayed all that there is? */
+/* S5: do commits wait although enough standbys of /sync have replayed all that there is? */
 bool sync_overlooked(const struct view *view);
 
 /* On the primary: a standby that holds up commits, or is out of the set because its replay did. NULL: none. */

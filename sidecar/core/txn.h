@@ -15,7 +15,7 @@ enum txn_key {
     TXN_LEADER,     /* self */
     TXN_HOLDER,     /* holder */
     TXN_RENEWED,    /* trace */
-    TXN_SYNC,       /* self and standbys */
+    TXN_SYNC,       /* self, standbys and quorum */
     TXN_INITIALIZE, /* system_id; empty while that is 0 */
     TXN_FAILOVER,   /* self and candidate; cleared if there is no candidate */
     TXN_DATA_ID,    /* data_id. A write is to our own key, a comparison on a standby's */
@@ -57,6 +57,7 @@ struct txn {
         struct mono at;
     } trace; /* the arguments of lease_trace_s */
     struct names standbys;
+    int quorum;
     uint64_t system_id;
     char candidate[LIMIT_NAME];
     uint64_t data_id;

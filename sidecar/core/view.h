@@ -31,7 +31,8 @@ struct guard_view {
 struct policy {
     int64_t ttl_ms;
     bool cpu_limited;
-    bool sync_on; /* synchronous_mode: on */
+    bool sync_on;     /* synchronous_mode: on or quorum */
+    bool sync_quorum; /* synchronous_mode: quorum */
     bool sync_strict;
     int sync_count; /* synchronous_node_count */
     int64_t max_lag_on_failover;

@@ -64,7 +64,10 @@ struct pg_view {
     struct mono state_since;
     char upstream[LIMIT_NAME]; /* standby: member that primary_conninfo names; "" none */
     bool streaming;            /* standby: the WAL receiver streams */
-    bool replay_held; /* standby: replay waits, and a promotion would, until a restart takes
+    lsn_t
+        final_position; /* standby: the end of its WAL, once it has no upstream and no WAL receiver
+                             and has read all local WAL; else LSN_NONE */
+    bool replay_held;   /* standby: replay waits, and a promotion would, until a restart takes
                                   settings as high as the primary's */
     bool
         follow_stuck; /* standby: upstream refuses to stream on our timeline, or it has been retried
@@ -80,8 +83,9 @@ struct pg_view {
     struct names ssn_names; /* with SSN_NAMES */
     enum ssn_kind ssn_disk; /* as written: in force at the next start */
     struct names ssn_disk_names;
-    unsigned waiters;   /* backends that wait for SyncRep */
-    int64_t stalled_ms; /* for so long each look has found waiters and the same position */
+    int ssn_any, ssn_disk_any; /* the k of "ANY k"; 0: commits wait for all names */
+    unsigned waiters;          /* backends that wait for SyncRep */
+    int64_t stalled_ms;        /* for so long each look has found waiters and the same position */
     lsn_t waiting_for; /* bounds the oldest waiting commit; LSN_NONE: none was seen waiting twice */
     size_t n_walsenders;
     struct walsender walsenders[LIMIT_MEMBERS];

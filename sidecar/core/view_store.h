@@ -11,6 +11,13 @@
 #include "cluster/sync_state.h"
 #include "cluster/timeline.h"
 
+/* S9: a voter has confirmed nothing beyond `position`, and will not in the race that `revision` identifies. */
+struct vote {
+    int64_t revision;
+    lsn_t position; /* LSN_NONE: no vote */
+};
+enum { VOTE_OF_PATRONI = -1 }; /* the revision: Patroni reports only a position */
+
 /* A member as others see it. */
 struct peer {
     struct member member;     /* from its key */
@@ -28,6 +35,7 @@ struct peer {
     bool in_recovery;
     lsn_t position;           /* max(received, replayed), or the primary's location */
     struct timeline timeline; /* its number; entries only where we know them */
+    struct vote vote;
 };
 
 /* A person's (or a switchover's) wish: the key /failover. */

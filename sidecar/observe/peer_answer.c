@@ -1,5 +1,6 @@
 #include "sidecar/observe/peer_answer.h"
 
+#include "base/text.h"
 #include "json/json.h"
 
 /* Positions are integers here, and null where there is none. */
@@ -25,6 +26,25 @@ static enum err_code get_standby_position(struct json_reader xlog, lsn_t *ret_ls
     return code;
 }
 
+/* S9. Patroni has no votes of its own: the position of one of its standbys counts once it has stopped
+ * streaming. Whatever is malformed is no vote. */
+static void read_vote(const json_t *json, struct peer_answer *answer)
+{
+    const json_t *ours = json_object_get(json, "pgvigil");
+    const json_t *vote = json_object_get(ours, "vote");
+    const char *name = json_string_value(json_object_get(json_object_get(json, "patroni"), "name"));
+    const char *state = json_string_value(json_object_get(json, "replication_state"));
+    json_int_t revision = json_integer_value(json_object_get(vote, "revision"));
+    json_int_t location = json_integer_value(json_object_get(vote, "location"));
+    if (name == NULL || !text_copy(answer->name, sizeof(answer->name), name) ||
+        !answer->in_recovery)
+        return;
+    if (ours == NULL && !text_equal(state, "streaming"))
+        answer->vote = (struct vote){ VOTE_OF_PATRONI, answer->position };
+    else if (revision > 0 && location > 0)
+        answer->vote = (struct vote){ revision, (lsn_t)location };
+}
+
 enum err_code peer_answer_parse(const char *bytes, size_t len, struct peer_answer *ret_answer,
                                 struct err *err)
 {
@@ -48,6 +68,7 @@ enum err_code peer_answer_parse(const char *bytes, size_t len, struct peer_answe
     };
     code = answer.in_recovery ? get_standby_position(positions, &answer.position, err)
                               : get_position(positions, "location", &answer.position, err);
+    read_vote(json, &answer);
     if (code == ERR_OK)
         *ret_answer = answer;
     return code;

@@ -150,6 +150,8 @@ static void fill(const struct question *question, struct mono now, struct peer *
         return;
     peer->in_recovery = question->answer.in_recovery;
     peer->position = question->answer.position;
+    bool its_own = strcmp(question->answer.name, peer->member.name) == 0; /* addresses get reused */
+    peer->vote = its_own ? question->answer.vote : (struct vote){ .position = LSN_NONE };
     if (peer->timeline.tli != question->answer.timeline) /* else the store tells its content */
         peer->timeline = (struct timeline){ .tli = question->answer.timeline };
 }

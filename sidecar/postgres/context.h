@@ -85,6 +85,7 @@ struct postgres {
 
     enum ssn_kind ssn_disk;
     struct names ssn_disk_names;
+    int ssn_disk_any;
 
     enum pg_state state;
     struct mono state_since;

@@ -262,7 +262,8 @@ static struct gist gist_of(const struct probe_state *probe)
     struct gist gist = { .n_senders = (unsigned)view->n_walsenders };
     gist.flags = (probe->queryable ? 1u : 0) | (view->in_recovery ? 2u : 0) |
                  (view->streaming ? 4u : 0) | (view->waiters > 0 ? 8u : 0) |
-                 (view->checkpointed ? 16u : 0) | (unsigned)view->ssn << 8;
+                 (view->checkpointed ? 16u : 0) | (view->final_position != LSN_NONE ? 32u : 0) |
+                 (unsigned)view->ssn << 8;
     gist.timeline = view->timeline.tli;
     gist.n_slots = (unsigned)probe->facts.n_slots;
     gist.settings_round = probe->settings_round;
@@ -447,6 +448,7 @@ void postgres_fill(struct postgres *postgres, struct view *view)
     pg.fallback_due = postgres->fallback.due;
     pg.ssn_disk = postgres->ssn_disk;
     pg.ssn_disk_names = postgres->ssn_disk_names;
+    pg.ssn_disk_any = postgres->ssn_disk_any;
     pg.pending_reload = can_reload(postgres) && (postgres->files_differ || postgres->reload_due);
     if (pg.in_recovery)
         text_copy(pg.upstream, sizeof(pg.upstream), postgres->role.upstream);

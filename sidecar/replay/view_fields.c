@@ -108,6 +108,9 @@ static const struct field pg_fields[] = {
     AT(struct pg_view, FIELD_NAMES, ssn_names),
     WORD_AT(struct pg_view, ssn_disk, ssn_kinds),
     AT(struct pg_view, FIELD_NAMES, ssn_disk_names),
+    AT(struct pg_view, FIELD_INT, ssn_any),
+    AT(struct pg_view, FIELD_INT, ssn_disk_any),
+    AT(struct pg_view, FIELD_LSN, final_position),
     AT(struct pg_view, FIELD_UNSIGNED, waiters),
     AT(struct pg_view, FIELD_I64, stalled_ms),
     AT(struct pg_view, FIELD_LSN, waiting_for),
@@ -158,6 +161,7 @@ static const struct field member_fields[] = {
     AT(struct member, FIELD_BOOL, checkpoint_pending),
     AT(struct member, FIELD_BOOL, pending_restart),
     AT(struct member, FIELD_BOOL, pause),
+    AT(struct member, FIELD_BOOL, votes),
     AT(struct member, FIELD_BOOL, streaming),
     AT(struct member, FIELD_BOOL, has_receive_lsn),
     AT(struct member, FIELD_LSN, xlog_location),
@@ -165,6 +169,12 @@ static const struct field member_fields[] = {
     AT(struct member, FIELD_LSN, replay_lsn),
     AT(struct member, FIELD_U32, timeline),
     STRUCT_AT(struct member, tags, tags_fields),
+    END,
+};
+
+static const struct field vote_fields[] = {
+    AT(struct vote, FIELD_I64, revision),
+    AT(struct vote, FIELD_LSN, position),
     END,
 };
 
@@ -180,6 +190,7 @@ static const struct field peer_fields[] = {
     AT(struct peer, FIELD_BOOL, in_recovery),
     AT(struct peer, FIELD_LSN, position),
     STRUCT_AT(struct peer, timeline, timeline_fields),
+    STRUCT_AT(struct peer, vote, vote_fields),
     END,
 };
 
@@ -270,6 +281,7 @@ static const struct field policy_fields[] = {
     AT(struct policy, FIELD_I64, ttl_ms),
     AT(struct policy, FIELD_BOOL, cpu_limited),
     AT(struct policy, FIELD_BOOL, sync_on),
+    AT(struct policy, FIELD_BOOL, sync_quorum),
     AT(struct policy, FIELD_BOOL, sync_strict),
     AT(struct policy, FIELD_INT, sync_count),
     AT(struct policy, FIELD_I64, max_lag_on_failover),

@@ -361,6 +361,8 @@ def online_settings(release):
         ({"ttl": 3}, {"ttl": 3}),
         ({"ttl": 3600}, {"ttl": 3600}),
         (STRICT, strict),
+        ({"synchronousMode": "quorum"}, {"synchronous_mode": "quorum"}),
+        ({"synchronousMode": "quorum", "settings": strict}, {"synchronous_mode": "quorum", **strict}),
         ({**STRICT, "settings": {"synchronous_mode": "on", **strict}}, strict),
     ):
         objects = render(release, values)

@@ -101,34 +101,57 @@ static node_set named(const struct kv *kv)
     return kv->sync.exists ? kv->sync.standbys | (node_set)(1u << kv->sync.leader) : 0;
 }
 
+/* S1: the leader that /sync names has the commit, and at most `quorum` of its standbys lack it. Returns a
+ * member that is one too many. */
+static int lacking_in_sync(const struct sim *sim, int branch, lsn_t lsn)
+{
+    const struct kv *kv = store_now(sim);
+    int lacking = 0;
+    for (int i = 0; i < sim->n; i++) {
+        if (!(named(kv) >> i & 1) || sim->pg[i].lost || has(sim, i, branch, lsn))
+            continue;
+        if (i == kv->sync.leader || ++lacking > kv->sync.quorum)
+            return i;
+    }
+    return NODE_NONE;
+}
+
+/* Once commits may have been lost, with synchronous mode off for one, S1 still holds for those of the leader
+ * that /sync names. */
+static bool sync_covers(const struct sim *sim, int branch)
+{
+    const struct kv *kv = store_now(sim);
+    if (sim->restored) /* the /sync of long ago speaks of nobody now */
+        return false;
+    if (counts(sim))
+        return true;
+    return kv->sync.exists && pg_writable(&sim->pg[kv->sync.leader]) &&
+           sim->pg[kv->sync.leader].branch == branch;
+}
+
 bool check_acked(struct sim *sim, int node, lsn_t lsn)
 {
-    node_set members = named(store_now(sim));
+    int branch = sim->pg[node].branch;
     /* A person gave up what this node has while it stood still. */
     if (sim->loss_forgiven && excused(sim, node))
         return false;
-    if (!counts(sim) || sim->restored) /* the /sync of long ago speaks of nobody now */
-        return true;
-    for (int i = 0; i < sim->n; i++)
-        if ((members >> i & 1) && !sim->pg[i].lost && !has(sim, i, sim->pg[node].branch, lsn))
-            check_broken(sim, "S1", "%s acknowledged %llu, which %s in /sync lacks (it has %llu)",
-                         node_name(node), (unsigned long long)lsn, node_name(i),
-                         (unsigned long long)sim->pg[i].flush);
+    int i = sync_covers(sim, branch) ? lacking_in_sync(sim, branch, lsn) : NODE_NONE;
+    if (i != NODE_NONE)
+        check_broken(sim, "S1",
+                     "%s acknowledged %llu, which %s in /sync lacks (it has %llu; quorum %d)",
+                     node_name(node), (unsigned long long)lsn, node_name(i),
+                     (unsigned long long)sim->pg[i].flush, store_now(sim)->sync.quorum);
     return true;
 }
 
 void check_sync(struct sim *sim)
 {
-    node_set members = named(store_now(sim));
-    if (!counts(sim) || sim->restored) /* the /sync of long ago speaks of nobody now */
-        return;
-    for (int i = 0; i < sim->n; i++) {
-        if (!(members >> i & 1) || sim->pg[i].lost)
-            continue;
-        for (int b = 0; b < sim->n_branches; b++)
-            if (!has(sim, i, b, sim->branch[b].acked))
-                check_broken(sim, "S1", "/sync names %s, which lacks acknowledged %llu",
-                             node_name(i), (unsigned long long)sim->branch[b].acked);
+    for (int b = 0; b < sim->n_branches; b++) {
+        int i = sync_covers(sim, b) ? lacking_in_sync(sim, b, sim->branch[b].acked) : NODE_NONE;
+        if (i != NODE_NONE)
+            check_broken(sim, "S1", "/sync names %s, which lacks acknowledged %llu (quorum %d)",
+                         node_name(i), (unsigned long long)sim->branch[b].acked,
+                         store_now(sim)->sync.quorum);
     }
 }
 
@@ -261,6 +284,10 @@ void check_taken(struct sim *sim, const struct request *request)
     sim->counters.retakes += anew;
     if (kv->config.exists && kv->config.setting[SETTING_PAUSE] && !kv->failover.exists && !anew)
         check_broken(sim, "L8", "%s takes the key while the cluster is paused", node_name(node));
+    /* A voter whose volume was set back reports less than it has confirmed; only S7 limits the loss. */
+    for (int i = 0; i < sim->n && kv->sync.quorum > 0; i++)
+        if ((named(kv) >> i & 1) && sim->pg[i].lost && sim->pg[i].dir == DATA_DIR_VALID)
+            sim->tainted = true;
     if (sim->last_leader != node && sim->last_leader != NODE_NONE)
         sim->counters.leader_changes++;
     sim->last_leader = node;
@@ -285,8 +312,8 @@ static void check_stall(struct sim *sim)
     for (int i = 0; i < sim->n; i++) {
         const struct pg *pg = &sim->pg[i];
         const struct node *node = &sim->node[i];
-        bool stuck = i == primary && pg->n_waiters > 0 && !sim->strict && node->alive &&
-                     node->view.store.reachable && sim_lives(sim, i, PROC_SIDECAR) &&
+        bool stuck = i == primary && pg->n_waiters > 0 && !node->view.policy.sync_strict &&
+                     node->alive && node->view.store.reachable && sim_lives(sim, i, PROC_SIDECAR) &&
                      sim->now_us > pg->checkpointer_busy_us &&
                      sim->now_us - pg->moved_us > MS(node->view.policy.ttl_ms) &&
                      sim->loss_permille == 0;
@@ -301,10 +328,13 @@ static void check_stall(struct sim *sim)
 static bool waits_in_vain(const struct sim *sim, const struct pg *pg)
 {
     node_set standbys = store_now(sim)->sync.standbys;
+    int needed = __builtin_popcount(standbys) - store_now(sim)->sync.quorum;
+    int overlooked = 0;
     for (int i = 0; i < sim->n; i++)
-        if ((standbys >> i & 1) && (!pg->sender[i].overlooked || pg->sender[i].flush < pg->flush))
-            return false;
-    return pg->n_waiters > 0 && pg->ssn.kind == SSN_NAMES && pg->ssn.names == standbys;
+        overlooked +=
+            (standbys >> i & 1) && pg->sender[i].overlooked && pg->sender[i].flush >= pg->flush;
+    return overlooked >= needed && pg->n_waiters > 0 && pg->ssn.kind == SSN_NAMES &&
+           pg->ssn.names == standbys && repl_needed(&pg->ssn) == needed;
 }
 
 /* A sidecar that has the key. It does one thing at a time, and only a checkpoint gives way. */

@@ -379,6 +379,22 @@ void fault_sync_on(struct sim *sim, const struct fault *fault)
     turn_back(sim, SETTING_SYNC_OFF);
 }
 
+/* Between on and quorum, strict or not, or another synchronous_node_count. It stays so. */
+bool fault_sync_settings(struct sim *sim, struct fault *fault)
+{
+    int64_t what = rng_range(&sim->rng, 0, 5);
+    (void)fault;
+    if (!store_now(sim)->config.exists)
+        return false;
+    if (what <= 1)
+        set(sim, SETTING_OTHER_MODE, !is_set(sim, SETTING_OTHER_MODE));
+    else if (what == 2)
+        set(sim, SETTING_OTHER_STRICT, !is_set(sim, SETTING_OTHER_STRICT));
+    else
+        set(sim, SETTING_SYNC_COUNT, what - 2);
+    return true;
+}
+
 bool fault_failsafe_off(struct sim *sim, struct fault *fault)
 {
     (void)fault;

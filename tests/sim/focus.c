@@ -167,6 +167,30 @@ static const struct focus focuses[] = {
     /* /sync grows again and again while the primary is slow to apply settings. */
     { .name = "slow-growth",
       .faults = { "checkpointer busy", "disk slow", "node partitioned from other Postgres only" } },
+    /* The voters and their number change again and again, while some of them lag. */
+    { .name = "quorum-changes",
+      .faults = { "synchronous settings changed", "disk slow",
+                  "node partitioned from other Postgres only", "sidecar killed and restarted" },
+      .quorum = true },
+    /* The same, and writes of /sync arrive after later ones. */
+    { .name = "quorum-held-sync",
+      .faults = { "synchronous settings changed", "node partitioned from other Postgres only",
+                  "disk slow" },
+      .quorum = true,
+      .late = REQ_TXN,
+      .late_purpose = FOR_STEP(STEP_WRITE_SYNC),
+      .late_permille = 300,
+      .late_ms = 30000,
+      .holds = true },
+    /* The primary is lost, or hands over, while the voters are at different positions. */
+    { .name = "quorum-race",
+      .faults = { "postmaster killed", "disk slow", "node partitioned from other Postgres only",
+                  "switchover asked for" },
+      .quorum = true },
+    /* A former primary goes on for a moment after a voter has replaced it. */
+    { .name = "quorum-thaw",
+      .faults = { "node frozen and thawed", "node partitioned from etcd only" },
+      .quorum = true },
 };
 
 const struct focus *focus_named(const char *name)

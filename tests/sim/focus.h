@@ -21,7 +21,8 @@ struct focus {
     const char *name;
     const char *faults[FOCUS_FAULTS]; /* by name; most of a run's faults are of these */
     bool failsafe, sync_off;
-    int ttl_ms; /* 0: drawn as usual */
+    bool quorum; /* the run begins in quorum mode, with at least three data members */
+    int ttl_ms;  /* 0: drawn as usual */
     /* etcd never ends a lease early, so the rules must hold without the trace of renewals. */
     bool exact_expiry;
     unsigned kills; /* enum moment */

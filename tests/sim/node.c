@@ -113,12 +113,6 @@ static void on_cycle(struct sim *sim, const struct event *event)
 
 /* ---- life ----------------------------------------------------------------------------- */
 
-/* synchronous_node_count is 2 or 3 in a third of the runs, whether or not there are that many standbys. */
-static int sync_count(const struct sim *sim)
-{
-    return sim->seed % 3 != 0 ? 1 : 2 + (int)(sim->seed / 3 % 2);
-}
-
 static void init_view(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
@@ -130,7 +124,7 @@ static void init_view(struct sim *sim, int i)
         .ttl_ms = sim->ttl_ms,
         .sync_on = sim->sync_on,
         .sync_strict = sim->strict,
-        .sync_count = sync_count(sim),
+        .sync_count = sim_sync_count(sim),
         .max_lag_on_failover = 1048576,
         .max_lag_on_syncnode = -1,
         .use_rewind = sim->rewind,

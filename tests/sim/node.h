@@ -25,6 +25,7 @@ struct poll {
     bool in_vain; /* a moment ago; asked again */
     int branch;
     lsn_t position;
+    struct vote vote;
     int64_t sent_us;
 };
 

@@ -2,6 +2,7 @@
  * last word, what peers answered. */
 #include <string.h>
 
+#include "sidecar/core/vote.h"
 #include "tests/sim/sim.h"
 
 static void put_name(char to[LIMIT_NAME], int node)
@@ -159,6 +160,7 @@ static void fill_peer(struct sim *sim, int i, int p, struct peer *peer)
     peer->member.state = member->state;
     peer->member.role = member->role;
     peer->member.pause = member->pause;
+    peer->member.votes = member->votes;
     peer->member.streaming = member->streaming;
     peer->member.checkpoint_pending = member->checkpoint_pending;
     peer->member.xlog_location = member->location;
@@ -202,6 +204,7 @@ static void fill_keys(struct sim *sim, int i)
     store->sync.exists = kv->sync.exists;
     put_name(store->sync.leader, kv->sync.exists ? kv->sync.leader : NODE_NONE);
     put_set(&store->sync.standbys, kv->sync.exists ? kv->sync.standbys : 0);
+    store->sync.quorum = kv->sync.exists ? kv->sync.quorum : 0;
     store->sync.mod_revision = kv->sync.exists ? kv->sync.mod : 0;
     store->initialize_exists = kv->initialize.exists;
     store->initialize_create_revision = kv->initialize.create;
@@ -270,6 +273,7 @@ static void fill_store(struct sim *sim, int i)
         peer->answered = fresh && poll->answered;
         peer->in_recovery = poll->in_recovery;
         peer->position = poll->position;
+        peer->vote = poll->vote;
         put_timeline(sim, &peer->timeline, peer->answered ? poll->branch : -1);
         peer->walsender_gone = node->walsender_gone[node_index(peer->member.name)];
         peer->progress_at = node->progress_at[node_index(peer->member.name)];
@@ -285,9 +289,7 @@ static void fill_senders(struct sim *sim, int i, struct pg_view *view)
 {
     struct node *node = &sim->node[i];
     const struct pg *pg = &node->seen;
-    int wanted =
-        pg->ssn.kind == SSN_NAMES ? __builtin_popcount(pg->ssn.names) : pg->ssn.kind != SSN_EMPTY;
-    node_set chosen = wanted > 0 && pg->state == PG_UP ? repl_chosen(sim, i, wanted) : 0;
+    node_set chosen = pg->state == PG_UP ? repl_chosen(sim, i, &pg->ssn) : 0;
     view->n_walsenders = 0;
     for (int s = 0; s < sim->n; s++) {
         const struct sender *sender = &pg->sender[s];
@@ -350,6 +352,17 @@ static void probe(struct sim *sim, int i)
         see_the_volume(&node->seen);
 }
 
+/* The sidecar forgets it as soon as it begins to set an upstream. */
+static lsn_t final_position(const struct sim *sim, int i)
+{
+    const struct node *node = &sim->node[i];
+    const struct pg *seen = &node->seen;
+    bool follows = seen->upstream != NODE_NONE || sim->pg[i].upstream != NODE_NONE ||
+                   run_action(&node->machine.run) == ACT_FOLLOW;
+    bool detached = seen->state == PG_UP && seen->in_recovery && !follows && !seen->connected;
+    return detached ? seen->flush : LSN_NONE;
+}
+
 static void fill_pg(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
@@ -388,6 +401,9 @@ static void fill_pg(struct sim *sim, int i)
     put_set(&view->ssn_names, pg->ssn.kind == SSN_NAMES ? pg->ssn.names : 0);
     view->ssn_disk = pg->ssn_disk.kind;
     put_set(&view->ssn_disk_names, pg->ssn_disk.kind == SSN_NAMES ? pg->ssn_disk.names : 0);
+    view->ssn_any = pg->ssn.any;
+    view->ssn_disk_any = pg->ssn_disk.any;
+    view->final_position = final_position(sim, i);
     view->waiters = (unsigned)pg->n_waiters;
     fill_senders(sim, i, view);
     note_progress(node);
@@ -405,8 +421,10 @@ static void on_peer_answer(struct sim *sim, const struct event *event)
     if (poll->sent_us != event->arg[1] || sim->now_us - poll->sent_us > SECONDS(1))
         return;
     poll->answered = true;
-    poll->in_recovery = (bool)event->arg[2];
+    poll->in_recovery = event->arg[2] & 1;
     poll->position = (lsn_t)event->arg[3];
+    poll->vote.revision = event->arg[2] >> 1;
+    poll->vote.position = poll->vote.revision != 0 ? poll->position : LSN_NONE;
     poll->branch = pg->branch;
     node_wake(sim, event->host);
 }
@@ -417,10 +435,14 @@ static void on_peer_asked(struct sim *sim, const struct event *event)
     const struct pg *pg = &sim->pg[self];
     if (!sim->node[self].alive || pg->state != PG_UP)
         return; /* an answer without a position is none */
+    struct vote vote = vote_cast(&sim->node[self].view);
+    bool votes = vote.position != LSN_NONE && !sim_cannot_vote(sim, self);
     struct event answer = { .fn = on_peer_answer,
                             .host = asker,
                             .proc = PROC_SIDECAR,
-                            .arg = { self, event->arg[1], pg->in_recovery, (int64_t)pg->flush } };
+                            .arg = { self, event->arg[1],
+                                     pg->in_recovery | (votes ? vote.revision << 1 : 0),
+                                     (int64_t)(votes ? vote.position : pg->flush) } };
     net_send(sim, self, &answer);
 }
 
@@ -462,7 +484,11 @@ struct machine_event observe_fill(struct sim *sim, int i)
     view->policy.pause = node->cache.config.setting[SETTING_PAUSE];
     view->policy.sync_on = sim->sync_on && !node->cache.config.setting[SETTING_SYNC_OFF];
     view->policy.failsafe = sim->failsafe && !node->cache.config.setting[SETTING_FAILSAFE_OFF];
-    view->policy.sync_strict = sim->strict && view->policy.sync_on;
+    const int64_t *setting = node->cache.config.setting;
+    view->policy.sync_strict = view->policy.sync_on && sim->strict != setting[SETTING_OTHER_STRICT];
+    view->policy.sync_quorum = view->policy.sync_on && sim->quorum != setting[SETTING_OTHER_MODE];
+    view->policy.sync_count =
+        setting[SETTING_SYNC_COUNT] != 0 ? (int)setting[SETTING_SYNC_COUNT] : sim_sync_count(sim);
     keeper_before_cycle(sim, i);
     view->lease = node->keeper.lease;
     view->guard = node->guard_seen;

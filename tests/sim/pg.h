@@ -25,6 +25,7 @@ struct branch {
 struct ssn {
     enum ssn_kind kind;
     node_set names;
+    int any; /* the k of "ANY k"; 0: all names */
 };
 
 /* A walsender on the primary, for the standby of that index. */
@@ -125,4 +126,5 @@ void repl_close_sender(struct sim *sim, int primary, int standby);
 void repl_release(struct sim *sim, int primary, int standby);
 void repl_tick(struct sim *sim, int standby);
 int repl_priority(const struct sender *sender, int standby);
-node_set repl_chosen(const struct sim *sim, int primary, int wanted);
+int repl_needed(const struct ssn *ssn);
+node_set repl_chosen(const struct sim *sim, int primary, const struct ssn *ssn);

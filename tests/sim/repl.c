@@ -26,13 +26,25 @@ int repl_priority(const struct sender *sender, int standby)
 {
     if (!sender->connected || sender->ssn.kind != SSN_NAMES || !(sender->ssn.names >> standby & 1))
         return 0;
+    if (sender->ssn.any > 0)
+        return 1;
     return 1 + count(sender->ssn.names & (node_set)((1u << standby) - 1));
 }
 
-/* The standbys that count where `wanted` are needed, by the priorities that the walsenders show. */
-node_set repl_chosen(const struct sim *sim, int primary, int wanted)
+/* How many standbys must confirm a commit. */
+int repl_needed(const struct ssn *ssn)
+{
+    if (ssn->kind != SSN_NAMES)
+        return ssn->kind != SSN_EMPTY;
+    return ssn->any > 0 ? ssn->any : count(ssn->names);
+}
+
+/* The standbys that count for a process that has read `ssn`. It goes by the priorities that the walsenders
+ * show, not by the names: with ANY, all that have one count. */
+node_set repl_chosen(const struct sim *sim, int primary, const struct ssn *ssn)
 {
     const struct pg *pg = &sim->pg[primary];
+    int wanted = ssn->any > 0 ? DATA_MAX : repl_needed(ssn);
     node_set chosen = 0;
     for (int priority = 1; priority <= DATA_MAX; priority++)
         for (int i = 0; i < sim->n && count(chosen) < wanted; i++)
@@ -47,16 +59,19 @@ void repl_release(struct sim *sim, int primary, int standby)
     const struct sender *sender = &pg->sender[standby];
     if (repl_priority(sender, standby) == 0)
         return;
-    int wanted = count(sender->ssn.names);
-    node_set chosen = repl_chosen(sim, primary, wanted);
-    if (count(chosen) < wanted || !(chosen >> standby & 1))
+    node_set chosen = repl_chosen(sim, primary, &sender->ssn);
+    if (!(chosen >> standby & 1))
         return;
-    lsn_t least = sender->flush;
-    for (int i = 0; i < sim->n; i++)
-        if ((chosen >> i & 1) && pg->sender[i].flush < least)
-            least = pg->sender[i].flush;
-    if (least != LSN_NONE)
-        pg_release_waiters(sim, primary, least);
+    lsn_t confirmed = LSN_NONE; /* the highest position that enough of them have */
+    for (int i = 0; i < sim->n; i++) {
+        int having = 0;
+        for (int other = 0; other < sim->n; other++)
+            having += (chosen >> other & 1) && pg->sender[other].flush >= pg->sender[i].flush;
+        if (having >= repl_needed(&sender->ssn) && pg->sender[i].flush > confirmed)
+            confirmed = pg->sender[i].flush;
+    }
+    if (confirmed != LSN_NONE)
+        pg_release_waiters(sim, primary, confirmed);
 }
 
 /* ---- WAL on its way -------------------------------------------------------------------- */

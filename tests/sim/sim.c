@@ -208,11 +208,15 @@ void sim_init(struct sim *sim, uint64_t seed, const struct focus *focus)
     sim->longest_ms = sim->ttl_ms;
     sim->sync_on = rng_chance(&sim->rng, 930);
     sim->strict = sim->sync_on && rng_chance(&sim->rng, 150);
+    sim->quorum = seed % 11 < 4;
     sim->rewind = rng_chance(&sim->rng, 850);
     sim->failsafe = rng_chance(&sim->rng, 400);
     if (sim->focus != NULL) {
         sim->failsafe |= sim->focus->failsafe;
         sim->sync_on = sim->sync_on && !sim->focus->sync_off;
+        sim->quorum = sim->focus->quorum;
+        if (sim->quorum && sim->n < 3)
+            sim->n = 3 + (int)(seed % 2);
     }
     draw_hosts(sim);
     store_init(sim);
@@ -223,7 +227,10 @@ void sim_init(struct sim *sim, uint64_t seed, const struct focus *focus)
     if (sim_moved(sim) && sim->seed % 40 == 39)
         steps_make_standby(sim, 1, 0);
     say_line(sim, -1, "seed %llu: %d data nodes, ttl %lld ms, sync %s%s%s",
-             (unsigned long long)seed, sim->n, (long long)sim->ttl_ms, sim->sync_on ? "on" : "off",
+             (unsigned long long)seed, sim->n, (long long)sim->ttl_ms,
+             !sim->sync_on ? "off"
+             : sim->quorum ? "quorum"
+                           : "on",
              sim->strict ? ", strict" : "", sim->failsafe ? ", failsafe" : "");
     for (int i = 0; i < sim->n; i++) {
         sim->node[i].alive = false;

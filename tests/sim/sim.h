@@ -70,7 +70,7 @@ struct sim {
     int n;              /* data nodes */
     int64_t ttl_ms;     /* as it began, */
     int64_t longest_ms; /* and the longest that a person has set since */
-    bool sync_on, strict, rewind, failsafe;
+    bool sync_on, quorum, strict, rewind, failsafe;
     bool restored;
     int64_t restored_rev; /* what stands in the store since before that, nobody holds */
     bool tainted;         /* a fault that breaks S1 by itself: losses are not counted */
@@ -116,6 +116,16 @@ struct sim {
 static inline int sim_clonefrom(const struct sim *sim)
 {
     return (int)(sim->seed % (2 * DATA_MAX));
+}
+/* synchronous_node_count begins as 2 or 3 in a third of the runs, whether or not there are that many standbys. */
+static inline int sim_sync_count(const struct sim *sim)
+{
+    return sim->seed % 3 != 0 ? 1 : 2 + (int)(sim->seed / 3 % 2);
+}
+/* In some runs one member is of a release that does not vote (S9). */
+static inline bool sim_cannot_vote(const struct sim *sim, int node)
+{
+    return sim->seed % 13 == 0 && node == 1;
 }
 /* What `config` says there. */
 static inline int64_t sim_ttl_ms(const struct sim *sim, const struct kv *kv)

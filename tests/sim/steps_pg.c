@@ -37,7 +37,8 @@ static enum outcome write_primary(struct sim *sim, int i, const struct step *ste
     if (!may_change(sim, i) || pg->torn || pg->dir != DATA_DIR_VALID ||
         !sim->node[i].keeper.lease.owns_key)
         return REFUSED;
-    pg->ssn_disk = (struct ssn){ .kind = step->ssn, .names = set_of(&step->names) };
+    pg->ssn_disk =
+        (struct ssn){ .kind = step->ssn, .names = set_of(&step->names), .any = step->any };
     return DONE;
 }
 
@@ -380,7 +381,8 @@ static enum outcome set_ssn(struct sim *sim, int i, const struct step *step)
     bool before_promotion = pg->in_recovery && step->ssn == SSN_NOBODY;
     if (!(pg_writable(pg) || before_promotion) || !pg->postmaster)
         return REFUSED;
-    pg_set_ssn(sim, i, (struct ssn){ .kind = step->ssn, .names = set_of(&step->names) });
+    pg_set_ssn(sim, i,
+               (struct ssn){ .kind = step->ssn, .names = set_of(&step->names), .any = step->any });
     return DONE;
 }
 

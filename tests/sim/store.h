@@ -23,6 +23,7 @@ struct kv_member {
     bool streaming;
     bool checkpoint_pending;
     bool pause;
+    bool votes;
     uint32_t timeline;
     lsn_t location; /* primary */
     lsn_t received;
@@ -30,7 +31,16 @@ struct kv_member {
 };
 
 /* What a person changes in `config` while the cluster lives; 0: as it began. */
-enum setting { SETTING_PAUSE, SETTING_SYNC_OFF, SETTING_FAILSAFE_OFF, SETTING_TTL_MS, SETTINGS };
+enum setting {
+    SETTING_PAUSE,
+    SETTING_SYNC_OFF,
+    SETTING_FAILSAFE_OFF,
+    SETTING_TTL_MS,
+    SETTING_OTHER_MODE, /* on instead of quorum, or the reverse */
+    SETTING_OTHER_STRICT,
+    SETTING_SYNC_COUNT,
+    SETTINGS
+};
 
 /* All keys at one revision. */
 struct kv {
@@ -51,6 +61,7 @@ struct kv {
         bool exists;
         int leader;
         node_set standbys;
+        int quorum;
         int64_t mod;
     } sync;
     struct {

@@ -139,6 +139,7 @@ static void put(struct kv *kv, const struct request *request, const struct txn_w
         kv->sync.exists = true;
         kv->sync.leader = node_index(txn->self);
         kv->sync.standbys = set_of(&txn->standbys);
+        kv->sync.quorum = txn->quorum;
         kv->sync.mod = kv->rev;
         break;
     case TXN_INITIALIZE:

@@ -90,6 +90,7 @@ service/{{ .Release.Namespace }}
 {{/* The dynamic settings that the values set: what a new cluster begins with, and what the controller keeps in force. */}}
 {{- define "pgvigil.settings" -}}
 {{- $mode := ternary true false (or (eq (toString .Values.synchronousMode) "on") (eq (toString .Values.synchronousMode) "true")) -}}
+{{- if eq (toString .Values.synchronousMode) "quorum" }}{{ $mode = "quorum" }}{{ end -}}
 {{- $all := ternary "hostssl" "host" (ne (include "pgvigil.tls" .) "") -}}
 {{- $hba := list "local all postgres peer" "local all all scram-sha-256"
     (printf "%s replication replicator all scram-sha-256" $all) (printf "%s all rewinder all scram-sha-256" $all) -}}

@@ -143,7 +143,7 @@ void conf_ssn(const struct conf_role *role, char ret_ssn[LIMIT_SSN])
     enum ssn_kind kind = conf_ssn_kind(role);
     ret_ssn[0] = '\0';
     if (kind == SSN_NAMES)
-        ssn_format(&role->ssn_names, ret_ssn);
+        ssn_format(&role->ssn_names, role->ssn_any, ret_ssn);
     else if (kind == SSN_NOBODY)
         text_copy(ret_ssn, LIMIT_SSN, SSN_NOBODY_NAME);
 }
@@ -175,6 +175,9 @@ static void add_ssn(struct text *conf, const struct conf_input *input)
     char ssn[LIMIT_SSN];
     const char *user = parameters_get(input->parameters, "synchronous_standby_names");
     conf_ssn(input->role, ssn);
+    if (conf_ssn_kind(input->role) == SSN_NOBODY &&
+        input->settings->synchronous_mode == SYNC_QUORUM)
+        text_copy(ssn, sizeof(ssn), SSN_QUORUM_NOBODY);
     if (ssn[0] == '\0' && !input->role->standby && user != NULL &&
         input->settings->synchronous_mode == SYNC_OFF)
         text_copy(ssn, sizeof(ssn), user);
@@ -240,6 +243,10 @@ static void add_standby(struct text *conf, const struct conf_input *input)
         conf_add_setting(conf, "hot_standby_feedback", "on");
     if (input->slot_sync && slot[0] != '\0' && input->server_version >= 170000)
         conf_add_setting(conf, "sync_replication_slots", "on");
+    /* S9: the probe sees the end of WAL in the wait between two attempts to get more. PostgreSQL omits that
+     * wait if restore_command alone takes longer than the interval. A reload or promotion ends it. */
+    if (role->upstream_host[0] == '\0' && input->settings->synchronous_mode == SYNC_QUORUM)
+        conf_add_setting(conf, "wal_retrieve_retry_interval", "5s");
     if (input->bypass_archive)
         conf_add_setting(conf, "restore_command", "");
     if (role->end_blockers) {

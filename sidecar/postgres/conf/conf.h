@@ -21,6 +21,7 @@ struct conf_role {
     int upstream_port;
     enum ssn_kind ssn; /* see conf_ssn_kind */
     struct names ssn_names;
+    int ssn_any;
     struct names ssn_former; /* the names that the placeholder stands in for */
     bool end_blockers;       /* max_standby_*_delay = 0 (design part 6) */
 };

@@ -57,7 +57,7 @@ void conf_state_parse(const char *text, struct conf_state *ret)
         take_address(line, &state);
         (void)take_setting(line, "synchronous_standby_names", state.ssn, sizeof(state.ssn));
     }
-    state.ssn_kind = ssn_parse(state.ssn, &state.ssn_names);
+    state.ssn_kind = ssn_parse(state.ssn, &state.ssn_names, &state.ssn_any);
     *ret = state;
 }
 

@@ -19,6 +19,7 @@ struct conf_state {
     char ssn[LIMIT_SSN];
     enum ssn_kind ssn_kind;
     struct names ssn_names;
+    int ssn_any;
 };
 
 /* Blocks (thread pool). A missing or unreadable file gives the empty state. */

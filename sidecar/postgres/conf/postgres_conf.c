@@ -212,6 +212,7 @@ void postgres_note_ssn(struct postgres *postgres)
 {
     postgres->ssn_disk = conf_ssn_kind(&postgres->role);
     postgres->ssn_disk_names = postgres->role.ssn_names;
+    postgres->ssn_disk_any = postgres->ssn_disk == SSN_NAMES ? postgres->role.ssn_any : 0;
 }
 
 /* It runs where it was started, whatever the configuration says by now. */
@@ -234,6 +235,7 @@ void conf_adopt_disk(struct postgres *postgres)
         return;
     postgres->ssn_disk = dir->conf.ssn_kind;
     postgres->ssn_disk_names = dir->conf.ssn_names;
+    postgres->ssn_disk_any = dir->conf.ssn_any;
     if (postgres->role_known && postgres->lives.running) {
         conf_compare(postgres);
         return;
@@ -242,6 +244,7 @@ void conf_adopt_disk(struct postgres *postgres)
     *role = (struct conf_role){ .standby = dir->standby_signal,
                                 .ssn = dir->conf.ssn_kind,
                                 .ssn_names = dir->conf.ssn_names,
+                                .ssn_any = dir->conf.ssn_any,
                                 .upstream_port = dir->conf.upstream_port };
     memcpy(role->upstream, dir->conf.upstream, sizeof(role->upstream));
     memcpy(role->upstream_host, dir->conf.upstream_host, sizeof(role->upstream_host));

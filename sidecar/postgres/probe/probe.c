@@ -161,6 +161,7 @@ void probe_restart_follow(struct probe *probe)
 {
     probe->state.not_streaming_since = MONO_NEVER;
     probe->round.next.not_streaming_since = MONO_NEVER;
+    probe->state.view.final_position = probe->round.next.view.final_position = LSN_NONE;
     probe_look(probe);
 }
 

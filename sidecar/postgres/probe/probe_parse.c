@@ -49,6 +49,7 @@ enum column {
     COL_SLOTS,
     COL_RECEIVER,
     COL_CONNINFO,
+    COL_FINAL,
     COL_OLDEST_WAITER,
     COL_ARCHIVER_FAILED,
     COL_MAX
@@ -89,6 +90,13 @@ const char *const probe_main_sql =
     " (SELECT json_build_array(status, received_tli, written_lsn, latest_end_lsn)"
     "   FROM pg_stat_get_wal_receiver() WHERE pid IS NOT NULL),"
     " current_setting('primary_conninfo') <> '',"
+    /* After a restart, a standby reports less WAL than it has flushed until replay has reached the end. It
+     * has then asked for a stream, or waits to try again. CASE reads the position last. */
+    " CASE WHEN rec AND current_setting('primary_conninfo') = '' THEN CASE WHEN"
+    "   (SELECT bool_and(CASE backend_type WHEN 'walreceiver' THEN false WHEN 'startup' THEN"
+    "   pg_last_wal_receive_lsn() IS NOT NULL OR wait_event = 'RecoveryRetrieveRetryInterval' END)"
+    "   FROM pg_stat_get_activity(NULL))"
+    "   THEN greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) END END,"
     " (SELECT hashtext(concat(pid, backend_xid, xact_start)) FROM pg_stat_get_activity(NULL)"
     "   WHERE wait_event = 'SyncRep' AND application_name <> 'pgvigil_probe'"
     "   ORDER BY xact_start, age(backend_xid) DESC, pid LIMIT 1),"
@@ -364,7 +372,8 @@ enum err_code probe_read_main(const PGresult *result, struct mono now, struct pr
     read_slots(column(result, COL_SLOTS), facts);
     facts->archiver_failed = strcmp(column(result, COL_ARCHIVER_FAILED), "t") == 0;
     text_copy(facts->ssn, sizeof(facts->ssn), column(result, COL_SSN));
-    view->ssn = ssn_parse(facts->ssn, &view->ssn_names);
+    view->ssn = ssn_parse(facts->ssn, &view->ssn_names, &view->ssn_any);
+    view->final_position = to_lsn(column(result, COL_FINAL));
     if (ret->in_recovery)
         read_standby(result, now, ret);
     else

@@ -175,6 +175,7 @@ void pg_set_ssn(struct pg_op *op)
         op->pg->role.ssn_former = op->pg->role.ssn_names;
     op->pg->role.ssn = op->step.ssn;
     op->pg->role.ssn_names = op->step.names;
+    op->pg->role.ssn_any = op->step.any;
     pg_write_files(op, CONF_SIGNAL_KEEP, false, after_write);
 }
 

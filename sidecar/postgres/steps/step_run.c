@@ -157,7 +157,9 @@ void pg_start_primary(struct pg_op *op)
 {
     if (!may_start(op))
         return;
-    op->pg->role = (struct conf_role){ .ssn = op->step.ssn, .ssn_names = op->step.names };
+    op->pg->role = (struct conf_role){ .ssn = op->step.ssn,
+                                       .ssn_names = op->step.names,
+                                       .ssn_any = op->step.any };
     if (op->step.ssn == SSN_EMPTY && op->step.names.n > 0)
         op->pg->role.ssn = SSN_NAMES;
     when_looked(op);

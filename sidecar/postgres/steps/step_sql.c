@@ -200,7 +200,8 @@ static void when_sync_seen(struct pg_op *op, const struct session_answer *answer
 {
     if (answer->code != ERR_OK)
         op_fail_with(op, answer->code, answer->err);
-    else if (strtoul(PQgetvalue(answer->result, 0, 0), NULL, 10) >= op->step.names.n)
+    else if (strtol(PQgetvalue(answer->result, 0, 0), NULL, 10) >=
+             ssn_rule(&op->step.names, op->step.any).needed)
         op_query(op, "SELECT pg_logical_emit_message(true, 'pgvigil', 'wake')", SESSION_ANY, 0,
                  when_answered);
     else

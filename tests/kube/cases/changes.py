@@ -240,7 +240,7 @@ def first_installation(context):
 def wrong_values(context):
     """What cannot work is refused before anything is made, with words that help."""
     context.release.make_namespace()
-    wrong = [({"replicas": 1}, "replicas"), ({"ttl": "7"}, "ttl"), ({"synchronousMode": "quorum"}, "synchronousMode"),
+    wrong = [({"replicas": 1}, "replicas"), ({"ttl": "7"}, "ttl"), ({"synchronousMode": "both"}, "synchronousMode"),
              ({"postgres.image": "postgres:latest"}, "exact tag"), ({"rotuing": "slice"}, "rotuing"),
              ({"postgres.image": "postgres:17"}, "exact tag"), ({"postgres.image": "docker.io/library/postgres:17-trixie"}, "exact tag"),
              ({"postgres.image": "registry:5000/postgres"}, "exact tag"), ({"sidecar.image": "pgvigil/sidecar:latest"}, "exact tag"),

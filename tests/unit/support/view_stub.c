@@ -273,11 +273,14 @@ const char *plan_words(const struct plan *plan, char buffer[VIEW_PLAN_TEXT])
         char list[LIMIT_REASON];
         bool braces = step->names.n > 0 || has_set(step->kind);
         names_join(&step->names, list, sizeof(list));
-        used += (size_t)snprintf(buffer + used, VIEW_PLAN_TEXT - used, "%s%s%s%s%s%s%s%s%s",
-                                 i > 0 ? ", " : "", step_name(step->kind),
-                                 step->name[0] != '\0' ? ":" : "", step->name,
-                                 has_ssn(step->kind) ? ssn_word(step->ssn) : "", braces ? " {" : "",
-                                 list, braces ? "}" : "", step->optional ? "?" : "");
+        char any[32] = "";
+        if (step->any > 0)
+            (void)snprintf(any, sizeof(any), " any %d", step->any);
+        used += (size_t)snprintf(
+            buffer + used, VIEW_PLAN_TEXT - used, "%s%s%s%s%s%s%s%s%s%s", i > 0 ? ", " : "",
+            step_name(step->kind), step->name[0] != '\0' ? ":" : "", step->name,
+            has_ssn(step->kind) ? ssn_word(step->ssn) : "", any, braces ? " {" : "", list,
+            braces ? "}" : "", step->optional ? "?" : "");
         ck_assert_uint_lt(used, VIEW_PLAN_TEXT);
     }
     return buffer;

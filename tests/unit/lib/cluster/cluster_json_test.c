@@ -50,6 +50,12 @@ START_TEST(sync_standby_while_in_force)
     check_entry(&sync, "{}", "role", "replica");
     text_copy(sync.leader, sizeof(sync.leader), "a");
     check_entry(&sync, "{}", "role", "sync_standby");
+    const struct cluster_facts quorum_mode = { .leader = "a", .sync = &sync, .quorum_mode = true };
+    auto_json json_t *member = json_object();
+    auto_json json_t *entry = cluster_member_json(&quorum_mode, "b", member);
+    ck_assert_str_eq(json_string_value(json_object_get(entry, "role")), "quorum_standby");
+    sync.quorum = 1;
+    check_entry(&sync, "{}", "role", "quorum_standby");
 }
 END_TEST
 

@@ -158,10 +158,10 @@ START_TEST(ssn_goes_there_and_back)
 {
     struct names names = of(formats[_i].a, formats[_i].b, formats[_i].c), back = { .n = 0 };
     char ssn[LIMIT_SSN];
-    ssn_format(&names, ssn);
+    ssn_format(&names, 0, ssn);
     ck_assert_str_eq(ssn, formats[_i].ssn);
     enum ssn_kind expected = names.n == 0 ? SSN_EMPTY : SSN_NAMES;
-    ck_assert_int_eq(ssn_parse(ssn, &back), expected);
+    ck_assert_int_eq(ssn_parse(ssn, &back, &(int){ 0 }), expected);
     ck_assert(names_equal(&names, &back));
 }
 END_TEST
@@ -177,8 +177,8 @@ START_TEST(ssn_of_the_largest_set)
         name[0] = (char)('a' + i);
         names_add(&names, name);
     }
-    ssn_format(&names, ssn);
-    ck_assert_int_eq(ssn_parse(ssn, &back), SSN_NAMES);
+    ssn_format(&names, 0, ssn);
+    ck_assert_int_eq(ssn_parse(ssn, &back, &(int){ 0 }), SSN_NAMES);
     ck_assert(names_equal(&names, &back));
 }
 END_TEST
@@ -197,7 +197,15 @@ static const struct {
     { "2 (a," SSN_NOBODY_NAME ")", SSN_FOREIGN },
     { "a,b", SSN_FOREIGN },
     { "1 (a,b)", SSN_FOREIGN },
-    { "ANY 1 (a,b)", SSN_FOREIGN },
+    { SSN_QUORUM_NOBODY, SSN_NOBODY },
+    { "ANY 1 (*)", SSN_FOREIGN },
+    { "ANY 0 (a,b)", SSN_FOREIGN },
+    { "ANY -1 (a,b)", SSN_FOREIGN },
+    { "ANY 3 (a,b)", SSN_FOREIGN },
+    { "ANY 2 (a,a)", SSN_FOREIGN },
+    { "ANY 4294967297 (a,b)", SSN_FOREIGN },
+    { "any 1 (a,b)", SSN_FOREIGN },
+    { "ANY 1 (" SSN_QUORUM_NOBODY_NAME ",a)", SSN_FOREIGN },
     { "FIRST 2 (a,b)", SSN_FOREIGN },
     { "2 (a, b)", SSN_FOREIGN },
     { "2 (b,a)", SSN_FOREIGN },
@@ -218,8 +226,55 @@ static const struct {
 START_TEST(ssn_kinds)
 {
     struct names untouched = of("keep", NULL, NULL), names = untouched;
-    ck_assert_int_eq(ssn_parse(kinds[_i].ssn, &names), kinds[_i].kind);
+    ck_assert_int_eq(ssn_parse(kinds[_i].ssn, &names, &(int){ 0 }), kinds[_i].kind);
     ck_assert(names_equal(&names, &untouched));
+}
+END_TEST
+
+START_TEST(any_goes_there_and_back)
+{
+    struct names names = of("a", "b-1", NULL), one = of("a", NULL, NULL), back;
+    char ssn[LIMIT_SSN];
+    int any;
+    ssn_format(&names, 2, ssn);
+    ck_assert_str_eq(ssn, "ANY 2 (a,\"b-1\")");
+    ck_assert_int_eq(ssn_parse(ssn, &back, &any), SSN_NAMES);
+    ck_assert(any == 2 && names_equal(&names, &back));
+    ssn_format(&one, 1, ssn);
+    ck_assert_str_eq(ssn, "ANY 1 (a)");
+    ck_assert_int_eq(ssn_parse("a", &back, &any), SSN_NAMES);
+    ck_assert_int_eq(any, 0);
+}
+END_TEST
+
+static struct commit_rule rule_of(unsigned members, int needed)
+{
+    struct commit_rule rule = { .needed = needed };
+    for (int i = 0; i < 4; i++)
+        if (members >> i & 1)
+            names_add(&rule.names, (const char[]){ (char)('a' + i), '\0' });
+    return rule;
+}
+
+/* Against every set of standbys that could have confirmed a commit. */
+static void check_implies(unsigned a, int a_needed, unsigned b, int b_needed)
+{
+    bool always = true;
+    for (unsigned have = 0; have < 16; have++)
+        if (__builtin_popcount(have & a) >= a_needed && __builtin_popcount(have & b) < b_needed)
+            always = false;
+    const struct commit_rule rule = rule_of(a, a_needed), other = rule_of(b, b_needed);
+    ck_assert(commit_rule_implies(&rule, &other) == always);
+    ck_assert(commit_rule_equal(&rule, &other) == (a == b && a_needed == b_needed));
+}
+
+START_TEST(rule_implies_another)
+{
+    for (unsigned a = 0; a < 16; a++)
+        for (unsigned b = 0; b < 16; b++)
+            for (int a_needed = 0; a_needed <= __builtin_popcount(a); a_needed++)
+                for (int b_needed = 0; b_needed <= __builtin_popcount(b); b_needed++)
+                    check_implies(a, a_needed, b, b_needed);
 }
 END_TEST
 
@@ -236,6 +291,8 @@ int main(void)
     tcase_add_test(tc, in_force);
     tcase_add_loop_test(tc, ssn_goes_there_and_back, 0, sizeof(formats) / sizeof(formats[0]));
     tcase_add_test(tc, ssn_of_the_largest_set);
+    tcase_add_test(tc, any_goes_there_and_back);
+    tcase_add_test(tc, rule_implies_another);
     tcase_add_loop_test(tc, ssn_kinds, 0, sizeof(kinds) / sizeof(kinds[0]));
     suite_add_tcase(suite, tc);
     return suite_run(suite);

@@ -164,7 +164,8 @@ static const struct {
 } bad[] = {
     { "{\"ttl\":\"soon\"}", "config: ttl: expected a duration such as 10 or 30min, not \"soon\"" },
     { "{\"ttl\":4000}", "config: ttl: 4000 is more than the maximum of 3600" },
-    { "{\"synchronous_mode\":\"quorum\"}", "quorum is not implemented" },
+    { "{\"synchronous_mode\":\"quorum\",\"postgresql\":{\"use_slots\":false}}",
+      "needs postgresql.use_slots" },
     { "{\"synchronous_mode\":\"on\",\"postgresql\":{\"use_slots\":false}}",
       "needs postgresql.use_slots" },
     { "{\"synchronous_mode\":\"both\"}", "config: synchronous_mode: expected one of" },

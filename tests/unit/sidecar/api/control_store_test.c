@@ -188,7 +188,7 @@ START_TEST(settings)
     rest_expect(&world->rest, "PATCH /config", "{\"ttl\":20}", 200, NULL);
     rest_expect(&world->rest, "PATCH /config", "{\"ttl\":null}", 200,
                 "{\"synchronous_mode\": true, \"postgresql\": {\"use_slots\": true}}");
-    rest_expect(&world->rest, "PATCH /config", "{\"synchronous_mode\":\"quorum\"}", 400, NULL);
+    rest_expect(&world->rest, "PATCH /config", "{\"synchronous_mode\":\"both\"}", 400, NULL);
     ck_assert_ptr_nonnull(strstr(world->rest.body, "quorum"));
     rest_expect(&world->rest, "PUT /config", "{\"ttl\":30}", 200, "{\"ttl\": 30}");
     key_is(world, "config", "{\"ttl\":30}");

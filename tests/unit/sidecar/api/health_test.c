@@ -56,6 +56,22 @@ START_TEST(table)
 }
 END_TEST
 
+START_TEST(quorum_standby)
+{
+    api_stub_standby(&stub);
+    stub.view.policy.sync_quorum = _i == 0;
+    stub.view.store.sync.quorum = _i; /* the mode has just changed */
+    ck_assert_int_eq(api_stub_status(&stub, "GET /quorum"), 200);
+    ck_assert_int_eq(api_stub_status(&stub, "GET /read-only-quorum"), 200);
+    ck_assert_int_eq(api_stub_status(&stub, "GET /sync"), 503);
+    ck_assert_int_eq(api_stub_status(&stub, "GET /read-only-sync"), 503);
+    ck_assert_int_eq(api_stub_status(&stub, "GET /async"), 503);
+    names_remove(&stub.view.store.sync.standbys, "b");
+    ck_assert_int_eq(api_stub_status(&stub, "GET /quorum"), 503);
+    ck_assert_int_eq(api_stub_status(&stub, "GET /async"), 200);
+}
+END_TEST
+
 /* L1: the lock is judged at the time of the request by the lease itself. */
 START_TEST(lock_by_the_clock)
 {
@@ -208,6 +224,7 @@ int main(void)
     Suite *suite = suite_create("api/health");
     TCase *tcase = tcase_create("checks");
     tcase_add_loop_test(tcase, table, 0, (int)(sizeof(rows) / sizeof(rows[0])));
+    tcase_add_loop_test(tcase, quorum_standby, 0, 2);
     tcase_add_test(tcase, lock_by_the_clock);
     tcase_add_test(tcase, lock_in_pause);
     tcase_add_test(tcase, unfit_replicas);

@@ -181,18 +181,6 @@ START_TEST(only_members_of_sync)
 }
 END_TEST
 
-/* What Patroni's quorum commit has left: some of those that it names have each commit, who knows which. */
-START_TEST(not_one_of_a_quorum)
-{
-    struct view view;
-    view_of_leaderless(&view);
-    view.store.sync.quorum = 1;
-    expect_unfit(&view, "quorum commit");
-    view.store.sync.leader[0] = 'a'; /* its leader has them all */
-    DECIDES(&view, "race", ACT_TAKE);
-}
-END_TEST
-
 /* S7: whoever lacks what was confirmed does not promote. */
 START_TEST(only_with_what_was_confirmed)
 {
@@ -531,7 +519,6 @@ static TCase *fit(void)
 {
     TCase *tests = tcase_create("fit");
     tcase_add_test(tests, only_members_of_sync);
-    tcase_add_test(tests, not_one_of_a_quorum);
     tcase_add_test(tests, only_with_what_was_confirmed);
     tcase_add_test(tests, only_in_the_known_store);
     tcase_add_test(tests, nofailover);

@@ -28,6 +28,7 @@ static void vary(struct view *view, int bits)
         names_add(&view->store.sync.standbys, view->self);
     if (bits & 1024)
         view->store.sync = (struct sync_state){ .exists = false };
+    view->store.sync.quorum = (bits & 48) == 48;
     view->pg.state = bits & 2048 ? PG_STARTING : PG_UP;
     view->store.confirmed_exists = bits & 4096; /* nowhere near */
     view->store.confirmed_lsn = view->pg.position + 1;

@@ -150,6 +150,33 @@ START_TEST(answers_are_parsed)
 }
 END_TEST
 
+#define STANDBY_B "{\"xlog\":{\"received_location\":9},\"patroni\":{\"name\":\"b\"}"
+
+START_TEST(votes_are_parsed)
+{
+    static const struct {
+        const char *text;
+        struct vote vote;
+    } cases[] = {
+        { STANDBY_B ",\"pgvigil\":{\"vote\":{\"revision\":7,\"location\":10}}}", { 7, 10 } },
+        { STANDBY_B ",\"pgvigil\":{\"vote\":{\"revision\":-1,\"location\":10}}}", { 0, 0 } },
+        { STANDBY_B ",\"pgvigil\":{\"vote\":true}}", { 0, 0 } },
+        { STANDBY_B ",\"pgvigil\":{}}", { 0, 0 } },
+        { STANDBY_B "}", { VOTE_OF_PATRONI, 9 } },
+        { STANDBY_B ",\"replication_state\":\"streaming\"}", { 0, 0 } },
+        { "{\"xlog\":{\"location\":9},\"patroni\":{\"name\":\"b\"}}", { 0, 0 } },
+        { "{\"xlog\":{\"received_location\":9}}", { 0, 0 } },
+    };
+    for (size_t at = 0; at < sizeof(cases) / sizeof(cases[0]); at++) {
+        struct peer_answer answer;
+        const char *text = cases[at].text;
+        ck_assert_int_eq(peer_answer_parse(text, strlen(text), &answer, NULL), ERR_OK);
+        ck_assert_int_eq(answer.vote.revision, cases[at].vote.revision);
+        ck_assert_uint_eq(answer.vote.position, cases[at].vote.position);
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("peers");
@@ -159,6 +186,7 @@ int main(void)
     tcase_add_test(tcase, all_are_asked_at_once);
     tcase_add_test(tcase, answers_grow_old);
     tcase_add_test(tcase, answers_are_parsed);
+    tcase_add_test(tcase, votes_are_parsed);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

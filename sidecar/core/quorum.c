@@ -1,0 +1,156 @@
+#include "sidecar/core/quorum.h"
+
+#include <stdio.h>
+
+#include "sidecar/core/sync.h"
+
+static int least(int a, int b)
+{
+    return a < b ? a : b;
+}
+
+bool quorum_in_use(const struct view *view)
+{
+    return view->policy.sync_quorum || view->store.sync.quorum > 0 || view->pg.ssn_any > 0 ||
+           view->pg.ssn_disk_any > 0;
+}
+
+/* ---- who is a voter ---- */
+
+static bool can_lead(const struct peer *peer)
+{
+    return peer->has_key && !peer->member.tags.nofailover;
+}
+
+/* Any voter can be the only one with a commit, and any voter's report can be needed in a race. So a member
+ * that cannot lead or does not vote would block a failover, unless commits wait for all voters. */
+static bool is_regular(const struct view *view, const struct peer *peer)
+{
+    return can_lead(peer) && peer->member.votes && !sync_lags(view, peer);
+}
+
+static lsn_t flush_of(const struct view *view, const struct peer *peer)
+{
+    const struct walsender *sender = view_walsender(view, peer->member.name);
+    return sender != NULL ? sender->flush : LSN_NONE;
+}
+
+/* Among the others, when too few are regular. */
+static bool fills_before(const struct view *view, const struct peer *a, const struct peer *b)
+{
+    const struct names *voters = &view->store.sync.standbys;
+    if (sync_lags(view, a) != sync_lags(view, b))
+        return sync_lags(view, b);
+    if (can_lead(a) != can_lead(b))
+        return can_lead(a);
+    if (names_has(voters, a->member.name) != names_has(voters, b->member.name))
+        return names_has(voters, a->member.name);
+    return flush_of(view, a) > flush_of(view, b);
+}
+
+static struct names regular_of(const struct view *view, const struct names *pool)
+{
+    struct names regular = { .n = 0 };
+    for (size_t i = 0; i < pool->n; i++)
+        if (is_regular(view, view_peer(view, pool->name[i])))
+            names_add(&regular, pool->name[i]);
+    return regular;
+}
+
+/* All regular members of the pool, and others up to synchronous_node_count. All of them are peers. */
+static struct names choose(const struct view *view, const struct names *pool)
+{
+    struct names chosen = regular_of(view, pool);
+    while ((int)chosen.n < view->policy.sync_count) {
+        const struct peer *best = NULL;
+        for (size_t i = 0; i < pool->n; i++) {
+            const struct peer *peer = view_peer(view, pool->name[i]);
+            if (!names_has(&chosen, pool->name[i]) &&
+                (best == NULL || fills_before(view, peer, best)))
+                best = peer;
+        }
+        if (best == NULL)
+            break;
+        names_add(&chosen, best->member.name);
+    }
+    return chosen;
+}
+
+struct names quorum_keep(const struct view *view, char ret_why[LIMIT_REASON])
+{
+    const struct names *voters = &view->store.sync.standbys;
+    struct names working = { .n = 0 };
+    for (size_t i = 0; i < voters->n; i++)
+        if (sync_fault(view, voters->name[i]) == NULL)
+            names_add(&working, voters->name[i]);
+    struct names keep = choose(view, &working);
+    ret_why[0] = '\0';
+    for (size_t i = 0; i < voters->n; i++) {
+        const char *name = voters->name[i];
+        if (names_has(&keep, name))
+            continue;
+        const char *why = sync_fault(view, name);
+        if (why == NULL)
+            why = sync_lags(view, view_peer(view, name)) ? "lags more than maximum_lag_on_syncnode"
+                                                         : "cannot take part in a failover";
+        (void)snprintf(ret_why, LIMIT_REASON, "%s %s", name, why);
+    }
+    return keep;
+}
+
+/* ---- how many of them ---- */
+
+int quorum_any_for(const struct view *view, const struct names *kept)
+{
+    if (!view->policy.sync_quorum)
+        return 0;
+    return least(least(view->policy.sync_count, (int)kept->n), sync_rule(&view->store.sync).needed);
+}
+
+int quorum_any_in_sync(const struct view *view)
+{
+    const struct sync_state *sync = &view->store.sync;
+    return view->policy.sync_quorum || sync->quorum > 0 ? sync_rule(sync).needed : 0;
+}
+
+bool quorum_grown(const struct view *view, struct commit_rule *ret_rule)
+{
+    char why[LIMIT_REASON];
+    struct names pool = quorum_keep(view, why);
+    bool too_few = (int)regular_of(view, &pool).n < view->policy.sync_count;
+    for (size_t i = 0; i < view->store.n_peers; i++) {
+        const struct peer *peer = &view->store.peers[i];
+        const char *name = peer->member.name;
+        if (sync_may_join(view, peer) && sync_fault(view, name) == NULL &&
+            (too_few || !sync_on_probation(view, name)))
+            names_add(&pool, name);
+    }
+    struct commit_rule grown = { .names = choose(view, &pool) };
+    /* Commits would stall if they had to wait for a voter that is far behind. */
+    int caught_up = 0;
+    for (size_t i = 0; i < grown.names.n; i++)
+        caught_up += sync_may_join(view, view_peer(view, grown.names.name[i]));
+    grown.needed = quorum_any_for(view, &grown.names);
+    if (caught_up > grown.needed)
+        grown.needed = least(caught_up, view->policy.sync_count);
+    const struct commit_rule present = sync_rule(&view->store.sync);
+    if (grown.names.n == 0 || commit_rule_equal(&grown, &present))
+        return false;
+    *ret_rule = grown;
+    return true;
+}
+
+/* ---- while it changes ---- */
+
+struct commit_rule quorum_interim(const struct view *view, const struct commit_rule *target)
+{
+    struct commit_rule interim = sync_rule(&view->store.sync);
+    if (commit_rule_implies(target, &interim))
+        return interim;
+    if (commit_rule_implies(&interim, target))
+        return *target;
+    for (size_t i = 0; i < target->names.n; i++)
+        names_add(&interim.names, target->names.name[i]);
+    interim.needed = least(interim.needed, target->needed);
+    return interim;
+}

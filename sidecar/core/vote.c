@@ -1,0 +1,76 @@
+#include "sidecar/core/vote.h"
+
+#include <string.h>
+
+/* Identifies a race. Whoever takes the key or changes the voters changes it, and the transaction that
+ * takes the key compares both revisions, so a vote cannot be used after its race. */
+static int64_t race_revision(const struct store_view *store)
+{
+    int64_t holder = store->holder.mod_revision;
+    return holder > store->sync.mod_revision ? holder : store->sync.mod_revision;
+}
+
+bool vote_is_wanted(const struct view *view)
+{
+    return view->store.sync.quorum > 0 && sync_names(&view->store.sync, view->self);
+}
+
+/* A voter that still streamed could confirm a commit of a former primary that was only frozen. */
+struct vote vote_cast(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    if (!vote_is_wanted(view) || view->store.leader_exists || pg->state != PG_UP ||
+        pg->upstream[0] != '\0')
+        return (struct vote){ .position = LSN_NONE };
+    return (struct vote){ .revision = race_revision(&view->store), .position = pg->final_position };
+}
+
+static bool supports_us(const struct view *view, const struct peer *peer)
+{
+    const struct vote *vote = &peer->vote;
+    bool of_this_race =
+        vote->revision == race_revision(&view->store) || vote->revision == VOTE_OF_PATRONI;
+    return peer->answered && of_this_race && vote->position != LSN_NONE &&
+           vote->position <= view->pg.position;
+}
+
+/* S1: one of any quorum + 1 voters has every acknowledged commit, and so has the last leader. */
+int vote_missing(const struct view *view)
+{
+    const struct sync_state *sync = &view->store.sync;
+    if (!vote_is_wanted(view) || strcmp(sync->leader, view->self) == 0)
+        return 0;
+    int missing = sync->quorum;
+    for (size_t i = 0; i < view->store.n_peers && missing > 0; i++) {
+        const struct peer *peer = &view->store.peers[i];
+        if (!supports_us(view, peer))
+            continue;
+        if (strcmp(sync->leader, peer->member.name) == 0)
+            return 0;
+        missing -= names_has(&sync->standbys, peer->member.name);
+    }
+    return missing;
+}
+
+bool vote_is_out_of_reach(const struct view *view)
+{
+    const struct sync_state *sync = &view->store.sync;
+    int reachable = 0;
+    for (size_t i = 0; i < view->store.n_peers; i++) {
+        const struct peer *peer = &view->store.peers[i];
+        reachable += sync_names(sync, peer->member.name) && (!peer->asked || peer->answered);
+    }
+    return reachable < sync->quorum;
+}
+
+bool vote_can_elect(const struct view *view)
+{
+    const struct sync_state *sync = &view->store.sync;
+    int running = 0;
+    for (size_t i = 0; i < view->store.n_peers; i++) {
+        const struct peer *peer = &view->store.peers[i];
+        running += names_has(&sync->standbys, peer->member.name) && peer->has_key &&
+                   peer->member.state == MEMBER_RUNNING;
+    }
+    return sync->quorum == 0 || running > sync->quorum;
+}
