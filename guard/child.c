@@ -18,7 +18,7 @@ enum { SWEEP_FIRST_MS = 2, SWEEP_LAST_MS = 50, HOLDER_MAX = 100 };
 
 void child_init(struct child *child)
 {
-    *child = (struct child){ .verdict_fd = -1, .lock_fd = -1 };
+    *child = (struct child){ .verdict_fd = -1, .lock_fd = -1, .directory_fd = -1 };
 }
 
 /* Who has the lock, for a person: in a pod the host's name is the pod's. A file that does not take
@@ -75,6 +75,24 @@ enum proto_code child_lock(struct child *child, const char *path, char *text, si
     }
     lock_sign(fd);
     child->lock_fd = fd;
+    return PROTO_OK;
+}
+
+/* A directory that is missing, or on a file system without such locks, leaves only the lock file. */
+enum proto_code child_lock_directory(struct child *child, const char *path, char *text, size_t size)
+{
+    if (child->directory_fd >= 0 || path == NULL)
+        return PROTO_OK;
+    int fd = open(path, O_RDONLY | O_DIRECTORY); /* NOLINT(android-cloexec-open) */
+    if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+        (void)snprintf(text, size,
+                       "another guard or its child holds the lock on %s; only one guard may use "
+                       "this data directory",
+                       path);
+        close(fd);
+        return PROTO_REFUSED;
+    }
+    child->directory_fd = fd;
     return PROTO_OK;
 }
 

@@ -18,6 +18,7 @@ struct child {
     int verdict_fd;          /* of a start that is not yet answered; -1: none */
     uint32_t start_id;       /* the request to answer then */
     int lock_fd;             /* G3; -1: not held */
+    int directory_fd;        /* the same for --lock-dir */
     struct mono sweep_at;    /* the next pass of a dying tree */
     int64_t sweep_wait_ms;
     bool exiting; /* DYING, and nothing of the tree can run code any more */
@@ -29,6 +30,10 @@ void child_init(struct child *child);
  * so that it is held for as long as anything of them lives. The file says who has it, for the text
  * of the other's refusal. PROTO_REFUSED if somebody else has it. */
 enum proto_code child_lock(struct child *child, const char *path, char *text, size_t size);
+/* G3 for a data directory that is a volume of its own: whoever else mounts it may not see the lock file.
+ * Kept and inherited like that lock. `path` may be NULL. */
+enum proto_code child_lock_directory(struct child *child, const char *path, char *text,
+                                     size_t size);
 
 struct child_program {
     char **argv;

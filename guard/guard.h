@@ -15,6 +15,7 @@
 struct guard_options {
     const char *socket_path;
     const char *lock_path; /* G3; NULL only with no_deadline */
+    const char *lock_dir;  /* G3; may be NULL */
     bool no_deadline;      /* the child is etcd */
     int64_t grace_ms;      /* G2: from the stop signal until somebody kills us */
 };

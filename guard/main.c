@@ -21,7 +21,7 @@ enum { USAGE_ERROR = 2, GRACE_S = 30, GRACE_S_MAX = 86400 };
 static const char grace_variable[] = "PGVIGIL_GRACE";
 
 static const char usage[] =
-    "usage: pgvigil-guard --socket S --lock F [--grace SECONDS]\n"
+    "usage: pgvigil-guard --socket S --lock F [--lock-dir D] [--grace SECONDS]\n"
     "       pgvigil-guard --socket S --no-deadline [--lock F] [--grace SECONDS]\n"
     "       pgvigil-guard --supervise [--grace SECONDS] -- COMMAND [ARGUMENT...]\n"
     "       pgvigil-guard --status S | --version | --help\n\n"
@@ -29,6 +29,7 @@ static const char usage[] =
     "and kills a primary whose lease is not renewed in time.\n\n"
     "  --socket S       Unix socket that the sidecar connects to\n"
     "  --lock F         lock file held by the guard and its child processes\n"
+    "  --lock-dir D     also lock this data directory, if it is a mount point\n"
     "  --no-deadline    run without a fencing deadline (for etcd)\n"
     "  --supervise      run COMMAND (the sidecar) and restart it if it fails\n"
     "  --grace SECONDS  time allowed for shutdown; match TimeoutStopSec or docker stop -t\n"
@@ -80,6 +81,7 @@ static int parse_option(struct options *options, char **words)
         const char **value;
     } texts[] = { { "--socket", &options->guard.socket_path },
                   { "--lock", &options->guard.lock_path },
+                  { "--lock-dir", &options->guard.lock_dir },
                   { "--status", &options->observe } };
     for (unsigned index = 0; index < sizeof(texts) / sizeof(texts[0]); index++)
         if (strcmp(words[0], texts[index].name) == 0 && words[1] != NULL) {

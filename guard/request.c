@@ -79,11 +79,21 @@ static bool request_program(struct frame *request, uint32_t argc, uint32_t envc,
     return answer->code == PROTO_OK;
 }
 
+/* The file comes last, because the status reports that one. */
+static enum proto_code take_locks(struct guard *guard, struct answer *answer)
+{
+    const struct guard_options *options = guard->options;
+    enum proto_code code =
+        child_lock_directory(&guard->child, options->lock_dir, answer->text, sizeof(answer->text));
+    return code == PROTO_OK
+               ? child_lock(&guard->child, options->lock_path, answer->text, sizeof(answer->text))
+               : code;
+}
+
 /* What start and run have in common: nothing new on a stop, and no lock, no start (G3). */
 static bool request_may_start(struct guard *guard, struct answer *answer)
 {
-    answer->code =
-        child_lock(&guard->child, guard->options->lock_path, answer->text, sizeof(answer->text));
+    answer->code = take_locks(guard, answer);
     if (answer->code == PROTO_OK && guard->tool.active)
         answer_set(answer, PROTO_REFUSED, "another command is running");
     return answer->code == PROTO_OK;
@@ -196,8 +206,7 @@ static void request_run(struct guard *guard, struct frame *request, struct answe
 static void request_lock(struct guard *guard, struct frame *request, struct answer *answer)
 {
     (void)request;
-    answer->code =
-        child_lock(&guard->child, guard->options->lock_path, answer->text, sizeof(answer->text));
+    answer->code = take_locks(guard, answer);
 }
 
 static void request_run_cancel(struct guard *guard, struct frame *request, struct answer *answer)

@@ -66,9 +66,6 @@ json_t *settings_default_config(const struct config *config);
  * that "5" does not replace 5). New reference; `base` and `patch` are not changed. */
 json_t *settings_patch(const json_t *base, const json_t *patch, bool *ret_changed);
 
-/* Why this PGDATA could not be replaced by renaming, to be read after its path; NULL: it can. Blocks. */
-const char *settings_why_fixed(const char *data_dir);
-
 /* --check-config: file, environment, and the bootstrap.dcs in it as if it were `config`. Warnings and
  * a summary go to `report`. */
 enum err_code settings_check(const char *path, bool witness, struct text *report, struct err *err);

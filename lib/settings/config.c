@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "config_complete.h"
+#include "config_paths.h"
 #include "config_read.h"
 #include "settings/backup.h"
 #include "settings/password.h"
@@ -59,7 +60,9 @@ static enum err_code read_config(struct config *config, const char *path, const 
     enum err_code code = read_tree(path, unset, &config->tree, err);
     if (code == ERR_OK && config_split_auth(config->tree, err) != ERR_OK)
         code = err_wrap(err, "%s", name);
-    return code == ERR_OK ? set_fields(config, name, err) : code;
+    if (code == ERR_OK)
+        code = set_fields(config, name, err);
+    return code == ERR_OK ? config_resolve_paths(config, err) : code;
 }
 
 enum err_code config_load(const char *path, bool witness, bool unset, struct config **ret_config,

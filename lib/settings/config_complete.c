@@ -293,11 +293,8 @@ static enum err_code complete_postgresql(struct config *config, struct err *err)
     complete_port(&pg->listen);
     complete_port(&pg->connect_address);
     strip_slashes(pg->data_dir);
-    if (strrchr(pg->data_dir, '/') == pg->data_dir)
-        return err_set(err, ERR_INVALID,
-                       "postgresql.data_dir: %s: must be a subdirectory of the volume, such as "
-                       "/var/lib/postgresql/data/pgdata",
-                       pg->data_dir);
+    if (strcmp(pg->data_dir, "/") == 0)
+        return err_set(err, ERR_INVALID, "postgresql.data_dir: must not be the root directory");
     copy_login(&pg->rewind, &pg->superuser);
     return check_local_address(pg, err);
 }

@@ -1,4 +1,5 @@
-/* Whether PGDATA can be renamed (design part 6): it is made beside its place, and put aside before it is deleted. */
+#include "settings/data_dir.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -7,40 +8,65 @@
 #include <unistd.h>
 
 #include "base/limits.h"
-#include "settings/settings.h"
+#include "base/text.h"
 
-static bool is_mount_point(const char *path)
+static bool is_on_other_device(const char *path)
+{
+    char above[LIMIT_PATH + 4];
+    struct stat info, parent;
+    (void)snprintf(above, sizeof(above), "%s/..", path);
+    return stat(path, &info) == 0 && stat(above, &parent) == 0 && info.st_dev != parent.st_dev;
+}
+
+/* Kernels before 5.8 do not report the attribute. */
+bool path_is_mount_point(const char *path)
 {
     struct statx info;
-    return statx(AT_FDCWD, path, AT_NO_AUTOMOUNT, STATX_BASIC_STATS, &info) == 0 &&
-           (info.stx_attributes_mask & STATX_ATTR_MOUNT_ROOT) != 0 &&
-           (info.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+    if (statx(AT_FDCWD, path, AT_NO_AUTOMOUNT, STATX_BASIC_STATS, &info) != 0 ||
+        (info.stx_attributes_mask & STATX_ATTR_MOUNT_ROOT) == 0)
+        return is_on_other_device(path);
+    return (info.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
 }
 
-static bool is_link(const char *path)
+bool path_has_writable_parent(const char *path)
+{
+    char parent[LIMIT_PATH];
+    (void)text_copy(parent, sizeof(parent), path);
+    for (char *slash; (slash = strrchr(parent, '/')) != NULL;) {
+        slash[slash == parent] = '\0';
+        if (access(parent, W_OK | X_OK) == 0)
+            return true;
+        if (errno != ENOENT || slash == parent)
+            break;
+    }
+    return false;
+}
+
+bool data_dir_is_fixed(const char *data_dir)
 {
     struct stat info;
-    return lstat(path, &info) == 0 && S_ISLNK(info.st_mode);
+    if (lstat(data_dir, &info) != 0)
+        return false;
+    return S_ISLNK(info.st_mode) || path_is_mount_point(data_dir) ||
+           !path_has_writable_parent(data_dir);
 }
 
-const char *settings_why_fixed(const char *data_dir)
+const char *data_dir_obstacle(const char *data_dir)
 {
-    char path[LIMIT_PATH];
-    size_t len = strlen(data_dir);
-    while (len > 1 && data_dir[len - 1] == '/')
-        len--;
-    (void)snprintf(path, sizeof(path), "%.*s", (int)len, data_dir);
-    if (is_mount_point(path)) /* an unmounted one would look empty, too */
-        return "is a mount point; move its contents to a subdirectory of the volume and "
-               "set postgresql.data_dir to it";
-    if (is_link(path))
-        return "is a symbolic link; set postgresql.data_dir to its target";
-    char *slash = strrchr(path, '/');
-    if (slash == NULL)
+    struct stat info;
+    if (stat(data_dir, &info) == 0) {
+        if (!S_ISDIR(info.st_mode))
+            return "is not a directory";
+        if (data_dir_is_fixed(data_dir) && info.st_uid != geteuid())
+            return "belongs to another user; PostgreSQL must own it (chown)";
         return NULL;
-    slash[slash == path] = '\0';
-    if (access(path, W_OK | X_OK) != 0 && errno != ENOENT)
-        return "cannot be created or replaced because its parent directory is not "
-               "writable; check the parent's owner, permissions and mount options";
+    }
+    if (errno != ENOENT)
+        return "is not accessible; check its owner and permissions";
+    if (lstat(data_dir, &info) == 0)
+        return "is a symbolic link to a directory that does not exist; mount or create it";
+    if (!path_has_writable_parent(data_dir))
+        return "cannot be created because its parent directory is not writable; create it "
+               "for the user that runs PostgreSQL";
     return NULL;
 }

@@ -225,7 +225,7 @@ static const struct option rows[] = {
             .help = "host:port of this member's connection pooler, published as proxy_url in "
                     "the member key"),
     ENV_ROW("postgresql.data_dir", OPTION_TEXT, postgresql.data_dir, "POSTGRESQL_DATA_DIR",
-            .required = true, .help = "the data directory, a subdirectory of its volume"),
+            .required = true, .help = "the [data directory](storage.md#the-data-directory)"),
     ENV_ROW("postgresql.bin_dir", OPTION_TEXT, postgresql.bin_dir, "POSTGRESQL_BIN_DIR",
             .help = "directory of the PostgreSQL executables; default: search PATH and "
                     "the usual directories for the version of the data"),
@@ -247,7 +247,7 @@ static const struct option rows[] = {
     LOGIN(rewind, "REWIND", NULL),
     FILE_ROW("postgresql.create_replica_methods", OPTION_LIST, postgresql.create_replica_methods,
              .fallback = "basebackup",
-             .help = "methods for creating a standby, tried in order until one succeeds"),
+             .help = "[methods](replica-methods.md) for creating a standby, tried in order"),
     FILE_ROW("postgresql.basebackup", OPTION_TREE, postgresql.basebackup,
              .help = "options of pg_basebackup"),
     FILE_ROW("postgresql.callbacks.on_start", OPTION_TEXT, scripts.on_start,

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/clean.h"
+#include "settings/data_dir.h"
 #include "settings/parameters.h"
 #include "settings/settings.h"
 #include "settings/slots.h"
@@ -38,9 +39,9 @@ static void note_login(struct text *report, const char *role, const struct confi
 
 static void note_data_dir(struct text *report, const char *data_dir)
 {
-    const char *fixed = settings_why_fixed(data_dir);
-    if (fixed != NULL)
-        text_addf(report, "postgresql.data_dir: %s %s\n", data_dir, fixed);
+    const char *obstacle = data_dir_obstacle(data_dir);
+    if (obstacle != NULL)
+        text_addf(report, "postgresql.data_dir: %s %s\n", data_dir, obstacle);
 }
 
 /* What PostgreSQL 17 would not take, as far as it is known without one. */

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/keys.h"
+#include "settings/methods.h"
 #include "sidecar/postgres/datadir/place.h"
 #include "json/json.h"
 
@@ -160,6 +161,7 @@ void live_settings_update(struct live_settings *live, const struct config *local
 struct policy live_settings_policy(const struct live_settings *live, const struct config *local)
 {
     const struct settings *settings = live->settings;
+    bool no_leader = methods_work_without_leader(local, &local->postgresql.create_replica_methods);
     return (struct policy){
         .ttl_ms = settings->ttl_s * 1000,
         .cpu_limited = is_cpu_limited(live, local),
@@ -181,7 +183,9 @@ struct policy live_settings_policy(const struct live_settings *live, const struc
         .before_stop = local->scripts.before_stop != NULL,
         .pooler_pause_ms =
             local->pooler_password != NULL ? settings->pooler_pause_timeout_s * 1000 : 0,
-        .may_bootstrap = true,
+        /* Without a bootstrap section, such a method is where the data are meant to come from. */
+        .may_bootstrap = local->bootstrap.tree != NULL || !no_leader,
+        .clone_without_leader = no_leader,
     };
 }
 

@@ -180,6 +180,14 @@ static const char *hindrance(const struct view *view, char text[LIMIT_REASON])
     return NULL;
 }
 
+/* L6 lets an unlisted member take a released key, because it has followed the leader. This one has not. */
+static bool restored_unseen(const struct view *view)
+{
+    return view->policy.clone_without_leader && view->memory.clone_unproven &&
+           view->store.failsafe.n > 0 && !names_has(&view->store.failsafe, view->self) &&
+           !asked_for_now(view);
+}
+
 /* What a person, or another member, has to mend; NULL: nothing. */
 static const char *refusal(const struct view *view)
 {
@@ -191,6 +199,9 @@ static const char *refusal(const struct view *view)
         return "the previous leader has not seen the pause end and may still be running "
                "without fencing; make sure that it is down, then run "
                "\"pgvigilctl failover --candidate MEMBER\"";
+    if (restored_unseen(view))
+        return "this member was restored without a leader and /failsafe does not list it; start "
+               "the previous leader, or run \"pgvigilctl failover --candidate MEMBER\"";
     if (too_far_behind(view))
         return "this member lags more than maximum_lag_on_failover";
     return NULL;

@@ -60,12 +60,12 @@
     /* --- postgres --- */                                                                         \
     X(READ_WAL, "read local WAL")          /* from the latest checkpoint to what is confirmed */   \
     X(SEEK_END, "find end of WAL")         /* is there a record at or after step.lsn? */           \
-    X(INITDB, "initdb")                    /* into <data>.new, with our mark, fsynced */           \
-    X(ADOPT_NEW, "move initdb into place") /* rename <data>.new */                                 \
+    X(INITDB, "initdb")                    /* complete and durable, but not in use yet */          \
+    X(ADOPT_NEW, "move initdb into place") /* rename or unmark it */                               \
     X(CREATE_ROLES, "create roles")                                                                \
     X(POST_BOOTSTRAP, "post_bootstrap") /* the user's command, where initdb made the data; once */ \
     X(REACH_LEADER, "reach the leader") /* step.name answers as a primary: keys may outlive it */  \
-    X(BASE_BACKUP, "base backup")       /* from step.name, into <data>.new, then renamed */        \
+    X(BASE_BACKUP, "base backup")       /* from step.name; "": by a method with no_leader */       \
     X(REMOVE_DATA, "remove data")       /* only where the configuration or a person said so */     \
     X(CHECK_ROOM, "check free space")   /* a clone of step.name fits beside the old data */        \
     X(SET_ASIDE, "move data aside")                                                                \

@@ -237,8 +237,25 @@ static bool wait_for_sync_to_drop_us(const struct view *view, struct decision *d
                "/sync still names this member; waiting for the leader to remove it before cloning");
 }
 
+/* Not beside a bootstrap, whose last write is /config. The result is a standby like any other. */
+static bool clone_without_leader(const struct view *view, struct decision *decision)
+{
+    const struct store_view *store = &view->store;
+    bool bootstraps = store->initialize_exists ? store->initialize == 0 || !store->config_exists
+                                               : view->policy.may_bootstrap;
+    if (!view->policy.clone_without_leader || !empty(view) || view->policy.pause || bootstraps)
+        return false;
+    if (wait_for_sync_to_drop_us(view, decision))
+        return true;
+    return say(decision, ACT_CLONE,
+               "the data directory is empty and there is no leader; using a replica method "
+               "with no_leader");
+}
+
 bool rule_clone(const struct view *view, struct decision *decision)
 {
+    if (!view->store.leader_exists)
+        return clone_without_leader(view, decision);
     if (!empty(view) || !view_leader_is_primary(view) || view->policy.pause ||
         !view->store.config_exists) /* written last by the bootstrap: roles are there */
         return false;

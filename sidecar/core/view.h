@@ -47,7 +47,8 @@ struct policy {
     int64_t primary_stop_timeout_ms; /* 0: not set */
     bool pre_promote, before_stop;   /* these scripts are configured */
     int64_t pooler_pause_ms;         /* 0: this member accepts no poolers */
-    bool may_bootstrap; /* the configuration has a bootstrap section, or default initdb */
+    bool may_bootstrap;        /* the configuration has a bootstrap section, or default initdb */
+    bool clone_without_leader; /* a replica method has no_leader */
 };
 
 struct poolers_view {

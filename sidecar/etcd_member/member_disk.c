@@ -168,6 +168,10 @@ static bool has_pgdata(const struct places *places)
     char path[LIMIT_PATH];
     if (places->pgdata[0] == '\0')
         return false;
+    /* The marker of an unfinished clone or bootstrap (sidecar/postgres/datadir/marker.h). */
+    (void)snprintf(path, sizeof(path), "%.*s/incomplete", PATH_ROOM, places->dir[1]);
+    if (access(path, F_OK) == 0)
+        return false;
     (void)snprintf(path, sizeof(path), "%.*s/PG_VERSION", PATH_ROOM, places->pgdata);
     if (access(path, F_OK) == 0)
         return true;

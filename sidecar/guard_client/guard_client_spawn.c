@@ -20,7 +20,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 
-enum { SPAWN_FAILED = 127, PASS_MS = 10, ARGUMENTS = 6, LISTEN_MS = 2000, LISTEN_RETRY_MS = 5 };
+enum { SPAWN_FAILED = 127, PASS_MS = 10, ARGUMENTS = 8, LISTEN_MS = 2000, LISTEN_RETRY_MS = 5 };
 
 /* The guard is not to be killed or counted with us. Cgroup v2 only, where we may; a failure changes
  * nothing: the lock file finds the tree as well. Makes the group; leaves the file to join it by. */
@@ -98,6 +98,10 @@ static void spawn_arguments(const struct guard_spawn *spawn, const char **argv)
     if (spawn->lock_path != NULL) {
         argv[count++] = "--lock";
         argv[count++] = spawn->lock_path;
+    }
+    if (spawn->lock_dir != NULL) {
+        argv[count++] = "--lock-dir";
+        argv[count++] = spawn->lock_dir;
     }
     if (spawn->no_deadline)
         argv[count++] = "--no-deadline";

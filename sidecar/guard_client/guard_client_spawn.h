@@ -12,6 +12,7 @@ struct guard_spawn {
     const char *program; /* pgvigil-guard; all paths are absolute */
     const char *socket_path;
     const char *lock_path; /* G3; may be NULL with no_deadline */
+    const char *lock_dir;  /* G3: a data directory that is locked too; may be NULL */
     bool no_deadline;      /* for etcd */
 };
 

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "settings/data_dir.h"
 #include "sidecar/guard_client/guard_client_identity.h"
 #include "sidecar/guard_client/guard_client_spawn.h"
 
@@ -25,9 +26,10 @@ struct supervisor {
     struct guard_client *client;
     bool ours;
     char socket[LIMIT_PATH];
-    char lock[LIMIT_PATH]; /* beside PGDATA, as the guard has it */
-    struct source *job;    /* its tree is being killed, or looked for; NULL: neither */
-    enum err_code code;    /* of the job */
+    char lock[LIMIT_PATH];     /* beside PGDATA, as the guard has it */
+    char lock_dir[LIMIT_PATH]; /* PGDATA, if it is fixed; else "" */
+    struct source *job;        /* its tree is being killed, or looked for; NULL: neither */
+    enum err_code code;        /* of the job */
     struct err err;
     unsigned losses; /* of the guard's status, when the job began */
     bool locks;      /* seen: the lock is held while the guard says that it holds it */
@@ -38,7 +40,10 @@ static enum err_code ensure_guard(const struct supervisor *supervisor, struct er
 {
     const struct guard_spawn guard = { .program = supervisor->spec.program,
                                        .socket_path = supervisor->socket,
-                                       .lock_path = supervisor->lock };
+                                       .lock_path = supervisor->lock,
+                                       .lock_dir = supervisor->lock_dir[0] != '\0'
+                                                       ? supervisor->lock_dir
+                                                       : NULL };
     return guard_client_ensure(&guard, mono_add(clock_mono(), TREE_GONE_MS), err);
 }
 
@@ -80,6 +85,8 @@ enum err_code supervisor_new(const struct supervisor_spec *spec, const struct co
         (void)text_copy(supervisor->socket, LIMIT_PATH, config->postgres_socket);
     } else {
         (void)snprintf(supervisor->socket, LIMIT_PATH, "%s/guard.sock", config->state_dir);
+        if (config->postgresql.data_dir != NULL && data_dir_is_fixed(config->postgresql.data_dir))
+            (void)text_copy(supervisor->lock_dir, LIMIT_PATH, config->postgresql.data_dir);
         enum err_code code = own_guard(supervisor, config->state_dir, err);
         if (code != ERR_OK) {
             free(supervisor);

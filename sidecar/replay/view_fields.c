@@ -298,6 +298,7 @@ static const struct field policy_fields[] = {
     AT(struct policy, FIELD_BOOL, before_stop),
     AT(struct policy, FIELD_I64, pooler_pause_ms),
     AT(struct policy, FIELD_BOOL, may_bootstrap),
+    AT(struct policy, FIELD_BOOL, clone_without_leader),
     END,
 };
 

@@ -9,13 +9,16 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/un.h>
+#include <unistd.h>
 
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "settings/data_dir.h"
 #include "sidecar/guard_client/guard_client_identity.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/datadir/place.h"
+#include "sidecar/state/state_elsewhere.h"
 #include "sidecar/state/state_owner.h"
 
 enum { LOCK_TRIES = 500, LOCK_RETRY_MS = 10 };
@@ -118,6 +121,13 @@ static enum err_code claim_state(const struct config *config, struct err *err)
 
 static enum err_code claim_configured(const struct config *config, struct err *err)
 {
+    const char *data_dir = config->postgresql.data_dir;
+    if (data_dir != NULL && data_dir_is_fixed(data_dir) &&
+        state_is_inside(config->state_dir, data_dir))
+        return err_set(err, ERR_INVALID,
+                       "pgvigil.state_dir: %s is inside the data directory, which a clone "
+                       "replaces; choose a directory outside it",
+                       config->state_dir);
     auto_close int lock = lock_directory(config->state_dir);
     (void)lock;
     if (state_owner_read(config->state_dir, config) == STATE_OWNER_OTHER)
@@ -148,15 +158,31 @@ static bool fits_socket(const char *dir)
     return strlen(dir) + sizeof("/etcd-guard.sock") <= sizeof((struct sockaddr_un){ 0 }.sun_path);
 }
 
+static enum err_code claim_elsewhere(struct config *config, struct err *err)
+{
+    char dir[LIMIT_PATH];
+    enum err_code code = state_elsewhere(state_owner_data_dir(config), dir, err);
+    if (code != ERR_OK)
+        return code;
+    use_state_dir(config, dir);
+    return claim_configured(config, err);
+}
+
 static enum err_code claim_default(struct config *config, struct err *err)
 {
     struct candidates dirs;
-    find_candidates(state_owner_data_dir(config), &dirs);
+    const char *data_dir = state_owner_data_dir(config);
+    find_candidates(data_dir, &dirs);
+    if (!file_exists(dirs.own) && state_is_elsewhere(data_dir))
+        return claim_elsewhere(config, err);
     bool shared =
-        !file_exists(dirs.own) &&
+        !file_exists(dirs.own) && !state_is_inside(dirs.shared, data_dir) &&
         (file_exists(dirs.shared) || config->postgres_socket != NULL || !fits_socket(dirs.own));
     auto_close int shared_lock = shared ? lock_directory(dirs.shared) : -1;
     shared = shared_lock >= 0 && may_use_shared(dirs.shared, config);
+    if (!file_exists(dirs.own) && !path_has_writable_parent(dirs.own) &&
+        (!shared || access(dirs.shared, W_OK) != 0) && file_exists(data_dir))
+        return claim_elsewhere(config, err);
     auto_close int own_lock = shared ? -1 : lock_directory(dirs.own);
     (void)own_lock;
     use_state_dir(config, shared ? dirs.shared : dirs.own);

@@ -8,7 +8,9 @@
 
 #include "base/clean.h"
 #include "base/text.h"
+#include "sidecar/postgres/datadir/bootstrap_trust.h"
 #include "sidecar/postgres/datadir/files.h"
+#include "sidecar/postgres/datadir/lost_found.h"
 
 enum { PRIVATE_FILE = 0600, PRIVATE_DIR = 0700 };
 
@@ -113,6 +115,9 @@ static enum err_code write_conf_files(const struct conf_write *write, struct err
     if (code == ERR_OK)
         code = write_text(path_join(path, directory, "pg_hba.conf"), write->files->hba, err);
     if (code == ERR_OK)
+        code = write->signal == CONF_SIGNAL_STANDBY ? bootstrap_trust_end(write->place, err)
+                                                    : bootstrap_trust_apply(write->place, err);
+    if (code == ERR_OK)
         code = write_text(path_join(path, directory, "pg_ident.conf"), write->files->ident, err);
     if (code == ERR_OK)
         code = write_text(path_join(path, directory, "postgresql.conf"), write->files->conf, err);
@@ -183,6 +188,8 @@ enum err_code conf_write(const struct conf_write *write, struct err *err)
         return ERR_SYSTEM;
     if (write->starting && chmod(place->data, PRIVATE_DIR) != 0)
         return err_errno(err, errno, "cannot set %s to 0700", place->data);
+    if (write->starting)
+        lost_found_make_readable(place);
     enum err_code code = conf_write_pgpass(place, write->files, err);
     if (code == ERR_OK)
         code = write_conf_files(write, err);

@@ -10,9 +10,10 @@
 
 #include "base/clean.h"
 #include "base/text.h"
-#include "settings/settings.h"
+#include "settings/data_dir.h"
 #include "sidecar/postgres/datadir/files.h"
-#include "sidecar/postgres/datadir/fresh.h"
+#include "sidecar/postgres/datadir/fill.h"
+#include "sidecar/postgres/datadir/marker.h"
 #include "sidecar/postgres/storage/spool.h"
 
 static bool exists_in(const char *directory, const char *name)
@@ -27,23 +28,49 @@ static enum data_dir broken(struct datadir *dir, const char *what, const char *p
     return DATA_DIR_BROKEN;
 }
 
+static enum data_dir without_data(const struct place *place, struct datadir *dir)
+{
+    const char *waiting = fill_waiting(place);
+    dir->staged = waiting == place->fresh_data;
+    return waiting != NULL ? DATA_DIR_FRESH : DATA_DIR_EMPTY;
+}
+
+/* It may be a partial copy, or the only whole one: neither started nor replaced. */
+static enum data_dir in_doubt(const struct place *place, struct datadir *dir, const char *sign)
+{
+    snprintf(dir->trouble, sizeof(dir->trouble),
+             "%.150s may be incomplete: a clone or bootstrap was interrupted, and its files have "
+             "changed since. If you have put whole data there, remove %.200s",
+             place->data, sign);
+    return DATA_DIR_BROKEN;
+}
+
+/* The contents are read before the marker: it is written before them and removed after them. */
 static enum data_dir classify(const struct place *place, struct datadir *dir)
 {
-    bool empty = true;
+    char path[LIMIT_PATH];
+    bool vacant = true;
     struct err err = { .code = ERR_OK };
-    struct stat st;
 
-    const char *fixed = settings_why_fixed(place->data);
-    if (fixed != NULL)
-        return broken(dir, fixed, place->data);
-    if (stat(place->data, &st) != 0 && errno != ENOENT)
-        return broken(dir, "is not accessible; check its owner and permissions", place->data);
-    if (dir_is_empty(place->data, &empty, &err) != ERR_OK) {
+    const char *obstacle = data_dir_obstacle(place->data);
+    if (obstacle != NULL)
+        return broken(dir, obstacle, place->data);
+    if (!place->fixed && data_dir_is_fixed(place->data))
+        return broken(dir,
+                      "has become a mount point or symbolic link, or its parent is no longer "
+                      "writable; restart the sidecar",
+                      place->data);
+    if (fill_is_vacant(place, &vacant, &err) != ERR_OK) {
         snprintf(dir->trouble, sizeof(dir->trouble), "%s", err.text);
         return DATA_DIR_BROKEN;
     }
-    if (empty)
-        return fresh_is_complete(place, "initdb") ? DATA_DIR_FRESH : DATA_DIR_EMPTY;
+    enum marker marker = marker_read(place);
+    if (marker == MARKER_OUTDATED)
+        return in_doubt(place, dir, marker_path(path, place));
+    if (vacant || marker != MARKER_NONE)
+        return without_data(place, dir);
+    if (place->fixed && file_exists(place->fresh))
+        return in_doubt(place, dir, place->fresh);
     if (!exists_in(place->data, "PG_VERSION") || !exists_in(place->data, "global/pg_control"))
         return broken(dir,
                       "is not empty and is not a PostgreSQL data directory; move its contents "
@@ -69,7 +96,8 @@ void datadir_look(const struct place *place, struct datadir *ret)
 {
     struct datadir dir = { .dir = DATA_DIR_UNKNOWN };
     dir.dir = classify(place, &dir);
-    dir.major = read_major(dir.dir == DATA_DIR_FRESH ? place->fresh_data : place->data);
+    dir.major =
+        dir.dir == DATA_DIR_EMPTY ? 0 : read_major(dir.staged ? place->fresh_data : place->data);
     if (dir.dir == DATA_DIR_VALID) {
         dir.standby_signal = exists_in(place->data, "standby.signal");
         dir.restoring =

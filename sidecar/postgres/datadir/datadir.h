@@ -11,7 +11,8 @@
 
 struct datadir {
     enum data_dir dir;
-    int major; /* from PG_VERSION; 0: not known */
+    int major;   /* from PG_VERSION; 0: not known */
+    bool staged; /* DATA_DIR_FRESH: in place.fresh_data, not yet in place.data */
     bool standby_signal;
     bool restoring; /* bootstrap.<method> made these data, and their recovery has not ended */
     /* A copy that was never started: pg_control speaks of the server it was taken of. */

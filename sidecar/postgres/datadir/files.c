@@ -147,6 +147,19 @@ enum err_code dir_make(const char *path, mode_t mode, struct err *err)
     return dir_fsync(parent_of(path, parent), err);
 }
 
+enum err_code dir_make_all(const char *path, mode_t mode, struct err *err)
+{
+    char part[LIMIT_PATH];
+    enum err_code code = ERR_OK;
+    for (size_t len = 1; code == ERR_OK && len <= strlen(path); len++) {
+        if (path[len] != '/' && path[len] != '\0')
+            continue;
+        (void)snprintf(part, sizeof(part), "%.*s", (int)len, path);
+        code = file_exists(part) ? ERR_OK : dir_make(part, mode, err);
+    }
+    return code;
+}
+
 enum err_code dir_is_empty(const char *path, bool *ret_empty, struct err *err)
 {
     DIR *dir = opendir(path);

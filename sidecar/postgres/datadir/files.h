@@ -8,6 +8,8 @@
 #include "base/err.h"
 #include "base/file.h"
 
+#define LOST_AND_FOUND "lost+found"
+
 /* Replaces the file. Nothing is written when it already has this content and mode. */
 enum err_code file_replace(const char *path, const char *content, size_t len, mode_t mode,
                            struct err *err);
@@ -25,6 +27,8 @@ enum err_code dir_fsync(const char *path, struct err *err);
 enum err_code dir_sync_system(const char *path, struct err *err);
 /* Missing parents are not made; an existing directory is fine. */
 enum err_code dir_make(const char *path, mode_t mode, struct err *err);
+/* The same, with its missing parents. */
+enum err_code dir_make_all(const char *path, mode_t mode, struct err *err);
 /* Nothing in it but "." and ".."; a missing directory is empty. */
 enum err_code dir_is_empty(const char *path, bool *ret_empty, struct err *err);
 /* Everything below and the directory itself; does not follow links, does not leave the file system.

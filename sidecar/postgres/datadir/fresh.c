@@ -41,7 +41,7 @@ static enum err_code remove_entries(const char *directory, const char *prefix, s
     for (const struct dirent *entry = readdir(dir); entry != NULL && code == ERR_OK;
          entry = readdir(dir))
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
-            text_starts_with(entry->d_name, prefix))
+            strcmp(entry->d_name, LOST_AND_FOUND) != 0 && text_starts_with(entry->d_name, prefix))
             code = dir_remove(path_join(path, directory, entry->d_name), err);
     closedir(dir);
     return code;
@@ -202,7 +202,7 @@ enum err_code fresh_remove(const struct place *place, struct err *err)
 
 static enum err_code make_marked(const struct place *place, struct err *err)
 {
-    enum err_code code = dir_make(place->fresh, PRIVATE_DIR, err);
+    enum err_code code = dir_make_all(place->fresh, PRIVATE_DIR, err);
     return code == ERR_OK
                ? file_replace(place->fresh_mark, mark_text, strlen(mark_text), PRIVATE_FILE, err)
                : code;
@@ -212,6 +212,12 @@ enum err_code fresh_prepare(const struct place *place, struct err *err)
 {
     enum err_code code = fresh_remove(place, err);
     return code == ERR_OK ? make_marked(place, err) : code;
+}
+
+enum err_code fresh_disown(const struct place *place, struct err *err)
+{
+    char own[LIMIT_PATH];
+    return file_remove(own_path(own, place), err);
 }
 
 enum err_code fresh_complete(const struct place *place, const char *kind, struct err *err)
@@ -235,7 +241,6 @@ bool fresh_is_complete(const struct place *place, const char *kind)
 
 enum err_code fresh_adopt(const struct place *place, struct err *err)
 {
-    char own[LIMIT_PATH];
     bool empty = true;
     enum err_code code = dir_is_empty(place->data, &empty, err);
     if (code != ERR_OK)
@@ -248,8 +253,7 @@ enum err_code fresh_adopt(const struct place *place, struct err *err)
     if (empty) {
         if (rmdir(place->data) != 0 && errno != ENOENT)
             return err_errno(err, errno, "cannot replace %s", place->data);
-        /* First: with the rename, the tablespaces in it are in use. */
-        code = file_remove(own_path(own, place), err);
+        code = fresh_disown(place, err);
         if (code == ERR_OK)
             code = dir_rename(place->fresh_data, place->data, err);
     }

@@ -14,6 +14,8 @@ enum err_code fresh_begin(const struct place *place, bool own, struct err *err);
 /* After fresh_begin with `own`: the tablespaces to be filled, "/space/PG_17_" in a line each. Those that are
  * empty now go with the data; "": none does. */
 enum err_code fresh_expect(const struct place *place, const char *folders, struct err *err);
+/* Before the data are moved into place: from then on, what they have elsewhere is in use. */
+enum err_code fresh_disown(const struct place *place, struct err *err);
 /* <data>.new/data is complete: "initdb" or "clone". */
 enum err_code fresh_complete(const struct place *place, const char *kind, struct err *err);
 /* Is a complete one of that kind there? */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "settings/data_dir.h"
 #include "sidecar/postgres/datadir/files.h"
 
 /* The directory of the socket: the first of unix_socket_directories of the local file. */
@@ -71,7 +72,9 @@ enum err_code place_init(const struct config *config, struct place *ret_place, s
     const char *slash = strrchr(place.data, '/');
     snprintf(place.parent, sizeof(place.parent), "%.*s",
              slash == place.data ? 1 : (int)(slash - place.data), place.data);
-    snprintf(place.fresh, sizeof(place.fresh), "%.*s.new", PLACE_MAX_PATH, place.data);
+    place.fixed = data_dir_is_fixed(place.data);
+    snprintf(place.fresh, sizeof(place.fresh), "%.*s%s", PLACE_MAX_PATH, place.data,
+             place.fixed ? "/" PLACE_STAGING : ".new");
     path_join(place.fresh_data, place.fresh, "data");
     path_join(place.fresh_mark, place.fresh, "pgvigil");
     path_join(place.fresh_done, place.fresh, "complete");

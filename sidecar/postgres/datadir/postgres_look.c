@@ -71,7 +71,7 @@ static void ask_history(struct postgres *postgres)
 {
     struct look_job *job = new_job(postgres);
     job->tli = controldata_timeline(&postgres->look.coming.control);
-    if (postgres->look.coming.dir.dir == DATA_DIR_FRESH)
+    if (postgres->look.coming.dir.staged)
         text_copy(job->place.data, sizeof(job->place.data), postgres->place.fresh_data);
     postgres->look.work = loop_work(postgres->parts.loop, read_history, on_history, free_job, job);
 }
@@ -164,7 +164,7 @@ static void on_control(void *arg, const struct tool_result *result)
 
 static void ask_control(struct postgres *postgres)
 {
-    bool fresh = postgres->look.coming.dir.dir == DATA_DIR_FRESH;
+    bool fresh = postgres->look.coming.dir.staged;
     const char *const args[] = { fresh ? postgres->place.fresh_data : postgres->place.data, NULL };
     const struct tool_spec spec = {
         .program = "pg_controldata",

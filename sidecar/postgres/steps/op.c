@@ -73,6 +73,7 @@ static void free_job(void *arg)
         explicit_bzero(job->text, strlen(job->text));
     free(job->text);
     free(job->recovery);
+    free(job->trust);
     free(job);
 }
 

@@ -5,6 +5,7 @@
 #include "sidecar/core/step_op.h"
 #include "sidecar/postgres/conf/conf_write.h"
 #include "sidecar/postgres/context.h"
+#include "sidecar/postgres/datadir/fill.h"
 #include "sidecar/postgres/probe/session.h"
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/steps/steps_postgres.h"
@@ -26,10 +27,11 @@ struct op_job {
     bool starting;
     bool alone;            /* the guard holds PGDATA's lock and has no child */
     bool flag;             /* of the work's own meaning */
-    bool own;              /* a program of PostgreSQL makes the data directory, no user's command */
+    enum fill_by by;       /* what is to make the data directory */
     char *text;            /* heap; owned by the job */
     char *recovery;        /* the same: settings of a new cluster's recovery */
     char name[LIMIT_NAME]; /* like `flag`, copied to the operation after the work */
+    char *trust;           /* heap: see bootstrap_trust_line */
     uint64_t number;
     enum err_code code;
     struct err err;
@@ -76,9 +78,12 @@ struct pg_op {
     bool nostream;         /* this member's tag */
     uint64_t system_id;    /* the cluster's; 0: not told */
     lsn_t confirmed;       /* S7 */
+    bool reinit;           /* was ordered, */
+    bool from_leader;      /* and by pg_basebackup from the leader */
     struct guard_cookie cookie;
     struct slot_plan slots;
-    size_t index; /* which of several is being tried */
+    size_t index;    /* which of several is being tried */
+    enum fill_by by; /* what the data directory was prepared for */
     bool flag;
     char name[LIMIT_NAME];
     struct conf_role former; /* to go back to when writing failed */

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/log.h"
 #include "base/text.h"
@@ -26,6 +27,25 @@ void arguments_done(struct arguments *arguments)
     for (size_t i = 0; i < arguments->n; i++)
         free(arguments->item[i]);
     *arguments = (struct arguments){ .n = 0 };
+}
+
+/* A guard in another container may not have that directory. */
+void arguments_add_shell(struct arguments *arguments, const char *command, const char *name)
+{
+    char directory[LIMIT_PATH];
+    arguments_add(arguments, "-c");
+    arguments_add(arguments, "cd \"$1\" 2>/dev/null; shift; exec %s \"$@\"", command);
+    arguments_add(arguments, "%s", name);
+    arguments_add(arguments, "%s", getcwd(directory, sizeof(directory)) != NULL ? directory : "/");
+}
+
+enum err_code command_verdict(const struct tool_result *result, const char *name, struct err *err)
+{
+    if (result->code != ERR_OK || result->exit_code != 127)
+        return tool_verdict(result, name, err);
+    return err_set(err, ERR_INVALID,
+                   "%s: %.*s (a relative path starts at the sidecar's working directory)", name,
+                   (int)strcspn(result->output, "\n"), result->output);
 }
 
 void arguments_add_question(struct arguments *arguments, const char *conninfo, const char *sql)
@@ -124,6 +144,8 @@ void arguments_add_section(struct arguments *arguments, const json_t *section,
             arguments_add(arguments, "--%s=%s", name, json_string_value(value));
         else if (json_is_integer(value))
             arguments_add(arguments, "--%s=%lld", name, (long long)json_integer_value(value));
+        else if (json_is_real(value))
+            arguments_add(arguments, "--%s=%.15g", name, json_real_value(value));
         else if (json_is_boolean(value))
             arguments_add(arguments, "--%s=%s", name, json_is_true(value) ? "true" : "false");
     }

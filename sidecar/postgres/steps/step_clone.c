@@ -1,4 +1,4 @@
-/* Replacing the data directory by a copy of another member's. */
+/* Replacing the data directory by a copy: the replica methods, tried in order. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "settings/methods.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/datadir/fresh.h"
 #include "sidecar/postgres/steps/op.h"
@@ -26,52 +27,112 @@ static void begin(struct pg_op *op);
 static void next_method(struct pg_op *op);
 static void ask_source_version(struct pg_op *op);
 
-static const char *method_name(const struct pg_op *op)
+/* ---- which method ---- */
+
+static const struct text_list *method_names(const struct pg_op *op)
 {
-    const struct text_list *methods = &op->pg->parts.config->postgresql.create_replica_methods;
-    return op->index < methods->n ? methods->item[op->index] : "basebackup";
+    return &op->pg->parts.config->postgresql.create_replica_methods;
 }
 
-static bool is_base_backup(const struct pg_op *op)
+/* The one at op->index; past the end, its name is NULL. */
+static struct method current_method(const struct pg_op *op)
 {
-    return strcmp(method_name(op), "basebackup") == 0;
+    const struct config *config = op->pg->parts.config;
+    const struct text_list *names = method_names(op);
+    if (op->from_leader || names->n == 0)
+        return op->index == 0 ? method_for_replica(config, "basebackup") : (struct method){ 0 };
+    return op->index < names->n ? method_for_replica(config, names->item[op->index])
+                                : (struct method){ 0 };
 }
 
-/* ---- afterwards ---- */
+/* Skips the methods that need a source, if there is none. False: no method is left. */
+static bool seek_method(struct pg_op *op)
+{
+    for (; current_method(op).name != NULL; op->index++)
+        if (op->host[0] != '\0' || current_method(op).no_leader)
+            return true;
+    return false;
+}
+
+static enum fill_by filler_of(struct method method)
+{
+    if (method.basebackup)
+        return FILL_BY_TOOL;
+    return method.keep_data ? FILL_BY_DELTA : FILL_BY_COMMAND;
+}
+
+/* ---- after a failure ---- */
+
+static enum err_code abandon(struct op_job *job, struct err *err)
+{
+    return fill_abandon(&job->place, err);
+}
+
+static void after_abandon(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    if (code != ERR_OK)
+        log_warn("clone: %s", err->text);
+    postgres_data_changed(op->pg);
+    op_fail_with(op, op->code, &op->err);
+}
+
+/* What the last method leaves is removed even with keep_data, or it could fail on it for ever. */
+static void try_another(struct pg_op *op, const struct err *failure)
+{
+    op->index++;
+    if (seek_method(op)) {
+        log_warn("%s; trying the next method", failure->text);
+        begin(op);
+        return;
+    }
+    op->err = *failure;
+    op->code = failure->code;
+    op_work(op, op_job_new(op), abandon, after_abandon);
+}
+
+/* pg_basebackup found somebody's files in a tablespace's folder: nothing in any of them is its own. */
+static enum err_code spare_tablespaces(struct op_job *job, struct err *err)
+{
+    return fresh_expect(&job->place, "", err);
+}
+
+static void after_spare(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    const struct err failure = op->err;
+    if (code != ERR_OK)
+        op_fail_with(op, code, err);
+    else
+        try_another(op, &failure);
+}
+
+/* ---- after a success ---- */
 
 static enum err_code take_over(struct op_job *job, struct err *err)
 {
-    char path[LIMIT_PATH];
-    job->flag = !file_exists(path_join(path, job->place.fresh_data, "PG_VERSION"));
+    job->flag = fill_result(&job->place) == NULL;
     if (job->flag)
-        return err_set(err, ERR_INVALID, "the clone method did not create a data directory in %s",
-                       job->place.fresh_data);
-    enum err_code code = fresh_complete(&job->place, "clone", err);
-    if (code == ERR_OK)
-        code = file_remove(job->place.post_bootstrap, err);
+        return err_set(err, ERR_INVALID, "clone: the method did not create a data directory in %s",
+                       job->place.data);
+    enum err_code code = file_remove(job->place.post_bootstrap, err);
     if (code == ERR_OK)
         code = file_remove(job->place.rewinding, err);
     if (code == ERR_OK)
-        code = fresh_adopt(&job->place, err);
+        code = fill_finish_clone(&job->place, err);
     return code == ERR_OK ? obstacles_restore(&job->place, err) : code;
+}
+
+static void after_change(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    postgres_data_changed(op->pg);
+    op_finish(op, code, err);
 }
 
 static void after_take_over(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    const struct text_list *methods = &op->pg->parts.config->postgresql.create_replica_methods;
-    /* A method that was content and has made nothing there has failed, too. */
-    if (code != ERR_OK && op->flag && op->index + 1 < methods->n) {
-        log_warn("clone: %s; trying the next method", err->text);
-        op->index++;
-        begin(op);
-        return;
-    }
-    if (code != ERR_OK) {
-        op_fail_with(op, code, err);
-        return;
-    }
-    postgres_data_changed(op->pg);
-    op_done(op);
+    if (code != ERR_OK && op->flag)
+        try_another(op, err);
+    else
+        after_change(op, code, err);
 }
 
 /* ---- a method ---- */
@@ -88,53 +149,24 @@ static void on_line(struct pg_op *op, const char *line)
         log_info("clone: %s", line);
 }
 
-static enum err_code clear(struct op_job *job, struct err *err)
-{
-    return fresh_begin(&job->place, job->own, err);
-}
-
-/* pg_basebackup found somebody's files in a tablespace's folder: nothing in any of them is its own. */
-static enum err_code clear_but_tablespaces(struct op_job *job, struct err *err)
-{
-    enum err_code code = fresh_expect(&job->place, "", err);
-    return code == ERR_OK ? clear(job, err) : code;
-}
-
-static void after_clear(struct pg_op *op, enum err_code code, const struct err *err)
-{
-    if (op->code != ERR_OK) /* of the last method */
-        op_fail_with(op, op->code, &op->err);
-    else if (code != ERR_OK)
-        op_fail_with(op, code, err);
-    else
-        next_method(op);
-}
-
 static void after_method(struct pg_op *op, const struct tool_result *result)
 {
-    const struct text_list *methods = &op->pg->parts.config->postgresql.create_replica_methods;
+    bool basebackup = current_method(op).basebackup;
     struct err err = { .code = ERR_OK };
-    enum err_code code = tool_verdict(result, "clone", &err);
+    enum err_code code =
+        basebackup ? tool_verdict(result, "clone", &err) : command_verdict(result, "clone", &err);
     if (code == ERR_OK) {
         op_work(op, op_job_new(op), take_over, after_take_over);
-        return;
-    }
-    bool taken = is_base_backup(op) && strstr(result->output, "is not empty") != NULL;
-    if (taken)
+    } else if (basebackup && strstr(result->output, "is not empty") != NULL) {
         err_wrap(
             &err,
             "files of an earlier data directory are in the way; run \"pgvigilctl reinit %s --force\"",
             op->pg->parts.config->name);
-    op->index++;
-    struct op_job *job = op_job_new(op);
-    job->own = is_base_backup(op);
-    if (op->index < methods->n) {
-        log_warn("%s; trying the next method", err.text);
-    } else {
-        op->code = code;
         op->err = err;
+        op_work(op, op_job_new(op), spare_tablespaces, after_spare);
+    } else {
+        try_another(op, &err);
     }
-    op_work(op, job, taken ? clear_but_tablespaces : clear, after_clear);
 }
 
 /* Tools never use a member's name as application_name (S7). */
@@ -276,55 +308,54 @@ static void ask_source(struct pg_op *op)
 }
 
 /* patroni-compat 1.2: a user's own method. */
-static void run_command(struct pg_op *op, const char *method)
+static void run_command(struct pg_op *op, const struct method *method)
 {
-    static const char *const ours[] = { "command", NULL };
-    static const char *const ours_bare[] = { "command", "no_params", "no_leader", "keep_data",
-                                             NULL };
+    static const char *const ours[] = { "command", "scope", "role", "datadir", "connstring", NULL };
+    static const char *const ours_bare[] = { "command",   "no_params", "no_leader",
+                                             "no_master", "keep_data", NULL };
     const struct config *config = op->pg->parts.config;
-    const json_t *section = json_object_get(config->postgresql.tree, method);
-    const char *command = json_string_value(json_object_get(section, "command"));
-    bool no_params = json_is_true(json_object_get(section, "no_params"));
     struct arguments arguments = { .n = 0 };
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
-    add_source(op, &config->postgresql.replication, config->postgresql.database, &conninfo);
-    arguments_add(&arguments, "-c");
-    arguments_add(&arguments, "exec %s \"$@\"", command != NULL ? command : method);
-    arguments_add(&arguments, "%s", method);
-    if (!no_params) {
+    auto_text struct text passfile = text_new(LIMIT_PATH + 16);
+    if (op->host[0] != '\0')
+        add_source(op, &config->postgresql.replication, config->postgresql.database, &conninfo);
+    text_addf(&passfile, "PGPASSFILE=%s", op->pg->place.pgpass);
+    const char *const env[] = { text_str(&passfile), NULL };
+    arguments_add_shell(&arguments, method->command != NULL ? method->command : method->name,
+                        method->name);
+    if (!method->no_params) {
         arguments_add(&arguments, "--scope=%s", config->scope);
         arguments_add(&arguments, "--role=replica");
-        arguments_add(&arguments, "--datadir=%s", op->pg->place.fresh_data);
+        arguments_add(&arguments, "--datadir=%s", op->pg->place.data);
         arguments_add(&arguments, "--connstring=%s", text_str(&conninfo));
     }
-    arguments_add_section(&arguments, section, no_params ? ours_bare : ours);
-    op_command(op, "/bin/sh", (const char *const *)arguments.item, NULL, on_line, after_method);
+    arguments_add_section(&arguments, method->section, method->no_params ? ours_bare : ours);
+    op_command(op, "/bin/sh", (const char *const *)arguments.item, env, on_line, after_method);
     arguments_done(&arguments);
 }
 
 static void next_method(struct pg_op *op)
 {
-    const char *method = method_name(op);
-    log_info("clone: %s from %s (%s:%d)", method, op->step.name, op->host, op->port);
-    if (is_base_backup(op))
+    const struct method method = current_method(op);
+    if (method.name == NULL || filler_of(method) != op->by) {
+        op_fail(op, ERR_CANCELLED, "create_replica_methods has changed during the clone");
+        return;
+    }
+    if (op->host[0] != '\0')
+        log_info("clone: %s from %s (%s:%d)", method.name, op->step.name, op->host, op->port);
+    else
+        log_info("clone: %s without a leader", method.name);
+    if (method.basebackup)
         ask_source(op);
     else
-        run_command(op, method);
+        run_command(op, &method);
 }
 
 /* ---- before ---- */
 
 static enum err_code prepare(struct op_job *job, struct err *err)
 {
-    bool empty = true;
-    enum err_code code = dir_is_empty(job->place.data, &empty, err);
-    if (code == ERR_OK && !empty)
-        return err_set(err, ERR_REFUSED, "%s is not empty; refusing to overwrite it with a clone",
-                       job->place.data);
-    if (code == ERR_OK)
-        code = fresh_prepare(&job->place, err);
-    if (code == ERR_OK)
-        code = fresh_begin(&job->place, job->own, err);
+    enum err_code code = fill_begin(&job->place, job->by, err);
     return code == ERR_OK ? conf_write_pgpass(&job->place, &job->files, err) : code;
 }
 
@@ -359,14 +390,16 @@ static void after_prepare(struct pg_op *op, enum err_code code, const struct err
 {
     if (code != ERR_OK)
         op_fail_with(op, code, err);
-    else
+    else if (op->host[0] != '\0')
         ask_source_version(op);
+    else
+        next_method(op);
 }
 
 static void begin(struct pg_op *op)
 {
     struct op_job *job = op_job_new(op);
-    job->own = is_base_backup(op);
+    job->by = op->by = filler_of(current_method(op));
     postgres_set_activity(op->pg, MEMBER_CREATING_REPLICA);
     postgres_render(op->pg, &job->files);
     op_work(op, job, prepare, after_prepare);
@@ -374,18 +407,23 @@ static void begin(struct pg_op *op)
 
 void pg_base_backup(struct pg_op *op)
 {
-    if (op->host[0] == '\0')
+    if (seek_method(op))
+        pg_ask_version(op, begin); /* of what a connection string may hold */
+    else if (op->step.name[0] != '\0')
         op_fail(op, ERR_NOT_FOUND, "the address of member %s is unknown", op->step.name);
     else
-        pg_ask_version(op, begin); /* of what a connection string may hold */
+        op_fail(op, ERR_NOT_FOUND, "there is no source, and no replica method has no_leader");
 }
 
 /* ---- REMOVE_DATA ---- */
 
 static enum err_code remove_data(struct op_job *job, struct err *err)
 {
-    enum err_code code = fresh_remove_data(&job->place, err);
-    return code == ERR_OK && job->text != NULL
+    bool kept = false;
+    enum err_code code = fill_discard(&job->place, job->by == FILL_BY_DELTA, &kept, err);
+    if (code == ERR_OK && kept)
+        log_info("keeping the files in %s for a replica method with keep_data", job->place.data);
+    return code == ERR_OK && !kept && job->text != NULL
                ? orphan_clear_wal(&job->place, job->text, job->number, err)
                : code;
 }
@@ -411,10 +449,13 @@ void pg_remove_data(struct pg_op *op)
         op_fail(op, ERR_CONFLICT, "cannot remove the data directory while PostgreSQL is running");
         return;
     }
-    log_warn("removing data directory %s", op->pg->place.data);
     struct op_job *job = op_job_new(op);
+    /* The settings remove_data_directory_on_* mean what they say. */
+    job->by = op->reinit ? filler_of(current_method(op)) : FILL_BY_TOOL;
+    log_warn("%s data directory %s", job->by == FILL_BY_DELTA ? "replacing" : "removing",
+             op->pg->place.data);
     job->text = configured_waldir(op);
     job->number = op->system_id;
     op->pg->clear_orphans = op->pg->look.found.dir.dir != DATA_DIR_VALID;
-    op_work(op, job, remove_data, after_take_over);
+    op_work(op, job, remove_data, after_change);
 }

@@ -1,14 +1,16 @@
-/* Making the first data directory of a cluster: initdb, or a user's command, into <data>.new. */
+/* Making the first data directory of a cluster: initdb, or a user's command. */
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "settings/methods.h"
+#include "sidecar/postgres/datadir/bootstrap_trust.h"
 #include "sidecar/postgres/datadir/files.h"
-#include "sidecar/postgres/datadir/fresh.h"
 #include "sidecar/postgres/steps/op.h"
 #include "sidecar/postgres/steps/options.h"
 #include "sidecar/postgres/steps/step_restore.h"
@@ -26,11 +28,11 @@ static const char *pwfile_path(char *buffer, const struct place *place)
 /* ---- afterwards ---- */
 
 /* patroni-compat 1.2: bootstrap.pg_hba comes after initdb's lines; postgresql.pg_hba replaces the file. */
-static enum err_code add_hba(struct op_job *job, struct err *err)
+static enum err_code add_hba(struct op_job *job, const char *data, struct err *err)
 {
     char path[LIMIT_PATH];
     auto_text struct text text = text_new(LIMIT_FILE);
-    path_join(path, job->place.fresh_data, "pg_hba.conf");
+    path_join(path, data, "pg_hba.conf");
     enum err_code code = file_read(path, &text, err);
     text_add(&text, job->text);
     return code == ERR_OK || code == ERR_NOT_FOUND /* Debian keeps it elsewhere: no backup has it */
@@ -39,36 +41,59 @@ static enum err_code add_hba(struct op_job *job, struct err *err)
 }
 
 /* patroni-compat 1.2: recovery_conf is "written before start"; the last file that Postgres reads has it. */
-static enum err_code order_recovery(struct op_job *job, struct err *err)
+static enum err_code order_recovery(struct op_job *job, const char *data, struct err *err)
 {
     char path[LIMIT_PATH];
     auto_text struct text text = text_new(LIMIT_FILE);
-    path_join(path, job->place.fresh_data, "postgresql.auto.conf");
+    path_join(path, data, "postgresql.auto.conf");
     enum err_code code = file_read(path, &text, err);
     text_add(&text, job->recovery);
     if (code == ERR_OK || code == ERR_NOT_FOUND)
         code = file_replace(path, text_str(&text), text.len, 0600, err);
-    path_join(path, job->place.fresh_data, "recovery.signal");
+    path_join(path, data, "recovery.signal");
     return code == ERR_OK ? file_replace(path, "", 0, 0600, err) : code;
+}
+
+/* A new cluster's recovery has an end, also if the command has prepared a standby. */
+static enum err_code end_as_primary(const char *data, struct err *err)
+{
+    char standby[LIMIT_PATH], recovery[LIMIT_PATH];
+    if (!file_exists(path_join(standby, data, "standby.signal")))
+        return ERR_OK;
+    return dir_rename(standby, path_join(recovery, data, "recovery.signal"), err);
+}
+
+static enum err_code abandon(struct op_job *job, struct err *err)
+{
+    char path[LIMIT_PATH];
+    enum err_code code = file_remove(pwfile_path(path, &job->place), err);
+    return code == ERR_OK ? fill_abandon(&job->place, err) : code;
 }
 
 static enum err_code complete(struct op_job *job, struct err *err)
 {
     char path[LIMIT_PATH];
+    const char *data = fill_result(&job->place);
+    if (data == NULL) {
+        (void)abandon(job, NULL);
+        return err_set(err, ERR_INVALID, "bootstrap did not create a data directory in %s",
+                       job->place.data);
+    }
     enum err_code code = file_remove(pwfile_path(path, &job->place), err);
     if (code == ERR_OK && job->text != NULL)
-        code = add_hba(job, err);
+        code = add_hba(job, data, err);
     if (code == ERR_OK && job->recovery != NULL)
-        code = order_recovery(job, err);
+        code = order_recovery(job, data, err);
+    if (code == ERR_OK && job->number != 0)
+        code = end_as_primary(data, err);
     if (code == ERR_OK) /* a restored backup brings that of the cluster it was taken of */
-        code = file_remove(path_join(path, job->place.fresh_data, DATADIR_DYNAMIC), err);
-    if (code == ERR_OK && !file_exists(path_join(path, job->place.fresh_data, "PG_VERSION")))
-        code = err_set(err, ERR_INVALID, "bootstrap did not create a data directory in %s",
-                       job->place.fresh_data);
+        code = file_remove(path_join(path, data, DATADIR_DYNAMIC), err);
     if (code == ERR_OK) /* a restored database has been set up before */
         code = job->flag ? file_remove(job->place.post_bootstrap, err)
                          : file_replace(job->place.post_bootstrap, "", 0, 0600, err);
-    return code == ERR_OK ? fresh_complete(&job->place, "initdb", err) : code;
+    if (code == ERR_OK)
+        code = bootstrap_trust_begin(&job->place, job->trust, err);
+    return code == ERR_OK ? fill_finish_bootstrap(&job->place, err) : code;
 }
 
 static void after_complete(struct pg_op *op, enum err_code code, const struct err *err)
@@ -100,9 +125,9 @@ static bool is_custom(const struct config_bootstrap *bootstrap)
     return bootstrap->method != NULL && strcmp(bootstrap->method, "initdb") != 0;
 }
 
-static const json_t *method_section(const struct config_bootstrap *bootstrap)
+static bool runs_command(const struct config_bootstrap *bootstrap)
 {
-    return is_custom(bootstrap) ? json_object_get(bootstrap->tree, bootstrap->method) : NULL;
+    return is_custom(bootstrap) && !restore_is_method(bootstrap);
 }
 
 static char *recovery_settings(const json_t *wanted)
@@ -125,7 +150,11 @@ static char *recovery_settings(const json_t *wanted)
 static void finish(struct pg_op *op)
 {
     struct op_job *job = op_job_new(op);
-    const json_t *section = method_section(&op->pg->parts.config->bootstrap);
+    const struct config *config = op->pg->parts.config;
+    const json_t *section = method_for_bootstrap(config).section;
+    job->number = method_flag(section, "keep_existing_recovery_conf");
+    if (runs_command(&config->bootstrap))
+        job->trust = bootstrap_trust_line(&op->pg->place, &config->postgresql.superuser);
     job->flag = restore_is_method(&op->pg->parts.config->bootstrap);
     job->recovery = recovery_settings(json_object_get(section, "recovery_conf"));
     if (op->pg->parts.settings->pg_hba.n == 0)
@@ -183,31 +212,44 @@ static void run_initdb(struct pg_op *op)
 
 /* ---- a user's command (patroni-compat 1.2) ---- */
 
-static void after_command(struct pg_op *op, const struct tool_result *result)
+static void after_abandon(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    struct err err = { .code = ERR_OK };
-    enum err_code code = tool_verdict(result, "bootstrap command", &err);
-    if (code == ERR_OK)
-        finish(op);
-    else
-        op_fail(op, code, "%s", err.text);
+    if (code != ERR_OK)
+        log_warn("bootstrap: %s", err->text);
+    postgres_data_changed(op->pg);
+    op_fail_with(op, op->code, &op->err);
 }
 
-static void run_command(struct pg_op *op, const char *command, const json_t *section)
+static void after_command(struct pg_op *op, const struct tool_result *result)
 {
-    static const char *const ours[] = { "command", "no_params", "keep_existing_recovery_conf",
-                                        "recovery_conf", NULL };
+    op->code = command_verdict(result, "bootstrap command", &op->err);
+    if (op->code == ERR_OK)
+        finish(op);
+    else
+        op_work(op, op_job_new(op), abandon, after_abandon);
+}
+
+static void on_line(struct pg_op *op, const char *line)
+{
+    (void)op;
+    log_debug("bootstrap: %s", line);
+}
+
+static void run_command(struct pg_op *op, const struct method *method)
+{
+    static const char *const ours[] = {
+        "command", "no_params", "keep_existing_recovery_conf", "recovery_conf", "scope",
+        "datadir", NULL
+    };
     struct arguments arguments = { .n = 0 };
-    arguments_add(&arguments, "-c");
-    arguments_add(&arguments, "exec %s \"$@\"", command);
-    arguments_add(&arguments, "bootstrap");
-    if (!json_is_true(json_object_get(section, "no_params"))) {
+    arguments_add_shell(&arguments, method->command, "bootstrap");
+    if (!method->no_params) {
         arguments_add(&arguments, "--scope=%s", op->pg->parts.config->scope);
-        arguments_add(&arguments, "--datadir=%s", op->pg->place.fresh_data);
+        arguments_add(&arguments, "--datadir=%s", op->pg->place.data);
     }
-    arguments_add_section(&arguments, section, ours);
+    arguments_add_section(&arguments, method->section, ours);
     postgres_set_activity(op->pg, MEMBER_CUSTOM_BOOTSTRAP);
-    op_command(op, "/bin/sh", (const char *const *)arguments.item, NULL, NULL, after_command);
+    op_command(op, "/bin/sh", (const char *const *)arguments.item, NULL, on_line, after_command);
     arguments_done(&arguments);
 }
 
@@ -217,12 +259,10 @@ static enum err_code prepare(struct op_job *job, struct err *err)
 {
     char path[LIMIT_PATH];
     /* Made before a crash: the same again would only give another system id. */
-    job->flag = fresh_is_complete(&job->place, "initdb");
+    job->flag = fill_waiting(&job->place) != NULL;
     if (job->flag)
         return ERR_OK;
-    enum err_code code = fresh_prepare(&job->place, err);
-    if (code == ERR_OK)
-        code = fresh_begin(&job->place, job->own, err);
+    enum err_code code = fill_begin(&job->place, job->by, err);
     if (code == ERR_OK)
         code = conf_write_pgpass(&job->place, &job->files, err);
     if (code == ERR_OK && job->text != NULL)
@@ -234,20 +274,19 @@ static enum err_code prepare(struct op_job *job, struct err *err)
 static void after_prepare(struct pg_op *op, enum err_code code, const struct err *err)
 {
     const struct config_bootstrap *bootstrap = &op->pg->parts.config->bootstrap;
-    const json_t *section = method_section(bootstrap);
+    const struct method method = method_for_bootstrap(op->pg->parts.config);
     char path[LIMIT_PATH];
     bool custom = is_custom(bootstrap);
-    const char *command = json_string_value(json_object_get(section, "command"));
     if (code != ERR_OK)
         op_fail_with(op, code, err);
     else if (op->flag)
         op_done(op);
     else if (restore_is_method(bootstrap))
         restore_run(op, pwfile_path(path, &op->pg->place), finish);
-    else if (custom && command == NULL)
+    else if (custom && method.command == NULL)
         op_fail(op, ERR_INVALID, "bootstrap.%s.command is missing", bootstrap->method);
     else if (custom)
-        run_command(op, command, section);
+        run_command(op, &method);
     else
         run_initdb(op);
 }
@@ -259,8 +298,7 @@ static void begin(struct pg_op *op)
     postgres_set_activity(op->pg, MEMBER_INITDB);
     postgres_render(op->pg, &job->files);
     job->text = mem_strdup(password);
-    job->own = !is_custom(&op->pg->parts.config->bootstrap) ||
-               restore_is_method(&op->pg->parts.config->bootstrap);
+    job->by = runs_command(&op->pg->parts.config->bootstrap) ? FILL_BY_COMMAND : FILL_BY_TOOL;
     op_work(op, job, prepare, after_prepare);
 }
 
@@ -273,7 +311,7 @@ void pg_initdb(struct pg_op *op)
 
 static enum err_code adopt(struct op_job *job, struct err *err)
 {
-    return fresh_adopt(&job->place, err);
+    return fill_adopt(&job->place, err);
 }
 
 void pg_adopt_new(struct pg_op *op)

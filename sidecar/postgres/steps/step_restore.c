@@ -145,6 +145,7 @@ void restore_run(struct pg_op *op, const char *password_file, op_fn *restored)
     const char *key;
     json_t *value;
     op->restored = restored;
+    arguments_add_shell(&arguments, "", "restore");
     arguments_add(&arguments, "%s", program != NULL ? program : "pgvigil-restore");
     arguments_add(&arguments, "restore");
     add_defaults(op, &arguments);
@@ -158,7 +159,7 @@ void restore_run(struct pg_op *op, const char *password_file, op_fn *restored)
     if (err.code != ERR_OK)
         fail_slowly(op, err.text, strlen(err.text));
     else
-        op_command(op, "/usr/bin/env", (const char *const *)arguments.item, NULL, on_line,
+        op_command(op, "/bin/sh", (const char *const *)arguments.item, NULL, on_line,
                    after_program);
     arguments_done(&arguments);
 }

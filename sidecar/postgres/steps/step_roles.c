@@ -4,6 +4,7 @@
 
 #include "base/clean.h"
 #include "base/text.h"
+#include "sidecar/postgres/datadir/bootstrap_trust.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/passwords/own_roles.h"
 #include "sidecar/postgres/passwords/role_password.h"
@@ -31,6 +32,27 @@ static void when_made(struct pg_op *op, const struct session_answer *answer)
         op_fail_with(op, answer->code, answer->err);
 }
 
+static void reload_hba(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    if (code != ERR_OK)
+        op_fail_with(op, code, err);
+    else
+        op_query(op, "SELECT pg_catalog.pg_reload_conf()", SESSION_ANY, 0, when_made);
+}
+
+static enum err_code end_trust(struct op_job *job, struct err *err)
+{
+    return bootstrap_trust_end(&job->place, err);
+}
+
+static void when_password_set(struct pg_op *op, const struct session_answer *answer)
+{
+    if (answer->code == ERR_OK)
+        op_work(op, op_job_new(op), end_trust, reload_hba);
+    else
+        op_fail_with(op, answer->code, answer->err);
+}
+
 /* Connected: the verifier is made with the server's number of iterations. */
 static void make_roles(struct pg_op *op, const struct session_answer *answer)
 {
@@ -44,13 +66,31 @@ static void make_roles(struct pg_op *op, const struct session_answer *answer)
     add_role(op, &sql, &pg->replication);
     if (!text_equal(pg->rewind.username, pg->replication.username))
         add_role(op, &sql, &pg->rewind);
+    if (op->flag && pg->superuser.password != NULL)
+        (void)role_password_add_sql(&sql, op->steps->admin, pg->superuser.username,
+                                    pg->superuser.password, NULL);
     text_add(&sql, "SELECT 1");
-    op_query(op, text_str(&sql), SESSION_ANY, 0, when_made);
+    op_query(op, text_str(&sql), SESSION_ANY, 0, op->flag ? when_password_set : when_made);
+}
+
+static enum err_code look_for_trust(struct op_job *job, struct err *err)
+{
+    (void)err;
+    job->flag = bootstrap_trust_is_on(&job->place);
+    return ERR_OK;
+}
+
+static void connect_for_roles(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    if (code != ERR_OK)
+        op_fail_with(op, code, err);
+    else
+        op_query(op, "SELECT 1", SESSION_ROW, 1, make_roles);
 }
 
 void pg_create_roles(struct pg_op *op)
 {
-    op_query(op, "SELECT 1", SESSION_ROW, 1, make_roles);
+    op_work(op, op_job_new(op), look_for_trust, connect_for_roles);
 }
 
 /* ---- POST_BOOTSTRAP ----
@@ -122,9 +162,7 @@ static void run_command(struct pg_op *op)
     conf_conninfo(&op->pg->place, &target, &conninfo);
     text_addf(&passfile, "PGPASSFILE=%s", op->pg->place.pgpass);
     env[0] = text_str(&passfile);
-    arguments_add(&arguments, "-c");
-    arguments_add(&arguments, "exec %s \"$@\"", config->bootstrap.post_bootstrap);
-    arguments_add(&arguments, "post_bootstrap");
+    arguments_add_shell(&arguments, config->bootstrap.post_bootstrap, "post_bootstrap");
     arguments_add(&arguments, "%s", text_str(&conninfo));
     op_command(op, "/bin/sh", (const char *const *)arguments.item, env, NULL, after_command);
     arguments_done(&arguments);

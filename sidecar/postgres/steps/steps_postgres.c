@@ -127,6 +127,8 @@ static void take_view(struct pg_op *op, const struct view *view)
     op->nostream = view->tags.nostream;
     op->system_id = view->store.initialize;
     op->confirmed = view->store.confirmed_lsn;
+    op->reinit = view->orders.reinit;
+    op->from_leader = view->orders.reinit && view->orders.from_leader;
     op->cookie = (struct guard_cookie){ view->lease.id, view->lease.create_revision };
     if (op->step.kind == STEP_SLOTS)
         slots_plan(op->pg->slots, view->now, &probe_state(op->pg->probe)->facts,
@@ -147,7 +149,7 @@ static const struct {
     [STEP_GUARD_LIFT] = { .begin = pg_lift_deadline },
     [STEP_INITDB] = { .begin = pg_initdb, .writes = true },
     [STEP_ADOPT_NEW] = { .begin = pg_adopt_new, .writes = true },
-    [STEP_CREATE_ROLES] = { .begin = pg_create_roles },
+    [STEP_CREATE_ROLES] = { .begin = pg_create_roles, .writes = true },
     [STEP_POST_BOOTSTRAP] = { .begin = pg_post_bootstrap, .writes = true }, /* its mark */
     [STEP_REACH_LEADER] = { .begin = pg_reach_leader, .writes = true },     /* the password file */
     [STEP_BASE_BACKUP] = { .begin = pg_base_backup, .writes = true },

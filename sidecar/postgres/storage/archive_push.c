@@ -74,12 +74,11 @@ static void add_lookup(const struct archive_push *push, const char *path, struct
 
 static void run(struct archive_push *push)
 {
-    char spool[LIMIT_PATH];
     auto_text struct text path = text_new(LIMIT_PATH);
     auto_text struct text script = text_new(LIMIT_FILE);
     auto_text struct text sql = text_new(LIMIT_HTTP_BODY);
     if (push->spooled)
-        text_addf(&path, "../%s/%s", spool_name(&push->pg->place, spool), push->name);
+        spool_shell_path(&push->pg->place, push->name, &script, &path);
     else
         text_addf(&path, "pg_wal/%s", push->name);
     if (push->present && push->archive_command[0] != '\0') {

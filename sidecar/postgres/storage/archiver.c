@@ -127,7 +127,8 @@ static void update_backlog_alarm(struct archiver *archiver)
             alarms, ALARM_ARCHIVE_FAILING,
             "could not archive %u WAL files from this member's time as primary; they are kept in "
             "%s/%s and retried. Check archive_command and the server log",
-            scan->spooled, archiver->pg->place.parent, spool_name(&archiver->pg->place, spool));
+            scan->spooled, place_outside(&archiver->pg->place),
+            spool_name(&archiver->pg->place, spool));
     else
         alarm_clear(alarms, ALARM_ARCHIVE_FAILING);
 }

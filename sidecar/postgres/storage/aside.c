@@ -11,6 +11,7 @@
 #include "base/clean.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "settings/data_dir.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/storage/spool.h"
 #include "sidecar/postgres/storage/tree.h"
@@ -24,11 +25,22 @@ static const char *aside_name(char buffer[LIMIT_PATH], const char *path)
     return buffer;
 }
 
+/* The directory itself, where the configured path is a symbolic link. */
+static char *real_data(char buffer[LIMIT_PATH], const struct place *place)
+{
+    auto_free char *real = place->fixed ? realpath(place->data, NULL) : NULL;
+    (void)text_copy(buffer, LIMIT_PATH, real != NULL ? real : place->data);
+    return buffer;
+}
+
 unsigned aside_count(const struct place *place)
 {
-    const char *base = strrchr(place->data, '/') + 1;
+    char parent[LIMIT_PATH], base[LIMIT_PATH];
+    char *slash = strrchr(real_data(parent, place), '/');
+    (void)text_copy(base, sizeof(base), slash + 1);
+    slash[1] = '\0';
     unsigned count = 0;
-    auto_dir DIR *dir = opendir(place->parent);
+    auto_dir DIR *dir = opendir(parent);
     for (const char *name; (name = dir_next(dir)) != NULL;)
         count += text_starts_with(name, base) && text_starts_with(name + strlen(base), ASIDE_INFIX);
     return count;
@@ -44,6 +56,17 @@ static bool can_have_sibling(const char *directory)
 {
     char parent[LIMIT_PATH];
     return same_volume(directory, path_join(parent, directory, "..")) && access(parent, W_OK) == 0;
+}
+
+/* Inside the data directory, backups would copy the old data and pg_rewind would delete it. */
+static enum err_code check_sibling(const struct place *place, struct err *err)
+{
+    if (!place->fixed || (can_have_sibling(place->data) && !path_is_mount_point(place->data)))
+        return ERR_OK;
+    return err_set(err, ERR_LIMIT,
+                   "the old data cannot be kept beside %s, which is a mount point or has no "
+                   "writable parent; copy what you need and run \"pgvigilctl reinit\"",
+                   place->data);
 }
 
 static enum err_code move_entries(const char *from, const char *prefix, const char *to,
@@ -109,7 +132,7 @@ static enum err_code require(const char *path, uint64_t bytes, struct err *err)
 
 static enum err_code check_linked(struct linked *linked, const char *directory, struct err *err)
 {
-    if (can_have_sibling(directory) && !same_volume(directory, linked->place->parent))
+    if (can_have_sibling(directory) && !same_volume(directory, place_volume(linked->place)))
         return require(directory, tree_size(directory), err);
     linked->bytes += tree_size(directory);
     return ERR_OK;
@@ -121,8 +144,10 @@ enum err_code aside_check_room(const struct place *place, uint64_t source_bytes,
     struct linked linked = { .place = place };
     uint64_t bytes =
         source_bytes != 0 ? source_bytes : tree_size(path_join(path, place->data, "base"));
-    enum err_code code = each_linked(&linked, check_linked, err);
-    return code == ERR_OK ? require(place->parent, bytes + linked.bytes, err) : code;
+    enum err_code code = check_sibling(place, err);
+    if (code == ERR_OK)
+        code = each_linked(&linked, check_linked, err);
+    return code == ERR_OK ? require(place_volume(place), bytes + linked.bytes, err) : code;
 }
 
 /* Afterwards the old data directory no longer refers to the directory that the clone will use. */
@@ -147,13 +172,16 @@ static enum err_code move_linked(struct linked *linked, const char *directory, s
 /* The marker keeps a partly moved directory from being started. */
 enum err_code aside_move(const struct place *place, struct err *err)
 {
-    char to[LIMIT_PATH];
+    char to[LIMIT_PATH], real[LIMIT_PATH];
     struct linked linked = { .place = place };
-    enum err_code code = file_replace(place->rewinding, "", 0, 0600, err);
+    enum err_code code = check_sibling(place, err);
+    aside_name(to, real_data(real, place));
+    if (code == ERR_OK)
+        code = file_replace(place->rewinding, "", 0, 0600, err);
     if (code == ERR_OK)
         code = each_linked(&linked, move_linked, err);
     if (code == ERR_OK)
-        code = dir_rename(place->data, aside_name(to, place->data), err);
+        code = place->fixed ? move_entries(real, "", to, err) : dir_rename(place->data, to, err);
     if (code != ERR_OK)
         return code;
     log_warn("moved the old data directory to %s; delete it when you no longer need it", to);
@@ -232,9 +260,12 @@ enum err_code orphan_move_tablespace(const struct place *place, const char *dire
     if (can_have_sibling(directory)) {
         aside_name(to, directory);
     } else {
-        code = require(place->parent, tree_size(directory), err);
+        char real[LIMIT_PATH];
+        code = check_sibling(place, err);
         if (code == ERR_OK)
-            code = dir_make(aside_name(inside, place->data), 0700, err);
+            code = require(place_volume(place), tree_size(directory), err);
+        if (code == ERR_OK)
+            code = dir_make(aside_name(inside, real_data(real, place)), 0700, err);
         if (code != ERR_OK)
             return code;
         (void)snprintf(to, sizeof(to), "%.*s/tablespace.XXXXXX", LIMIT_PATH - 32, inside);

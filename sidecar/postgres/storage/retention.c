@@ -170,7 +170,7 @@ static void measure(void *arg)
 {
     struct measure_job *job = arg;
     char path[LIMIT_PATH];
-    job->data = volume_of(job->place.parent);
+    job->data = volume_of(place_volume(&job->place));
     job->wal = volume_of(path_join(path, job->place.data, "pg_wal"));
     job->set_aside = aside_count(&job->place);
 }

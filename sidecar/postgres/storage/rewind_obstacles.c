@@ -11,7 +11,8 @@
 
 static const char *kept_path(char buffer[LIMIT_PATH], const struct place *place)
 {
-    (void)snprintf(buffer, LIMIT_PATH, "%.*s.rewind-kept", PLACE_MAX_PATH, place->data);
+    (void)snprintf(buffer, LIMIT_PATH, "%.512s%.256s.rewind-kept", place_outside(place),
+                   strrchr(place->data, '/'));
     return buffer;
 }
 
@@ -30,7 +31,7 @@ static enum err_code replace_by_copy(const char *path, const char *kept, struct 
     (void)snprintf(copy, sizeof(copy), "%s.copy", path);
     bool copied =
         stat(path, &st) == 0 && S_ISREG(st.st_mode) && file_copy(path, copy, NULL) == ERR_OK;
-    enum err_code code = dir_rename(path, kept, err);
+    enum err_code code = tree_move(path, kept, err);
     return code == ERR_OK && copied ? dir_rename(copy, path, err) : code;
 }
 
@@ -70,7 +71,7 @@ static enum err_code restore(const char *kept, const char *directory, struct err
         }
         code = dir_remove(path, err);
         if (code == ERR_OK)
-            code = dir_rename(from, path, err);
+            code = tree_move(from, path, err);
     }
     (void)rmdir(kept);
     return code;

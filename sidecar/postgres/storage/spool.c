@@ -25,6 +25,25 @@ const char *spool_name(const struct place *place, char ret_name[LIMIT_PATH])
     return ret_name;
 }
 
+/* %p is not quoted, so a directory with special characters in its path is reached by a descriptor. */
+void spool_shell_path(const struct place *place, const char *name, struct text *script,
+                      struct text *path)
+{
+    char spool[LIMIT_PATH];
+    const char *directory = place->fixed ? place->state_dir : "..";
+    const char *c = directory;
+    while (*c != '\0' && (isalnum((unsigned char)*c) || strchr("/._-", *c) != NULL))
+        c++;
+    text_addf(path, "%s/%s/%s", *c == '\0' ? directory : "/proc/self/fd/9",
+              spool_name(place, spool), name);
+    if (*c == '\0')
+        return;
+    text_add(script, "exec 9<'");
+    for (c = directory; *c != '\0'; c++)
+        text_addf(script, *c == '\'' ? "'\\'%c" : "%c", *c);
+    text_add(script, "'\n");
+}
+
 /* The subshell keeps the command's traps from protecting the shell that PostgreSQL waits for.
  * pgBackRest's asynchronous mode only pushes files that are marked .ready. */
 void archive_shell_command(const char *command, const char *path, const char *name, struct text *to)
@@ -47,7 +66,7 @@ void archive_shell_command(const char *command, const char *path, const char *na
 static const char *spool_path(char buffer[LIMIT_PATH], const struct place *place)
 {
     char name[LIMIT_PATH];
-    return path_join(buffer, place->parent, spool_name(place, name));
+    return path_join(buffer, place_outside(place), spool_name(place, name));
 }
 
 static const char *status_path(char buffer[LIMIT_PATH], const char *wal, const char *name,

@@ -2,13 +2,16 @@
 /* WAL files that wait to be archived: those marked .ready in pg_wal, and those in the spool,
  * <data>.unarchived. A standby deletes .ready files at a restartpoint, and a rewind or clone replaces
  * pg_wal, so a former primary saves them in the spool.
- * Everything but spool_name and archive_shell_command blocks: thread pool only. */
+ * Everything but spool_name and the two shell functions blocks: thread pool only. */
 #include "base/text.h"
 #include "cluster/archive.h"
 #include "sidecar/postgres/datadir/place.h"
 
 /* The spool's directory name. It is safe to substitute for %p without quoting. */
 const char *spool_name(const struct place *place, char ret_name[LIMIT_PATH]);
+/* The path of a spooled file for %p. Adds to `script` what must run before it is used. */
+void spool_shell_path(const struct place *place, const char *name, struct text *script,
+                      struct text *path);
 /* archive_command or restore_command with %p and %f substituted, to be run in PGDATA. */
 void archive_shell_command(const char *command, const char *path, const char *name,
                            struct text *to);

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/clean.h"
 #include "base/limits.h"
@@ -66,13 +67,34 @@ enum err_code file_copy(const char *from, const char *to, struct err *err)
     return code;
 }
 
+/* The copy belongs to this user, and PostgreSQL refuses its own key file if others may read it. */
+static enum err_code copy_entry(const char *from, const char *to, struct err *err)
+{
+    char target[LIMIT_PATH] = "";
+    struct stat st;
+    if (lstat(from, &st) != 0)
+        return err_errno(err, errno, "could not read %s", from);
+    if (!S_ISLNK(st.st_mode)) {
+        enum err_code code = file_copy(from, to, err);
+        if (code == ERR_OK)
+            (void)chmod(to, st.st_uid == geteuid() ? st.st_mode & 0777 : 0400);
+        return code;
+    }
+    char temporary[LIMIT_PATH + 8];
+    (void)snprintf(temporary, sizeof(temporary), "%s.tmp", to);
+    (void)unlink(temporary);
+    if (readlink(from, target, sizeof(target) - 1) < 0 || symlink(target, temporary) != 0)
+        return err_errno(err, errno, "could not copy %s to %s", from, to);
+    return dir_rename(temporary, to, err);
+}
+
 enum err_code tree_move(const char *from, const char *to, struct err *err)
 {
     char source[LIMIT_PATH], target[LIMIT_PATH];
     if (dir_rename(from, to, NULL) == ERR_OK)
         return ERR_OK;
     auto_dir DIR *dir = path_is_link(from) ? NULL : opendir(from);
-    enum err_code code = dir != NULL ? dir_make(to, 0700, err) : file_copy(from, to, err);
+    enum err_code code = dir != NULL ? dir_make(to, 0700, err) : copy_entry(from, to, err);
     for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
         code = tree_move(path_join(source, from, name), path_join(target, to, name), err);
     if (code == ERR_OK && remove(from) != 0)

@@ -21,5 +21,6 @@ bool path_is_link(const char *path);
 uint64_t tree_size(const char *path);
 /* Atomic and durable. Follows a symbolic link; the copy has mode 0600. */
 enum err_code file_copy(const char *from, const char *to, struct err *err);
-/* Moves a file or tree, also between file systems. An interrupted move can be repeated. */
+/* Moves a file or tree, also between file systems. A symbolic link stays one. An interrupted move
+ * can be repeated. */
 enum err_code tree_move(const char *from, const char *to, struct err *err);

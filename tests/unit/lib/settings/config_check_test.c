@@ -203,25 +203,21 @@ START_TEST(parameters_of_the_file)
 }
 END_TEST
 
-/* autobase's pgBackRest fills data_dir, and we look beside it; a section that nobody uses is none. */
-START_TEST(commands_that_fill_another_place)
+/* Patroni's flags need no remark; a name without a section is probably a typing error. */
+START_TEST(sections_of_methods)
 {
     static const struct {
         const char *postgresql, *more, *said;
         bool found;
     } rows[] = {
         { ", create_replica_methods: [r, basebackup], r: {command: restore, no_params: true}", "",
-          "postgresql.r.command: must write to /data/pg.new/data, ", true },
-        { "", "bootstrap: {method: r, r: {command: restore, no_params: true}}\n",
-          "bootstrap.r.command: must write to /data/pg.new/data, ", true },
-        { "", "bootstrap: {method: r, r: {command: restore}}\n", "must write to", false },
-        { "", "bootstrap: {method: r, r: {command: restore /data/pg.new/data, no_params: true}}\n",
-          "must write to", false },
-        { ", r: {command: restore, no_params: true}", "", "must write to", false },
+          "postgresql.r", false },
+        { "", "bootstrap: {method: r, r: {command: restore, no_params: true}}\n", "bootstrap.r",
+          false },
         { ", create_replica_methods: [r], r: {keep_data: true, no_leader: true}", "",
-          "postgresql.r.keep_data: has no effect", true },
-        { ", create_replica_methods: [r], r: {keep_data: true, no_leader: true}", "",
-          "postgresql.r.no_leader: has no effect", true },
+          "postgresql.r", false },
+        { ", create_replica_methods: [s], r: {command: restore}", "", "no section postgresql.s",
+          true },
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         struct text report = text_new(10000);
@@ -246,7 +242,7 @@ int main(void)
     tcase_add_test(tc, who_it_is);
     tcase_add_test(tc, parameters_of_the_file);
     tcase_add_test(tc, what_a_node_is);
-    tcase_add_test(tc, commands_that_fill_another_place);
+    tcase_add_test(tc, sections_of_methods);
     suite_add_tcase(suite, tc);
     return suite_run(suite);
 }

@@ -239,27 +239,25 @@ START_TEST(test_used_by_others)
 }
 END_TEST
 
-/* "a PGDATA that is itself a mount point is refused with the way out" */
+/* What was a plain directory at the start must not be renamed once it is a mount point. */
 START_TEST(test_mount_point)
 {
     struct datadir dir;
     snprintf(place.data, sizeof(place.data), "/proc");
     datadir_look(&place, &dir);
     ck_assert_int_eq(dir.dir, DATA_DIR_BROKEN);
-    ck_assert_ptr_nonnull(strstr(dir.trouble, "subdirectory"));
 }
 END_TEST
 
-/* What could not be replaced is refused from the start. */
+/* A link whose target is missing may be a volume that is not mounted. */
 START_TEST(test_link)
 {
     char real[LIMIT_PATH];
-    struct datadir dir;
-    make_cluster(path_join(real, folder, "real"));
-    ck_assert_int_eq(symlink(real, place.data), 0);
-    datadir_look(&place, &dir);
-    ck_assert_int_eq(dir.dir, DATA_DIR_BROKEN);
-    ck_assert_ptr_nonnull(strstr(dir.trouble, "is a symbolic link"));
+    ck_assert_int_eq(symlink(path_join(real, folder, "real"), place.data), 0);
+    place.fixed = true;
+    ck_assert_int_eq(look(), DATA_DIR_BROKEN);
+    make_cluster(real);
+    ck_assert_int_eq(look(), DATA_DIR_VALID);
 }
 END_TEST
 

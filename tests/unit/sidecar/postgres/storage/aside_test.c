@@ -2,6 +2,7 @@
 #include "sidecar/postgres/storage/aside.h"
 
 #include <glob.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -82,6 +83,27 @@ START_TEST(linked_directories_move_with_the_data_directory)
 }
 END_TEST
 
+START_TEST(data_behind_a_link_moves_beside_its_target)
+{
+    ck_assert_int_eq(rename(place.data, at("real")), 0);
+    ck_assert_int_eq(symlink(at("real"), place.data), 0);
+    place.fixed = true;
+    ck_assert_int_eq(aside_move(&place, NULL), ERR_OK);
+    ck_assert_uint_eq(aside_count(&place), 1);
+    holds("real.old-*/PG_VERSION", "17\n");
+    ck_assert(path_is_link(place.data) && file_exists(at("real")) &&
+              !file_exists(at("data/PG_VERSION")));
+}
+END_TEST
+
+START_TEST(a_mount_point_has_no_room_beside_it)
+{
+    (void)text_copy(place.data, sizeof(place.data), "/proc");
+    place.fixed = true;
+    ck_assert_int_eq(aside_check_room(&place, 1, NULL), ERR_LIMIT);
+}
+END_TEST
+
 START_TEST(an_orphaned_tablespace_is_kept)
 {
     make("space");
@@ -157,6 +179,8 @@ int main(void)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_set_timeout(tests, 30);
     tcase_add_test(tests, linked_directories_move_with_the_data_directory);
+    tcase_add_test(tests, data_behind_a_link_moves_beside_its_target);
+    tcase_add_test(tests, a_mount_point_has_no_room_beside_it);
     tcase_add_test(tests, an_orphaned_tablespace_is_kept);
     tcase_add_test(tests, only_wal_of_this_cluster_is_cleared);
     tcase_add_test(tests, links_are_copies_while_pg_rewind_runs);

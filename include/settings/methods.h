@@ -1,0 +1,23 @@
+#pragma once
+/* The sections postgresql.<method> and bootstrap.<method>: commands that make a data directory. */
+#include "settings/config.h"
+
+/* Borrows from the configuration. */
+struct method {
+    const char *name;
+    const json_t *section; /* NULL: there is none */
+    const char *command;   /* NULL: not set */
+    bool basebackup;       /* the built-in replica method, which has no flags */
+    bool no_params;        /* no --scope, --datadir, --role or --connstring */
+    bool keep_data;        /* it starts from the files that are there */
+    bool no_leader;        /* it needs no running source */
+};
+
+struct method method_for_replica(const struct config *config, const char *name);
+struct method method_for_bootstrap(const struct config *config);
+
+/* Does one of these replica methods need no running source? */
+bool methods_work_without_leader(const struct config *config, const struct text_list *names);
+
+/* A boolean as people write it: true, 1, "1", "on". */
+bool method_flag(const json_t *section, const char *key);

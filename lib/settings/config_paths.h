@@ -1,0 +1,6 @@
+#pragma once
+/* Relative paths are relative to the working directory, as in Patroni. */
+#include "settings/config.h"
+
+/* Makes absolute those that other processes use, because these run in other directories. */
+enum err_code config_resolve_paths(struct config *config, struct err *err);

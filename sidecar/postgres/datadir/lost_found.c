@@ -1,0 +1,40 @@
+#include "sidecar/postgres/datadir/lost_found.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#include "base/log.h"
+#include "sidecar/postgres/datadir/files.h"
+
+static const char *note_path(char buffer[LIMIT_PATH], const struct place *place)
+{
+    return path_join(buffer, place->state_dir, "lost+found.removed");
+}
+
+void lost_found_make_readable(const struct place *place)
+{
+    char path[LIMIT_PATH];
+    if (access(path_join(path, place->data, LOST_AND_FOUND), R_OK | X_OK) == 0 || errno != EACCES)
+        return;
+    if (rmdir(path) == 0)
+        (void)dir_make(path, 0700, NULL);
+    else
+        log_warn("%s is not readable, so pg_basebackup and pg_rewind fail on this member; as "
+                 "root, move its contents elsewhere and remove it",
+                 path);
+}
+
+void lost_found_hide(const struct place *place)
+{
+    char path[LIMIT_PATH];
+    if (rmdir(path_join(path, place->data, LOST_AND_FOUND)) == 0)
+        (void)file_replace(note_path(path, place), "", 0, 0600, NULL);
+}
+
+void lost_found_restore(const struct place *place)
+{
+    char note[LIMIT_PATH], path[LIMIT_PATH];
+    if (file_exists(note_path(note, place)) &&
+        dir_make(path_join(path, place->data, LOST_AND_FOUND), 0700, NULL) == ERR_OK)
+        (void)file_remove(note, NULL);
+}

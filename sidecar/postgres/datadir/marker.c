@@ -1,0 +1,160 @@
+#include "sidecar/postgres/datadir/marker.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "sidecar/postgres/datadir/files.h"
+#include "sidecar/postgres/storage/tree.h"
+
+/* The first line. Each further one is "<directory>/<prefix of the names that are ours>". */
+static const char partial[] = "partial\n", bootstrapped[] = "bootstrapped\n";
+
+const char *marker_path(char buffer[LIMIT_PATH], const struct place *place)
+{
+    return path_join(buffer, place->state_dir, MARKER_FILE);
+}
+
+static int64_t nanoseconds(struct statx_timestamp at)
+{
+    return at.tv_sec * 1000000000 + at.tv_nsec;
+}
+
+/* 0: not known. */
+static int64_t time_of(const char *path, unsigned kind)
+{
+    struct statx info;
+    if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, kind, &info) != 0 || (info.stx_mask & kind) == 0)
+        return 0;
+    return nanoseconds(kind == STATX_BTIME ? info.stx_btime : info.stx_mtime);
+}
+
+/* Each start of a postmaster writes postmaster.opts. Backup tools leave it out, and marker_write removes it.
+ * One that a command has copied is a new file with an old modification time. */
+static bool has_been_used(const struct place *place, int64_t marked_at)
+{
+    char path[LIMIT_PATH];
+    int64_t created_at = time_of(path_join(path, place->data, "postmaster.opts"), STATX_BTIME);
+    return time_of(path, STATX_MTIME) > marked_at || (created_at != 0 && created_at < marked_at);
+}
+
+enum marker marker_read(const struct place *place)
+{
+    char path[LIMIT_PATH];
+    auto_text struct text text = text_new(LIMIT_FILE);
+    if (file_read(marker_path(path, place), &text, NULL) == ERR_NOT_FOUND)
+        return MARKER_NONE;
+    if (has_been_used(place, time_of(path, STATX_MTIME)))
+        return MARKER_OUTDATED;
+    return text_starts_with(text_str(&text), bootstrapped) ? MARKER_BOOTSTRAPPED : MARKER_PARTIAL;
+}
+
+static void add_link(struct text *lines, const char *link, const char *prefix)
+{
+    auto_free char *target = path_is_link(link) ? realpath(link, NULL) : NULL;
+    if (target != NULL && target[1] != '\0' && strchr(target, '\n') == NULL)
+        text_addf(lines, "%s/%s\n", target, prefix);
+}
+
+/* Another major version may share a tablespace's directory. */
+static void add_links(struct text *lines, const char *data)
+{
+    char path[LIMIT_PATH], link[LIMIT_PATH], prefix[32];
+    auto_text struct text version = text_new(16);
+    add_link(lines, path_join(link, data, "pg_wal"), "");
+    if (file_read(path_join(path, data, "PG_VERSION"), &version, NULL) != ERR_OK)
+        return;
+    (void)snprintf(prefix, sizeof(prefix), "PG_%ld_", strtol(text_str(&version), NULL, 10));
+    auto_dir DIR *dir = opendir(path_join(path, data, "pg_tblspc"));
+    for (const char *name; (name = dir_next(dir)) != NULL;)
+        add_link(lines, path_join(link, path, name), prefix);
+}
+
+static void add_recorded(struct text *lines, const char *path)
+{
+    auto_text struct text text = text_new(LIMIT_FILE);
+    (void)file_read(path, &text, NULL);
+    const char *end = strchr(text_str(&text), '\n');
+    if (end != NULL)
+        text_add(lines, end + 1);
+}
+
+enum err_code marker_write(const struct place *place, enum marker marker, const char *owner,
+                           struct err *err)
+{
+    char path[LIMIT_PATH], opts[LIMIT_PATH];
+    auto_text struct text text = text_new(LIMIT_FILE);
+    auto_text struct text links = text_new(LIMIT_FILE);
+    text_add(&text, marker == MARKER_BOOTSTRAPPED ? bootstrapped : partial);
+    add_recorded(&text, marker_path(path, place));
+    if (owner != NULL)
+        add_links(&links, owner);
+    if (strstr(text_str(&text), text_str(&links)) == NULL)
+        text_add(&text, text_str(&links));
+    enum err_code code = dir_make_all(place->state_dir, 0700, err);
+    if (code == ERR_OK)
+        code = file_remove(path_join(opts, place->data, "postmaster.opts"), err);
+    return code == ERR_OK ? file_replace(path, text_str(&text), text.len, 0600, err) : code;
+}
+
+enum err_code marker_remove(const struct place *place, struct err *err)
+{
+    char path[LIMIT_PATH];
+    return file_remove(marker_path(path, place), err);
+}
+
+/* `since` 0: whatever its age. */
+static enum err_code clear_folder(const char *directory, const char *prefix, int64_t since,
+                                  struct err *err)
+{
+    char path[LIMIT_PATH];
+    enum err_code code = ERR_OK;
+    bool kept = false;
+    auto_dir DIR *dir = opendir(directory);
+    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;) {
+        if (!text_starts_with(name, prefix) || strcmp(name, LOST_AND_FOUND) == 0)
+            continue;
+        if (time_of(path_join(path, directory, name), STATX_BTIME) >= since)
+            code = dir_remove(path, err);
+        else
+            kept = true;
+    }
+    if (kept)
+        log_warn("kept older files in %s, which may belong to a backup or another server; if "
+                 "they are left from a failed copy, remove them manually",
+                 directory);
+    return code;
+}
+
+static enum err_code clear_folders(const struct text *lines, int64_t since, struct err *err)
+{
+    char directory[LIMIT_PATH];
+    enum err_code code = ERR_OK;
+    for (const char *line = text_str(lines); *line != '\0' && code == ERR_OK;) {
+        size_t len = strcspn(line, "\n");
+        (void)snprintf(directory, sizeof(directory), "%.*s", (int)len, line);
+        char *slash = strrchr(directory, '/');
+        if (slash != NULL && slash != directory && len < sizeof(directory)) {
+            *slash = '\0';
+            code = clear_folder(directory, slash + 1, since, err);
+        }
+        line += len + (line[len] == '\n');
+    }
+    return code;
+}
+
+enum err_code marker_clear_linked(const struct place *place, struct err *err)
+{
+    char path[LIMIT_PATH];
+    auto_text struct text recorded = text_new(LIMIT_FILE);
+    auto_text struct text linked = text_new(LIMIT_FILE);
+    add_recorded(&recorded, marker_path(path, place));
+    add_links(&linked, place->data);
+    int64_t written = time_of(path, STATX_MTIME);
+    enum err_code code = clear_folders(&recorded, 0, err);
+    return code == ERR_OK && written != 0 ? clear_folders(&linked, written + 1, err) : code;
+}

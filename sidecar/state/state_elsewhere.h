@@ -1,0 +1,14 @@
+#pragma once
+/* The default state directory of an instance that may not create one beside its data directory. It is in
+ * /var/lib/pgvigil or in ~/.pgvigil, and is named after the data directory. Blocks. */
+#include <stdbool.h>
+
+#include "base/err.h"
+#include "base/limits.h"
+
+/* Is `dir` the data directory or below it, where a clone or rewind would replace it? */
+bool state_is_inside(const char *dir, const char *data_dir);
+/* Does such a directory exist already? */
+bool state_is_elsewhere(const char *data_dir);
+/* The one that exists, or else the first that can be created. ERR_INVALID: none can. */
+enum err_code state_elsewhere(const char *data_dir, char ret_dir[LIMIT_PATH], struct err *err);

@@ -1,0 +1,97 @@
+/* Replica methods with no_leader. */
+#include "../../support/view_stub.h"
+#include "tests/unit/support/suite.h"
+
+/* An empty member of an initialized cluster without a leader. */
+static void view_of_orphan(struct view *view)
+{
+    view_of_nothing(view);
+    view->policy.clone_without_leader = true;
+    view->store.initialize_exists = view->store.config_exists = true;
+    view->store.initialize = 42;
+}
+
+START_TEST(clones_from_nobody)
+{
+    struct view view;
+    view_of_orphan(&view);
+    struct decision decision = DECIDES(&view, "clone", ACT_CLONE);
+    const struct plan plan = plan_make(&view, &decision);
+    ck_assert_int_eq(plan.steps[0].kind, STEP_WRITE_DATA_ID);
+    ck_assert_int_eq(plan.steps[1].kind, STEP_BASE_BACKUP);
+    ck_assert_str_eq(plan.steps[1].name, "");
+    view.policy.clone_without_leader = false;
+    DECIDES(&view, "empty-waits", ACT_WAIT);
+}
+END_TEST
+
+START_TEST(leaves_data_and_a_pause_alone)
+{
+    struct view view;
+    view_of_orphan(&view);
+    view.policy.pause = view.orders.restart = true;
+    ck_assert_int_ne(decide(&view).action, ACT_CLONE);
+    view_of_orphan(&view);
+    view.pg.dir = DATA_DIR_VALID;
+    DECIDES(&view, "start-standby", ACT_START_STANDBY);
+}
+END_TEST
+
+START_TEST(waits_for_a_bootstrap)
+{
+    struct view view;
+    view_of_orphan(&view);
+    view.store.config_exists = view.policy.may_bootstrap = false;
+    DECIDES(&view, "empty-waits", ACT_WAIT);
+    view.store.config_exists = true;
+    view.store.initialize = 0;
+    DECIDES(&view, "empty-waits", ACT_WAIT);
+    view.store.initialize_exists = false;
+    DECIDES(&view, "clone", ACT_CLONE);
+    view.policy.may_bootstrap = true;
+    DECIDES(&view, "empty-waits", ACT_WAIT);
+}
+END_TEST
+
+/* S2: a backup would take the place of a member that has every commit. */
+START_TEST(not_while_sync_names_it)
+{
+    struct view view, standby;
+    view_of_orphan(&view);
+    view_of_standby(&standby);
+    view.store.sync = standby.store.sync;
+    DECIDES(&view, "clone", ACT_WAIT);
+}
+END_TEST
+
+START_TEST(does_not_lead_outside_failsafe)
+{
+    struct view view;
+    view_of_leaderless(&view);
+    view.policy.clone_without_leader = true;
+    view.store.failsafe = view_names("b", NULL);
+    DECIDES(&view, "race", ACT_TAKE); /* it has streamed */
+    view.memory.clone_unproven = true;
+    ck_assert(DECIDES(&view, "race", ACT_WAIT).refuses);
+    view.store.failsafe = view_names("a", "b");
+    DECIDES(&view, "race", ACT_TAKE);
+    view.store.failsafe = (struct names){ .n = 0 };
+    DECIDES(&view, "race", ACT_TAKE);
+    view.store.failsafe = view_names("b", NULL);
+    view_ask_failover(&view, "", "a");
+    DECIDES(&view, "race", ACT_TAKE);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("core/no_leader");
+    TCase *tests = tcase_create("rules");
+    tcase_add_test(tests, clones_from_nobody);
+    tcase_add_test(tests, leaves_data_and_a_pause_alone);
+    tcase_add_test(tests, waits_for_a_bootstrap);
+    tcase_add_test(tests, not_while_sync_names_it);
+    tcase_add_test(tests, does_not_lead_outside_failsafe);
+    suite_add_tcase(suite, tests);
+    return suite_run(suite);
+}
