@@ -1,35 +1,25 @@
 #include "lookup.h"
 
 #include <netdb.h>
-#include <pthread.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include "base/clean.h"
+#include "base/limits.h"
 #include "base/mem.h"
+#include "loop/detached.h"
 
 struct lookup {
-    int fd;
-    struct source *source;
+    struct detached *thread;
     lookup_fn *done;
     void *arg;
 };
 
-/* Owned by the thread, which shares no memory with the loop. */
 struct job {
-    int fd;
-    char *host;
+    char host[LIMIT_URL];
+    struct lookup_result result;
 };
-
-static void job_free(struct job *job)
-{
-    close(job->fd);
-    free(job->host);
-    free(job);
-}
 
 static void format_addresses(const struct addrinfo *at, struct lookup_result *result)
 {
@@ -45,69 +35,40 @@ static void format_addresses(const struct addrinfo *at, struct lookup_result *re
     (void)text_copy(result->addresses, sizeof(result->addresses), text_str(&all));
 }
 
-static void *run(void *arg)
+static void run(void *value)
 {
-    struct job *job = arg;
+    struct job *job = value;
     const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
     struct addrinfo *list = NULL;
-    struct lookup_result result = { .error = getaddrinfo(job->host, NULL, &hints, &list) };
-    if (result.error == 0) {
-        format_addresses(list, &result);
+    job->result.error = getaddrinfo(job->host, NULL, &hints, &list);
+    if (job->result.error == 0) {
+        format_addresses(list, &job->result);
         freeaddrinfo(list);
     }
-    (void)send(job->fd, &result, sizeof(result), MSG_NOSIGNAL);
-    job_free(job);
-    return NULL;
 }
 
-static void on_readable(void *arg, int events)
+static void on_done(void *arg, const void *value)
 {
-    (void)events;
     struct lookup *lookup = arg;
-    struct lookup_result result;
-    if (recv(lookup->fd, &result, sizeof(result), 0) != (ssize_t)sizeof(result))
-        result = (struct lookup_result){ .error = EAI_SYSTEM };
+    const struct lookup_result result = ((const struct job *)value)->result;
     lookup->done(lookup->arg, &result);
-}
-
-/* Signals stay with the loop's thread. */
-static bool start_thread(struct job *job)
-{
-    sigset_t all, before;
-    pthread_t thread;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    bool started = pthread_create(&thread, NULL, run, job) == 0;
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    if (started)
-        pthread_detach(thread);
-    return started;
 }
 
 struct lookup *lookup_start(struct loop *loop, const char *host, lookup_fn *done, void *arg)
 {
-    int fds[2];
-    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, fds) != 0)
-        return NULL;
-    struct job *job = mem_struct(struct job);
-    *job = (struct job){ .fd = fds[1], .host = mem_strdup(host) };
-    if (!start_thread(job)) {
-        job_free(job);
-        close(fds[0]);
-        return NULL;
-    }
+    struct job job = { .result.error = EAI_SYSTEM };
     struct lookup *lookup = mem_struct(struct lookup);
-    *lookup = (struct lookup){ .fd = fds[0], .done = done, .arg = arg };
-    lookup->source = loop_fd(loop, lookup->fd, LOOP_READ, on_readable, lookup);
-    return lookup;
+    (void)text_copy(job.host, sizeof(job.host), host);
+    *lookup = (struct lookup){ .done = done, .arg = arg };
+    lookup->thread = detached_start(loop, run, &job, sizeof(job), on_done, lookup);
+    return lookup->thread != NULL ? lookup : lookup_free(lookup);
 }
 
 struct lookup *lookup_free(struct lookup *lookup)
 {
     if (lookup == NULL)
         return NULL;
-    source_free(lookup->source);
-    close(lookup->fd);
+    detached_free(lookup->thread);
     free(lookup);
     return NULL;
 }

@@ -1,6 +1,5 @@
 #pragma once
-/* One getaddrinfo call on a thread of its own. The loop's pool is not used: a silent DNS server would
- * occupy it and delay disk work and the exit of the process. */
+/* One getaddrinfo call on a thread of its own (loop/detached.h). */
 #include <netinet/in.h>
 
 #include "loop/loop.h"
