@@ -108,7 +108,7 @@ DEBIAN_PACKAGES := gcc make pkg-config musl-tools libuv1-dev libcurl4-openssl-de
 PACKAGES := libuv libcurl libwebsockets jansson libpq yaml-0.1 openssl
 # As system headers, so that the warnings are about our code.
 PACKAGE_CFLAGS := $(patsubst -I%,-isystem%,$(shell pkg-config --cflags $(PACKAGES) 2>/dev/null))
-PACKAGE_LIBS   := $(shell pkg-config --libs $(PACKAGES) 2>/dev/null)
+PACKAGE_LIBS   := $(shell pkg-config --libs $(PACKAGES) 2>/dev/null) -lresolv
 CHECK_CFLAGS   := $(patsubst -I%,-isystem%,$(shell pkg-config --cflags check 2>/dev/null))
 CHECK_LIBS      = $(shell pkg-config --libs check 2>/dev/null)
 

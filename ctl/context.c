@@ -1,32 +1,55 @@
 /* Where the cluster is: a configuration file, etcd endpoints, or a member's REST API. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/clean.h"
+#include "base/clock.h"
 #include "base/mem.h"
 #include "ctl/ctl.h"
 #include "settings/config.h"
 
-enum { DEAD_PEER_MS = 5000 };
+enum { DEAD_PEER_MS = 5000, SRV_MS = 15000, SRV_SHORT_MS = 2000, SRV_POLL_MS = 5 };
 
-static const char *default_config(void)
+static const char *default_config(char buffer[LIMIT_PATH])
 {
     static const char *const variables[] = { "PGVIGILCTL_CONFIG_FILE", "PATRONICTL_CONFIG_FILE" };
     for (size_t i = 0; i < sizeof(variables) / sizeof(variables[0]); i++)
         if (getenv(variables[i]) != NULL)
             return getenv(variables[i]);
     static const char usual[] = "/etc/pgvigil/pgvigil.yml";
-    return access(usual, R_OK) == 0 ? usual : NULL;
+    if (access(usual, R_OK) == 0)
+        return usual;
+    const char *xdg = getenv("XDG_CONFIG_HOME"), *base = xdg != NULL ? xdg : getenv("HOME");
+    if (base == NULL)
+        return NULL;
+    (void)snprintf(buffer, LIMIT_PATH, "%s%s/patroni/patronictl.yaml", base,
+                   xdg != NULL ? "" : "/.config");
+    return access(buffer, R_OK) == 0 ? buffer : NULL;
+}
+
+static bool environment_names_etcd(void)
+{
+    static const char *const starts[] = { "PGVIGIL_ETCD3_", "PATRONI_ETCD3_",
+                                          "PGVIGIL_CONFIGURATION=", "PATRONI_CONFIGURATION=" };
+    for (char *const *variable = environ; *variable != NULL; variable++)
+        for (size_t i = 0; i < sizeof(starts) / sizeof(starts[0]); i++)
+            if (text_starts_with(*variable, starts[i]))
+                return true;
+    return false;
 }
 
 static enum err_code read_config(struct ctl *ctl, struct err *err)
 {
-    struct ctl_args *args = &ctl->args;
-    const char *path = args->config;
-    if (path == NULL && args->endpoints == NULL && args->rest == NULL)
-        path = default_config();
-    if (path == NULL)
+    const struct ctl_args *args = &ctl->args;
+    char buffer[LIMIT_PATH];
+    if (args->config != NULL)
+        return config_load_ctl(args->config, &ctl->config, err);
+    if (args->endpoints != NULL || args->rest != NULL)
+        return ERR_OK;
+    const char *path = default_config(buffer);
+    if (path == NULL && !environment_names_etcd())
         return ERR_OK;
     return config_load_ctl(path, &ctl->config, err);
 }
@@ -84,27 +107,51 @@ static void connect_etcd(struct ctl *ctl)
             endpoints[n] = config->etcd.endpoints.item[n];
         etcd.user = config->etcd.username;
         etcd.password = config->etcd.password;
+        etcd.srv = config->etcd.srv;
+        etcd.srv_suffix = config->etcd.srv_suffix;
+        etcd.srv_https = text_equal(config->etcd.protocol, "https");
     }
-    if (endpoints[0] != NULL)
+    if (endpoints[0] != NULL || etcd.srv != NULL)
         ctl->etcd = etcd_new(ctl->loop, ctl->http, &etcd);
+}
+
+static enum err_code await_endpoints(struct ctl *ctl, struct err *err)
+{
+    bool fallback = etcd_endpoint_current(ctl->etcd) != ETCD_ANY;
+    struct mono end = mono_add(clock_mono(), fallback ? SRV_SHORT_MS : SRV_MS);
+    while (etcd_is_discovering(ctl->etcd) && mono_before(clock_mono(), end))
+        ctl_pause(ctl, SRV_POLL_MS);
+    if (etcd_endpoint_current(ctl->etcd) != ETCD_ANY)
+        return ERR_OK;
+    return err_set(err, ERR_NOT_FOUND,
+                   "etcd3.srv: found no etcd endpoints in the SRV records of %s; check DNS, or use "
+                   "-e or -d",
+                   ctl->config->etcd.srv);
+}
+
+void ctl_set_scope(struct ctl *ctl, const char *scope)
+{
+    struct text prefix = text_new(LIMIT_PATH);
+    char *copy = mem_strdup(scope);
+    text_addf(&prefix, "%s%s/", ctl->config != NULL ? ctl->config->namespace_ : "/service/",
+              scope != NULL ? scope : "");
+    free(ctl->scope);
+    free(ctl->prefix);
+    ctl->scope = copy;
+    ctl->prefix = text_take(&prefix);
 }
 
 static enum err_code name_cluster(struct ctl *ctl, struct err *err)
 {
-    struct ctl_args *args = &ctl->args;
-    const struct config *config = ctl->config;
-    if (args->scope != NULL)
-        ctl->scope = mem_strdup(args->scope);
-    else if (config != NULL && config->scope != NULL)
-        ctl->scope = mem_strdup(config->scope);
-    else if (args->n_names > 0 && args->rest == NULL)
-        ctl->scope = mem_strdup(args->names[0]);
-    if (ctl->scope == NULL && args->rest == NULL)
+    const struct ctl_args *args = &ctl->args;
+    const char *scope = args->scope;
+    if (scope == NULL && ctl->config != NULL)
+        scope = ctl->config->scope;
+    if (scope == NULL && args->n_names > 0 && args->rest == NULL)
+        scope = args->names[0];
+    if (scope == NULL && args->rest == NULL)
         return err_set(err, ERR_INVALID, "no cluster name specified; use --scope NAME");
-    struct text prefix = text_new(LIMIT_PATH);
-    text_addf(&prefix, "%s%s/", config != NULL ? config->namespace_ : "/service/",
-              ctl->scope != NULL ? ctl->scope : "");
-    ctl->prefix = text_take(&prefix);
+    ctl_set_scope(ctl, scope);
     return ERR_OK;
 }
 
@@ -132,7 +179,7 @@ enum err_code ctl_open(struct ctl *ctl, struct err *err)
         connect_etcd(ctl);
     if (ctl->etcd == NULL && args->rest == NULL)
         return err_set(err, ERR_INVALID, "no etcd endpoint is configured; use -e or -d");
-    return ERR_OK;
+    return ctl->etcd != NULL ? await_endpoints(ctl, err) : ERR_OK;
 }
 
 void ctl_close(struct ctl *ctl)

@@ -40,6 +40,8 @@ struct ctl_args {
     struct ctl_pair set[LIMIT_ARGV];
     size_t n_set;
     bool quiet;
+    const char *command, *file, *dbname, *username, *delimiter; /* of query */
+    bool ask_password;
     double watch_s; /* 0: once */
 };
 
@@ -59,6 +61,8 @@ struct ctl {
 /* ctl/context.c. Errors: what is missing and which option gives it. */
 enum err_code ctl_open(struct ctl *ctl, struct err *err);
 void ctl_close(struct ctl *ctl);
+/* Turns to another cluster in the same etcd and namespace. */
+void ctl_set_scope(struct ctl *ctl, const char *scope);
 
 /* ctl/call.c: waits for the answer. */
 struct ctl_answer {
@@ -103,6 +107,20 @@ void ctl_cluster_print(struct ctl *ctl, const struct ctl_cluster *cluster);
 bool ctl_confirm(const char *question);
 /* The answer, `fallback` for an empty one; "" at the end of input. The caller frees it. */
 char *ctl_ask(const char *question, const char *fallback);
+/* Asks until the answer is not empty; NULL at the end of input. The caller frees it. */
+char *ctl_demand(const char *question);
+/* ctl/watch.c: runs `round` once, or with -w until it returns CTL_USAGE or the output is closed.
+ * `clear`: a terminal is cleared before each round. */
+typedef int ctl_round_fn(struct ctl *ctl, void *arg);
+int ctl_watch(struct ctl *ctl, ctl_round_fn *round, void *arg, bool clear);
+/* ctl/topology.c: sorts the members of /cluster, and gives each its indented name under this key. */
+#define CTL_TREE_LABEL "tree_label"
+void ctl_order_as_tree(json_t *members);
+/* ctl/verb_dsn.c: PostgreSQL's port, of an entry of /cluster. */
+int ctl_member_port(const json_t *member);
+/* ctl/schedule.c: "2030-01-05 03:00:00", now, in this machine's time zone. */
+enum { CTL_LOCAL_TIME_MAX = 32 };
+const char *ctl_local_time(char buffer[CTL_LOCAL_TIME_MAX]);
 /* ctl/schedule.c: a time without a zone is this machine's, as patronictl means it; "": now. REST says what is
  * wrong with one. The caller frees it. */
 char *ctl_schedule(const char *said);
@@ -114,6 +132,9 @@ void ctl_diff(struct text *to, const char *before, const char *after);
 
 /* ctl/edit.c: "a.b.c=value" into a tree; the value is YAML; null deletes. ERR_INVALID. */
 enum err_code ctl_set(json_t *tree, const char *pair, const char *below, struct err *err);
+/* A file of settings; warnings about its characters are printed. */
+enum err_code ctl_parse_yaml(const char *name, const struct text *yaml, json_t **ret,
+                             struct err *err);
 /* All settings, from YAML; nothing at all is ERR_INVALID: a broken pipe and no wish. */
 enum err_code ctl_parse_all(const char *name, struct text *yaml, json_t **ret, struct err *err);
 /* What PATCH /config needs to make `before` into `after`. New reference. */
@@ -126,6 +147,10 @@ bool ctl_take_cluster_name(struct ctl *ctl, bool names);
 /* Members that a verb is for: those named, else by role; asks where Patroni asks. False: an error was
  * printed. `ret_members`: array of entries of /cluster, new reference. */
 bool ctl_pick_members(struct ctl *ctl, const struct ctl_cluster *cluster, json_t **ret_members);
+/* dsn and query: the member that -m or -r selects, by default the leader. Borrowed; NULL: none. */
+const json_t *ctl_pick_one(const struct ctl_args *args, const struct ctl_cluster *cluster);
+/* False: -m and -r do not make sense, and an error was printed. */
+bool ctl_check_one(const struct ctl_args *args);
 /* restart: leaves of them those that need one, and of these one, by chance for all that is promised. */
 void ctl_narrow_members(json_t *members, bool pending, bool any);
 /* restart: a setting that stops a server from starting should hit a standby first. */
@@ -133,6 +158,9 @@ void ctl_leader_last(json_t *members);
 
 typedef int ctl_verb_fn(struct ctl *ctl);
 ctl_verb_fn ctl_verb_list;
+ctl_verb_fn ctl_verb_dsn;
+ctl_verb_fn ctl_verb_query;
+ctl_verb_fn ctl_verb_remove;
 ctl_verb_fn ctl_verb_doctor;
 ctl_verb_fn ctl_verb_backup;
 ctl_verb_fn ctl_verb_switchover;

@@ -1,4 +1,5 @@
 /* Changing a tree of settings: one key, and the difference of two trees as PATCH /config wants it. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -68,12 +69,21 @@ enum err_code ctl_set(json_t *tree, const char *pair, const char *below, struct 
     return ERR_OK;
 }
 
+enum err_code ctl_parse_yaml(const char *name, const struct text *yaml, json_t **ret,
+                             struct err *err)
+{
+    auto_text struct text warnings = text_new(LIMIT_FILE);
+    enum err_code code = yaml_parse_written(text_str(yaml), yaml->len, name, ret, &warnings, err);
+    fputs(text_str(&warnings), stderr);
+    return code;
+}
+
 enum err_code ctl_parse_all(const char *name, struct text *yaml, json_t **ret, struct err *err)
 {
     const char *bytes = text_str(yaml);
     if (bytes[strspn(bytes, " \t\r\n")] == '\0')
         return err_set(err, ERR_INVALID, "%s: input is empty; use {} to remove all settings", name);
-    return yaml_parse(bytes, yaml->len, name, ret, err);
+    return ctl_parse_yaml(name, yaml, ret, err);
 }
 
 json_t *ctl_merge_patch(const json_t *before, const json_t *after)

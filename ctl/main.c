@@ -17,6 +17,13 @@ static const struct {
 } verbs[] = {
     { "list", ctl_verb_list, "[-e] [-t] [-f FORMAT] [-W | -w SECONDS]",
       "Show members, roles, replication lag and alarms" },
+    { "topology", ctl_verb_list, "[-W | -w SECONDS]", "Show the members as a replication tree" },
+    { "dsn", ctl_verb_dsn, "[-r leader|primary|replica|standby|any | -m MEMBER]",
+      "Print the host and port of a member, by default the leader" },
+    { "query", ctl_verb_query,
+      "-c SQL | -f FILE [-r leader|primary|replica|standby|any | -m MEMBER] [-d DATABASE]\n"
+      "                  [-U USER] [--password] [--format FORMAT] [--delimiter TEXT] [-W | -w SECONDS]",
+      "Run SQL on a member; give the connection options before \"query\"" },
     { "doctor", ctl_verb_doctor, "[-f FORMAT] [--timeout S]",
       "Check the cluster and print each problem with its remedy" },
     { "history", ctl_verb_history, "[-f FORMAT]", "Show the history of failovers and switchovers" },
@@ -46,6 +53,8 @@ static const struct {
       "Allow promotion after etcd was restored or replaced", true },
     { "rollout", ctl_verb_rollout, "[REVISION] [--wait] [--timeout S]",
       "Show the progress of a Kubernetes rollout; exits with 1 until it is complete", true },
+    { "remove", ctl_verb_remove, "CLUSTER [-f FORMAT] [--dead MEMBER]",
+      "Delete a stopped cluster's keys from etcd (asks first)" },
     { "version", ctl_verb_version, "[MEMBER…]", "Show the versions of pgvigilctl and the members",
       true },
 };
@@ -70,6 +79,11 @@ enum long_option {
     OPT_SCOPE,
     OPT_SET,
     OPT_MEMBER,
+    OPT_COMMAND,
+    OPT_FILE,
+    OPT_DBNAME,
+    OPT_PASSWORD,
+    OPT_DELIMITER,
     OPT_DEAD,
     OPT_TYPE,
 };
@@ -104,6 +118,12 @@ static const struct option long_options[] = {
     { "apply", required_argument, NULL, OPT_APPLY },
     { "replace", required_argument, NULL, OPT_REPLACE },
     { "member", required_argument, NULL, OPT_MEMBER },
+    { "command", required_argument, NULL, OPT_COMMAND },
+    { "file", required_argument, NULL, OPT_FILE },
+    { "dbname", required_argument, NULL, OPT_DBNAME },
+    { "username", required_argument, NULL, 'U' },
+    { "password", no_argument, NULL, OPT_PASSWORD },
+    { "delimiter", required_argument, NULL, OPT_DELIMITER },
     { "dead", required_argument, NULL, OPT_DEAD },
     { "type", required_argument, NULL, OPT_TYPE },
     { NULL, 0, NULL, 0 },
@@ -174,6 +194,18 @@ static bool read_format(const char *text, enum ctl_format *ret)
     return false;
 }
 
+static bool read_interval(const char *text, double *ret_s)
+{
+    char *end;
+    double seconds = strtod(text, &end);
+    if (!(seconds > 0 && seconds < 1e9) || (*end != '\0' && strcmp(end, "s") != 0)) {
+        fprintf(stderr, "Error: -w: expected seconds, not %s\n", text);
+        return false;
+    }
+    *ret_s = seconds;
+    return true;
+}
+
 static bool add_set(struct ctl_args *args, const char *pair, bool parameter)
 {
     if (args->n_set == LIMIT_ARGV)
@@ -203,6 +235,12 @@ static bool take_plain(struct ctl_args *args, int option, const char *value)
         { OPT_APPLY, &args->apply, NULL },
         { OPT_REPLACE, &args->replace, NULL },
         { OPT_MEMBER, &args->member, NULL },
+        { OPT_COMMAND, &args->command, NULL },
+        { OPT_FILE, &args->file, NULL },
+        { OPT_DBNAME, &args->dbname, NULL },
+        { 'U', &args->username, NULL },
+        { OPT_DELIMITER, &args->delimiter, NULL },
+        { OPT_PASSWORD, NULL, &args->ask_password },
         { OPT_TYPE, &args->type, NULL },
         { 'k', NULL, &args->insecure },
         { 'x', NULL, &args->extended },
@@ -237,11 +275,11 @@ static int take_option(struct ctl_args *args, int option, const char *value)
         return CTL_OK + 1;
     case 'f':
         return read_format(value, &args->format) ? 0 : CTL_USAGE + 1;
+    case 'W':
+        args->watch_s = args->watch_s > 0 ? args->watch_s : 2;
+        return 0;
     case 'w':
-        args->watch_s = strtod(value, NULL);
-        if (!(args->watch_s > 0))
-            fprintf(stderr, "Error: -w: expected seconds, not %s\n", value);
-        return args->watch_s > 0 ? 0 : CTL_USAGE + 1;
+        return read_interval(value, &args->watch_s) ? 0 : CTL_USAGE + 1;
     case OPT_SET:
         return add_set(args, value, false) ? 0 : CTL_USAGE + 1;
     case 'p':
@@ -257,15 +295,15 @@ static int take_option(struct ctl_args *args, int option, const char *value)
 }
 
 /* Short options that stand for another. `list -e` is patronictl's --extended; elsewhere -e takes
- * the endpoints. */
+ * the endpoints. After `query`, -c, -d and -f are patronictl's too. */
 static int resolve_alias(const struct ctl_args *args, int option, char **argv, const char **value)
 {
     if (option == 's')
         return OPT_SET;
-    if (option == 'W') {
-        *value = "2";
-        return 'w';
-    }
+    if (option == 'm')
+        return OPT_MEMBER;
+    if (text_equal(args->verb, "query") && (option == 'c' || option == 'd' || option == 'f'))
+        return option == 'c' ? OPT_COMMAND : option == 'd' ? OPT_DBNAME : OPT_FILE;
     if (option != 'e')
         return option;
     if (text_equal(args->verb, "list"))
@@ -287,23 +325,34 @@ static int take_argument(struct ctl_args *args, const char *word)
     return 0;
 }
 
+/* N_OPTIONS: it has no long form. */
+static size_t option_index(int option)
+{
+    size_t i = 0;
+    while (i < N_OPTIONS && long_options[i].val != option)
+        i++;
+    return i;
+}
+
 /* `given` is indexed like long_options. */
 static int parse(struct ctl_args *args, bool given[N_OPTIONS], int argc, char **argv)
 {
-    int option, end = 0;
-    while (end == 0 && (option = getopt_long(argc, argv, "-c:E:d:kf:xetWw:r:s:p:q", long_options,
-                                             NULL)) != -1) {
+    int option, end = 0, long_index = -1;
+    while (end == 0 && (option = getopt_long(argc, argv, "-c:E:d:kf:xetWw:r:s:p:qm:U:",
+                                             long_options, &long_index)) != -1) {
         const char *value = optarg;
-        option = resolve_alias(args, option, argv, &value);
+        if (long_index < 0)
+            option = resolve_alias(args, option, argv, &value);
+        long_index = -1;
         end = option == 1 ? take_argument(args, value) : take_option(args, option, value);
-        size_t i = 0;
-        while (i < N_OPTIONS && long_options[i].val != option)
-            i++;
+        size_t i = option_index(option == 'W' ? 'w' : option);
         if (i < N_OPTIONS)
             given[i] = true;
     }
     while (end == 0 && optind < argc) /* after "--" */
         end = take_argument(args, argv[optind++]);
+    if (text_equal(args->verb, "query") && !given[option_index('f')])
+        args->format = CTL_TSV;
     return end;
 }
 

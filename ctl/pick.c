@@ -7,9 +7,20 @@
 #include "base/mem.h"
 #include "ctl/ctl.h"
 
+/* As in patronictl, these can name any cluster in the same etcd, whatever the file's scope is. */
+static bool names_clusters(const struct ctl *ctl, const char *verb)
+{
+    return text_equal(ctl->args.verb, verb) && ctl->etcd != NULL && ctl->args.scope == NULL;
+}
+
 bool ctl_take_cluster_name(struct ctl *ctl, bool names)
 {
     struct ctl_args *args = &ctl->args;
+    if (names_clusters(ctl, "list") || names_clusters(ctl, "topology"))
+        return true;
+    if (args->n_names > 0 && (names_clusters(ctl, "dsn") || names_clusters(ctl, "query") ||
+                              names_clusters(ctl, "remove")))
+        ctl_set_scope(ctl, args->names[0]);
     bool named = args->n_names > 0 &&
                  (ctl->scope == NULL ? !names : strcmp(args->names[0], ctl->scope) == 0);
     if (named) {
@@ -124,4 +135,35 @@ void ctl_leader_last(json_t *members)
             json_array_remove(members, i);
             return;
         }
+}
+
+bool ctl_check_one(const struct ctl_args *args)
+{
+    if (args->member != NULL && args->role != NULL)
+        ctl_fail("--role and --member are mutually exclusive options");
+    else if (!is_role(args->role))
+        ctl_fail("unknown role: %s; see pgvigilctl %s --help", args->role, args->verb);
+    else
+        return true;
+    return false;
+}
+
+const json_t *ctl_pick_one(const struct ctl_args *args, const struct ctl_cluster *cluster)
+{
+    const json_t *first = NULL;
+    size_t i;
+    json_t *member;
+    json_array_foreach (json_object_get(cluster->cluster, "members"), i, member) {
+        const char *state = ctl_text(member, "state");
+        bool fits = args->member != NULL
+                        ? strcmp(ctl_text(member, "name"), args->member) == 0
+                        : role_fits(args->role != NULL ? args->role : "leader", member);
+        if (!fits || ctl_text(member, "host")[0] == '\0')
+            continue;
+        if (strcmp(state, "running") == 0 || strcmp(state, "streaming") == 0 ||
+            strcmp(state, "in archive recovery") == 0)
+            return member;
+        first = first != NULL ? first : member;
+    }
+    return first;
 }

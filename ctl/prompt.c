@@ -33,6 +33,21 @@ char *ctl_ask(const char *question, const char *fallback)
     return mem_strdup(line[0] != '\0' ? line : fallback);
 }
 
+char *ctl_demand(const char *question)
+{
+    char line[LIMIT_PATH] = "";
+    while (line[0] == '\0') {
+        printf("%s: ", question);
+        fflush(stdout);
+        if (fgets(line, sizeof(line), stdin) == NULL) {
+            printf("\n");
+            return NULL;
+        }
+        line[strcspn(line, "\r\n")] = '\0';
+    }
+    return mem_strdup(line);
+}
+
 bool ctl_confirm(const char *question)
 {
     auto_text struct text text = text_new(LIMIT_LOG_LINE);

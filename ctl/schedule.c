@@ -3,6 +3,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/clock.h"
 #include "cluster/failover.h"
 #include "ctl/ctl.h"
 
@@ -32,4 +33,14 @@ char *ctl_schedule(const char *said)
     if (iso_parse(text_str(&at), &wall) == ISO_NO_ZONE)
         add_local_zone(&at);
     return text_take(&at);
+}
+
+const char *ctl_local_time(char buffer[CTL_LOCAL_TIME_MAX])
+{
+    time_t now = (time_t)(clock_wall().ms / 1000);
+    struct tm local;
+    if (localtime_r(&now, &local) == NULL ||
+        strftime(buffer, CTL_LOCAL_TIME_MAX, "%Y-%m-%d %H:%M:%S", &local) == 0)
+        buffer[0] = '\0';
+    return buffer;
 }

@@ -9,7 +9,7 @@
 /* A cell's text in the caller's buffer. Objects (tags) as YAML blocks in pretty, else compact. */
 static struct text cell_text(const json_t *cell, enum ctl_format format)
 {
-    struct text text = text_new(LIMIT_FILE);
+    struct text text = text_new(LIMIT_CTL_OUTPUT);
     if (json_is_string(cell))
         text_add(&text, json_string_value(cell));
     else if (json_is_object(cell) && format == CTL_PRETTY)
@@ -54,7 +54,7 @@ static void measure(struct layout *layout)
 {
     const struct ctl_table *table = layout->table;
     for (size_t c = table->skip; c < table->n_columns; c++) {
-        layout->width[c] = strlen(table->columns[c]);
+        layout->width[c] = display_width(table->columns[c], strlen(table->columns[c]));
         for (size_t r = 0; r < json_array_size(table->rows); r++) {
             struct text text =
                 cell_text(json_array_get(json_array_get(table->rows, r), c), CTL_PRETTY);
@@ -75,7 +75,7 @@ static void add_repeated(struct text *to, char c, size_t n)
 /* The title replaces the beginning of the first rule. */
 static void add_rule(struct text *to, const struct layout *layout, const char *title)
 {
-    auto_text struct text line = text_new(LIMIT_FILE);
+    auto_text struct text line = text_new(LIMIT_CTL_OUTPUT);
     for (size_t c = layout->table->skip; c < layout->table->n_columns; c++) {
         text_add(&line, "+");
         add_repeated(&line, '-', layout->width[c] + 2);

@@ -2,7 +2,7 @@
 /* Tables as patronictl prints them, for people and for machines. */
 #include "ctl/ctl.h"
 
-enum { CTL_COLUMNS = 16 };
+enum { CTL_COLUMNS = 1664 }; /* as many as a query can have */
 struct ctl_table {
     size_t n_columns;
     const char *columns[CTL_COLUMNS];

@@ -12,6 +12,10 @@ static const struct {
     const char *subcommand, *options;
 } accepted[] = {
     { "list", " format extended timestamp watch " },
+    { "topology", " extended timestamp watch " },
+    { "dsn", " role member " },
+    { "query", " role member command file dbname username password format delimiter watch " },
+    { "remove", " format dead " },
     { "doctor", " format timeout " },
     { "history", " format " },
     { "switchover", " format extended leader candidate scheduled wait " },
@@ -47,8 +51,21 @@ static bool is_seconds(const char *text)
     return digits > 0 && digits < 10 && (text[digits] == '\0' || strcmp(text + digits, "s") == 0);
 }
 
+/* Never the file's scope: the name must be given on purpose. */
+static const char *removal_error(const struct ctl_args *args)
+{
+    const char *name = args->n_names > 0 ? args->names[0] : args->scope;
+    if (name == NULL)
+        return "remove requires the name of the cluster";
+    if (name[0] == '\0' || strchr(name, '/') != NULL || strlen(name) >= LIMIT_URL)
+        return "remove: a cluster name is one word without slashes";
+    return NULL;
+}
+
 const char *ctl_usage_error(const struct ctl_args *args)
 {
+    if (strcmp(args->verb, "remove") == 0)
+        return removal_error(args);
     if (args->wait && args->scheduled != NULL && strcmp(args->scheduled, "now") != 0)
         return "--wait cannot be combined with --scheduled";
     if (strcmp(args->verb, "rollout") == 0 && args->timeout != NULL && !is_seconds(args->timeout))

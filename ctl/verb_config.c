@@ -138,7 +138,7 @@ static enum err_code read_tree(const char *path, bool whole, json_t **ret_tree, 
     if (code != ERR_OK)
         return code;
     return whole ? ctl_parse_all(path, &text, ret_tree, err)
-                 : yaml_parse(text_str(&text), text.len, path, ret_tree, err);
+                 : ctl_parse_yaml(path, &text, ret_tree, err);
 }
 
 /* null deletes, objects are merged: as PATCH /config. */

@@ -1,10 +1,11 @@
-/* list: the members as `patronictl list` prints them. */
+/* list and topology: the members as patronictl prints them. */
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
 
 #include "base/clean.h"
 #include "base/clock.h"
+#include "base/mem.h"
 #include "ctl/alarms.h"
 #include "ctl/table.h"
 
@@ -137,6 +138,8 @@ struct row {
 static json_t *cell(const struct row *row, const char *key)
 {
     const json_t *value = json_object_get(row->member, key);
+    if (strcmp(key, "name") == 0 && json_object_get(row->member, CTL_TREE_LABEL) != NULL)
+        return json_string(ctl_text(row->member, CTL_TREE_LABEL));
     if (strcmp(key, "host") == 0)
         return host_cell(row->member, row->with_port);
     if (strcmp(key, "role") == 0)
@@ -236,38 +239,50 @@ void ctl_cluster_print(struct ctl *ctl, const struct ctl_cluster *cluster)
     json_decref(table.rows);
 }
 
-static int list_once(struct ctl *ctl)
+/* `foreign`: the name is not the configured one, and may be a member's or a typing error. */
+static int list_cluster(struct ctl *ctl, bool foreign)
 {
     struct err err;
     struct ctl_cluster cluster;
     if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
         return ctl_fail("%s", err.text);
-    ctl_alarms_fetch(ctl, json_object_get(cluster.cluster, "members"));
-    if (ctl->args.timestamp) {
+    json_t *members = json_object_get(cluster.cluster, "members");
+    int status = CTL_OK;
+    if (foreign && !cluster.initialized && json_array_size(members) == 0) {
+        ctl_fail("there is no cluster %s, and %s does not take member names", ctl->scope,
+                 ctl->args.verb);
+        status = CTL_USAGE;
+    } else {
+        ctl_alarms_fetch(ctl, members);
+        if (text_equal(ctl->args.verb, "topology"))
+            ctl_order_as_tree(members);
+        ctl_cluster_print(ctl, &cluster);
+    }
+    ctl_cluster_done(&cluster);
+    return status;
+}
+
+static int list_round(struct ctl *ctl, void *configured)
+{
+    const struct ctl_args *args = &ctl->args;
+    int status = CTL_OK;
+    if (args->timestamp) {
         char now[CLOCK_ISO_MAX];
         clock_iso(clock_wall(), now);
         now[10] = ' ';
         printf("%.19s\n", now);
     }
-    ctl_cluster_print(ctl, &cluster);
-    ctl_cluster_done(&cluster);
-    return CTL_OK;
-}
-
-static void end_pause(void *arg)
-{
-    loop_stop(arg);
+    if (args->n_names == 0)
+        return list_cluster(ctl, false);
+    for (size_t i = 0; i < args->n_names && status == CTL_OK; i++) {
+        ctl_set_scope(ctl, args->names[i]);
+        status = list_cluster(ctl, !text_equal(configured, args->names[i]));
+    }
+    return status;
 }
 
 int ctl_verb_list(struct ctl *ctl)
 {
-    int status = list_once(ctl);
-    while (ctl->args.watch_s > 0) {
-        auto_source struct source *timer = loop_timer(ctl->loop, end_pause, ctl->loop);
-        source_arm_in(timer, (int64_t)(ctl->args.watch_s * 1000));
-        loop_run(ctl->loop);
-        fputs("\033[H\033[J", stdout);
-        status = list_once(ctl);
-    }
-    return status;
+    auto_free char *configured = mem_strdup(ctl->scope);
+    return ctl_watch(ctl, list_round, configured, true);
 }

@@ -101,7 +101,11 @@ static void build_etcd_client(struct sidecar *sidecar)
                                              .tls = sidecar->etcd_tls,
                                              .user = config->etcd.username,
                                              .password = config->etcd.password,
-                                             .managed = !config->etcd.external };
+                                             .managed = !config->etcd.external,
+                                             .srv = config->etcd.srv,
+                                             .srv_suffix = config->etcd.srv_suffix,
+                                             .srv_https =
+                                                 text_equal(config->etcd.protocol, "https") };
     sidecar->etcd = etcd_new(sidecar->loop, sidecar->http, &etcd_config);
 }
 
@@ -300,7 +304,6 @@ static void build_etcd_health(struct sidecar *sidecar)
     sidecar->etcd_health = etcd_health_new(&(struct etcd_health_spec){
         .loop = sidecar->loop,
         .etcd = sidecar->etcd,
-        .n_endpoints = sidecar->config->etcd.endpoints.n,
         .changed = sidecar_stale,
         .arg = sidecar,
     });

@@ -82,14 +82,17 @@ static int run(const struct arguments *args)
     struct err err;
     struct text warnings = text_new(LIMIT_LOG_LINE);
     if (config_load(args->file, args->witness, false, &config, &warnings, &err) != ERR_OK) {
+        fputs(text_str(&warnings), stderr); /* a misspelled key may be the cause */
         fprintf(stderr, "pgvigil-sidecar: %s\n", err.text);
         text_done(&warnings);
         return EXIT_FAILURE;
     }
     enum log_level level = LOG_LEVEL_INFO;
     (void)log_level_from_name(config->log_level, &level);
-    char *who = strdup(config->name);
+    static char who[LIMIT_NAME]; /* other threads log until the process exits */
+    text_copy(who, sizeof(who), config->name);
     log_open(who, level, config->log_type == CONFIG_LOG_JSON);
+    log_file_set(&config->log_file);
     log_warn_lines("configuration", text_str(&warnings));
     text_done(&warnings);
     log_info("start: pgvigil-sidecar " PGVIGIL_VERSION " for cluster %s%s", config->scope,
@@ -98,7 +101,6 @@ static int run(const struct arguments *args)
     if (state_dir_claim(config, &err) != ERR_OK) {
         log_error("start: %s", err.text);
         config_free(config);
-        free(who);
         return EXIT_FAILURE;
     }
     char guard[LIMIT_PATH];
@@ -111,7 +113,6 @@ static int run(const struct arguments *args)
     if (sidecar_new(loop, &options, config, &sidecar, &err) != ERR_OK) {
         log_error("start: %s; exiting", err.text);
         loop_free(loop);
-        free(who);
         return EXIT_FAILURE;
     }
     struct source *term = loop_signal(loop, SIGTERM, on_stop, sidecar);
@@ -125,8 +126,13 @@ static int run(const struct arguments *args)
     sidecar_free(sidecar);
     loop_free(loop);
     log_info("stop: sidecar has shut down");
-    log_open("", level, false);
-    free(who);
+    return status;
+}
+
+static int run_and_flush(const struct arguments *args)
+{
+    int status = run(args);
+    log_file_flush();
     return status;
 }
 
@@ -138,7 +144,7 @@ int main(int argc, char **argv)
     http_setup();
     switch (args.mode) {
     case ARG_RUN:
-        return run(&args);
+        return run_and_flush(&args);
     case ARG_CHECK:
         return check_config(&args);
     case ARG_RULES:

@@ -25,6 +25,10 @@ static void use_config(struct sidecar *sidecar, struct config *config)
     struct config *former = sidecar->config;
     struct tags tags;
     struct err err;
+    enum log_level level;
+    if (log_level_from_name(config->log_level, &level))
+        log_set_level(level);
+    log_file_set(&config->log_file);
     if (http_tls_reload(sidecar->etcd_tls, &err) != ERR_OK ||
         http_tls_reload(sidecar->peer_tls, &err) != ERR_OK)
         log_error("reload: %s; keeping the previous client certificates", err.text);

@@ -30,6 +30,8 @@ enum {
     LIMIT_WATCH_LINE = 1 << 22,  /* bytes of one event line of a watch */
     LIMIT_FILE = 1 << 20,        /* bytes of a configuration or state file */
     LIMIT_LOG_LINE = 2048,
+    LIMIT_LOG_QUEUE = 1 << 18,      /* bytes of log lines that wait for the log file */
+    LIMIT_CTL_OUTPUT = 1 << 30,     /* bytes of a table that pgvigilctl prints, and of its SQL */
     LIMIT_ARGV = 64,                /* arguments of a child */
     LIMIT_PROCESS_OUTPUT = 1 << 16, /* bytes kept of what a child printed */
     LIMIT_FRAME = 1 << 16,          /* bytes of a guard frame */

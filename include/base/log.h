@@ -5,6 +5,7 @@
  * Line form: `2026-01-31T23:59:59.123Z LEVEL  member topic: fact; consequence`. Libraries log
  * at debug only; programs log decisions. No secret is ever an argument. */
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 enum log_level { LOG_LEVEL_DEBUG, LOG_LEVEL_INFO, LOG_LEVEL_WARN, LOG_LEVEL_ERROR };
@@ -36,5 +37,11 @@ void log_with(enum log_level level, struct log_fields fields, const char *format
 /* Warnings as the settings' readers collect them, a line each: "<what>: <line>" of every one. */
 void log_warn_lines(const char *what, const char *lines);
 
-/* Lines that a full pipe made us drop since the start. */
+/* For base/log_file.h. A sink takes whole lines in place of standard error, from any thread and without
+ * blocking; false: it has no room. NULL: no sink. */
+typedef bool log_sink_fn(const char *line, size_t len);
+void log_set_sink(log_sink_fn *sink);
+void log_to_stderr(const char *line, size_t len);
+
+/* Lines that a full pipe or sink made us drop since the start. */
 uint64_t log_dropped(void);

@@ -82,13 +82,19 @@ struct etcd_config {
     const struct http_tls *tls;   /* borrowed, must outlive the client; NULL: plain or system's */
     const char *user;             /* NULL: no authentication */
     const char *password;
-    bool managed; /* pgvigil runs this etcd, so it has no users */
+    bool managed;    /* pgvigil runs this etcd, so it has no users */
+    const char *srv; /* a domain whose SRV records replace `endpoints` once found; NULL: none */
+    const char *srv_suffix;
+    bool srv_https; /* also for records whose service name lacks -ssl */
 };
 
 /* `http` is borrowed and must outlive the client. */
 struct etcd *etcd_new(struct loop *loop, struct http *http, const struct etcd_config *config);
 /* Cancels what is under way, without callbacks; the handles are gone with it. NULL is fine. */
 struct etcd *etcd_free(struct etcd *etcd);
+
+/* The first look-up of `srv` has not ended yet. */
+bool etcd_is_discovering(const struct etcd *etcd);
 
 /* New endpoints at run time; those that stay keep their index, others take free ones. More than
  * LIMIT_ENDPOINTS are ignored. */

@@ -70,6 +70,8 @@ struct etcd_txn *etcd_txn_free(struct etcd_txn *txn);
 /* The numbers of an absent key are all 0: "create revision equal 0" is "the key does not exist". */
 void etcd_txn_compare(struct etcd_txn *txn, const char *key, enum etcd_target target,
                       enum etcd_relation relation, int64_t number);
+/* No key that starts with `prefix` was created or written after `revision`. */
+void etcd_txn_compare_unchanged(struct etcd_txn *txn, const char *prefix, int64_t revision);
 /* False when the key does not exist. */
 void etcd_txn_compare_value(struct etcd_txn *txn, const char *key, enum etcd_relation relation,
                             const void *value, size_t value_len);

@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "base/instant.h"
 #include "base/limits.h"
+#include "base/log_file.h"
 #include "base/text.h"
 #include "cluster/tls.h"
 #include "settings/option.h"
@@ -21,6 +22,7 @@ struct config_login {
     char *previous_password; /* during a rotation; the sidecar sets it after loading */
     char *sslmode, *sslkey, *sslcert, *sslpassword, *sslrootcert, *sslcrl, *sslcrldir;
     char *gssencmode, *channel_binding, *sslnegotiation;
+    char *krbsrvname; /* postgresql.krbsrvname, the same in every login */
 };
 
 /* restapi.verify_client */
@@ -55,9 +57,11 @@ struct config_ctl {
 /* How to reach etcd, whoever runs it: for managed etcd, endpoints and TLS files are the members'. */
 struct config_etcd {
     bool external;               /* etcd3 is there: none of it is managed */
-    struct text_list endpoints;  /* "http://host:port"; at least one once loaded */
+    struct text_list endpoints;  /* "http://host:port"; at least one once loaded, or `srv` */
     char *host, *url, *protocol; /* as they were written */
     struct text_list hosts;
+    char *proxy;
+    char *srv, *srv_suffix; /* the endpoints in DNS replace the configured ones */
     char *username, *password, *cacert, *cert, *key;
 };
 
@@ -108,6 +112,9 @@ struct config_postgresql {
     char *database;    /* default "postgres" */
     char *custom_conf; /* NULL: <config_dir>/postgresql.base.conf is the base */
     bool use_unix_socket;
+    struct {
+        char *postgres, *initdb, *pg_controldata, *pg_basebackup, *pg_rewind;
+    } bin_name;                                         /* NULL: the standard name */
     struct config_login superuser, replication, rewind; /* rewind: default superuser's */
     struct text_list create_replica_methods;            /* default: basebackup */
     json_t *basebackup; /* array or object of pg_basebackup's options, or NULL */
@@ -140,12 +147,14 @@ struct config_backup {
 };
 
 struct config {
-    char *name;       /* the member's name; checked: fits LIMIT_NAME, no '/', not "*" */
-    char *scope;      /* the cluster's name */
-    char *namespace_; /* with slashes at both ends: "/service/" */
-    char *prefix;     /* "/service/<scope>/": before every key */
-    char *log_level;  /* debug, info, warn, error */
-    int log_type;     /* enum config_log_type */
+    char *name;               /* the member's name; checked: fits LIMIT_NAME, no '/', not "*" */
+    char *scope;              /* the cluster's name */
+    char *namespace_;         /* with slashes at both ends: "/service/" */
+    char *prefix;             /* "/service/<scope>/": before every key */
+    char *log_level;          /* debug, info, warn, error */
+    int log_type;             /* enum config_log_type */
+    char *log_dir, *log_mode; /* as they were written */
+    struct log_file_spec log_file; /* borrows log_dir */
     struct config_restapi restapi;
     struct config_ctl ctl;
     struct config_etcd etcd;
@@ -200,6 +209,7 @@ bool config_split_address(const char *address, int default_port, char ret_host[L
                           int *ret_port);
 
 /* Where a server that listens on these hosts ("a,b"; "" and "*": everywhere) is reached from its own machine:
- * localhost if possible, else the first address (patroni-compat 1.3). False when there are only names: who
- * depends on the database must not wait for DNS. */
+ * localhost if possible, else the first address (patroni-compat 1.3). False when there are only names. */
 bool config_local_address(const char *hosts, char ret_host[LIMIT_URL]);
+/* The first host of postgresql.listen, if it has only names. False: it has an address, which needs no DNS. */
+bool config_listen_name(const char *listen, char ret_name[LIMIT_URL]);

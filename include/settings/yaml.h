@@ -13,6 +13,10 @@
  * Errors: ERR_INVALID with line and column, ERR_LIMIT (nesting, size). */
 enum err_code yaml_parse(const char *bytes, size_t len, const char *name, json_t **ret_tree,
                          struct err *err);
+/* The same for a file that people edit. A non-breaking space, a typographic quote or the like is an error
+ * where it stands in for syntax, and gets a line in `warnings` (may be NULL) inside an unquoted value. */
+enum err_code yaml_parse_written(const char *bytes, size_t len, const char *name, json_t **ret_tree,
+                                 struct text *warnings, struct err *err);
 
 /* A block-style document, keys in their order: what `pgvigilctl show-config` prints. */
 void yaml_write(struct text *to, const json_t *tree);

@@ -18,6 +18,7 @@ static struct {
     _Atomic enum log_level lowest;
     bool json;
     _Atomic uint64_t dropped;
+    log_sink_fn *_Atomic sink;
 } logger = { .who = "", .lowest = LOG_LEVEL_INFO };
 
 static const char *const level_names[] = {
@@ -58,13 +59,28 @@ uint64_t log_dropped(void)
 
 /* Standard error may be shared with other programs, so it is not made non-blocking: a line is
  * written only when poll says that there is room (a pipe then takes PIPE_BUF bytes at least). */
-static void log_write(const char *line, size_t len)
+void log_to_stderr(const char *line, size_t len)
 {
     struct pollfd ready = { .fd = STDERR_FILENO, .events = POLLOUT };
     if (poll(&ready, 1, 0) == 1 && (ready.revents & POLLOUT) != 0 &&
         write(STDERR_FILENO, line, len) == (ssize_t)len)
         return;
     logger.dropped++;
+}
+
+void log_set_sink(log_sink_fn *sink)
+{
+    logger.sink = sink;
+}
+
+/* An error may be why the program exits, which the service manager's log should show. */
+static void log_write(enum log_level level, const char *line, size_t len)
+{
+    log_sink_fn *sink = logger.sink;
+    if (sink != NULL && !sink(line, len))
+        logger.dropped++;
+    if (sink == NULL || level == LOG_LEVEL_ERROR)
+        log_to_stderr(line, len);
 }
 
 static size_t escape_json(char *to, size_t size, const char *from)
@@ -133,7 +149,7 @@ static void log_line(enum log_level level, const struct log_fields *fields, cons
                        message);
     }
     if (len > 0)
-        log_write(line, (size_t)len < sizeof(line) ? (size_t)len : sizeof(line) - 1);
+        log_write(level, line, (size_t)len < sizeof(line) ? (size_t)len : sizeof(line) - 1);
 }
 
 #define LOG_FUNCTION(name, level)                                                                  \

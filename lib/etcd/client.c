@@ -14,6 +14,8 @@ struct etcd *etcd_new(struct loop *loop, struct http *http, const struct etcd_co
     etcd->current = ETCD_ANY;
     etcd_set_endpoints(etcd, config->endpoints);
     etcd_set_login(etcd, config->user, config->password);
+    if (config->srv != NULL)
+        etcd->srv = etcd_srv_new(etcd, config);
     return etcd;
 }
 
@@ -30,6 +32,7 @@ struct etcd *etcd_free(struct etcd *etcd)
 {
     if (etcd == NULL)
         return NULL;
+    etcd_srv_free(etcd->srv);
     while (etcd->first != NULL)
         etcd_call_free(etcd->first);
     for (int i = 0; i < LIMIT_ENDPOINTS; i++)

@@ -97,6 +97,8 @@ void etcd_sign(struct etcd *etcd)
 {
     if (etcd->sign != NULL)
         etcd->sign(etcd->sign_arg);
+    if (etcd->trouble != NULL)
+        etcd->trouble(etcd->srv);
 }
 
 void term_seen(struct etcd *etcd, uint64_t term)

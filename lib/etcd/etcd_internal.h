@@ -81,6 +81,8 @@ struct etcd {
     uint64_t term; /* the highest one of all answers */
     loop_fn *sign; /* NULL: nobody listens */
     void *sign_arg;
+    struct etcd_srv *srv; /* NULL: the endpoints are fixed */
+    loop_fn *trouble;     /* of `srv`, which hears the signs too */
 };
 
 /* --- call.c --- */
@@ -107,6 +109,11 @@ void login_forget(struct etcd *etcd);
 void endpoint_failed(struct etcd *etcd, int endpoint);
 /* An answer's raft term: a higher one is a sign. */
 void term_seen(struct etcd *etcd, uint64_t term);
+
+/* --- srv.c --- */
+
+struct etcd_srv *etcd_srv_new(struct etcd *etcd, const struct etcd_config *config);
+void etcd_srv_free(struct etcd_srv *srv);
 
 /* --- reply.c: from HTTP to an outcome --- */
 

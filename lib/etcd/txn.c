@@ -49,25 +49,31 @@ static const char *const relations[] = {
     [ETCD_LESS] = "LESS",
 };
 
-static void begin_compare(struct etcd_txn *txn, const char *key, const char *target,
+static void begin_compare(struct etcd_txn *txn, const char *key, bool prefix, const char *target,
                           enum etcd_relation relation)
 {
     text_addf(&txn->compares, "%s{\"target\":\"%s\",\"result\":\"%s\",",
               txn->compares.len > 0 ? "," : "", target, relations[relation]);
-    codec_add_key(&txn->compares, key, false);
+    codec_add_key(&txn->compares, key, prefix);
 }
 
 void etcd_txn_compare(struct etcd_txn *txn, const char *key, enum etcd_target target,
                       enum etcd_relation relation, int64_t number)
 {
-    begin_compare(txn, key, targets[target].target, relation);
+    begin_compare(txn, key, false, targets[target].target, relation);
     text_addf(&txn->compares, ",\"%s\":\"%lld\"}", targets[target].field, (long long)number);
+}
+
+void etcd_txn_compare_unchanged(struct etcd_txn *txn, const char *prefix, int64_t revision)
+{
+    begin_compare(txn, prefix, true, "MOD", ETCD_LESS);
+    text_addf(&txn->compares, ",\"mod_revision\":\"%lld\"}", (long long)revision + 1);
 }
 
 void etcd_txn_compare_value(struct etcd_txn *txn, const char *key, enum etcd_relation relation,
                             const void *value, size_t value_len)
 {
-    begin_compare(txn, key, "VALUE", relation);
+    begin_compare(txn, key, false, "VALUE", relation);
     text_add(&txn->compares, ",\"value\":\"");
     codec_add_base64(&txn->compares, value, value_len);
     text_add(&txn->compares, "\"}");

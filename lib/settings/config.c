@@ -14,11 +14,12 @@
 #include "settings/password.h"
 #include "json/json.h"
 
-static enum err_code read_tree(const char *path, bool unset, json_t **ret_tree, struct err *err)
+static enum err_code read_tree(const char *path, bool unset, json_t **ret_tree,
+                               struct text *warnings, struct err *err)
 {
     auto_json json_t *tree = NULL;
     enum err_code code = path == NULL ? config_read_variable(unset, &tree, err)
-                                      : config_read_files(path, &tree, err);
+                                      : config_read_files(path, &tree, warnings, err);
     if (code == ERR_OK)
         code = config_read_environment(tree, unset, err);
     if (code == ERR_OK) {
@@ -55,9 +56,9 @@ static void warn_unknown(const struct config *config, const char *name, struct t
 }
 
 static enum err_code read_config(struct config *config, const char *path, const char *name,
-                                 bool unset, struct err *err)
+                                 bool unset, struct text *warnings, struct err *err)
 {
-    enum err_code code = read_tree(path, unset, &config->tree, err);
+    enum err_code code = read_tree(path, unset, &config->tree, warnings, err);
     if (code == ERR_OK && config_split_auth(config->tree, err) != ERR_OK)
         code = err_wrap(err, "%s", name);
     if (code == ERR_OK)
@@ -70,7 +71,7 @@ enum err_code config_load(const char *path, bool witness, bool unset, struct con
 {
     const char *name = path == NULL ? "environment (no file was given)" : path;
     struct config *config = mem_struct(struct config);
-    enum err_code code = read_config(config, path, name, unset, err);
+    enum err_code code = read_config(config, path, name, unset, warnings, err);
     if (code == ERR_OK) {
         warn_unknown(config, name, warnings);
         config_warn_environment(warnings);
@@ -91,9 +92,10 @@ static enum err_code load_part(const char *path,
                                struct config **ret_config, struct err *err)
 {
     struct config *config = mem_struct(struct config);
-    enum err_code code = read_config(config, path, path, false, err);
+    const char *name = path == NULL ? "environment" : path;
+    enum err_code code = read_config(config, path, name, false, NULL, err);
     if (code == ERR_OK && complete(config, err) != ERR_OK)
-        code = err_wrap(err, "%s", path);
+        code = err_wrap(err, "%s", name);
     if (code != ERR_OK) {
         config_free(config);
         return code;
@@ -139,6 +141,8 @@ struct config *config_free(struct config *config)
     password_free(config->postgresql.superuser.previous_password);
     password_free(config->postgresql.replication.previous_password);
     password_free(config->postgresql.rewind.previous_password);
+    free(config->postgresql.superuser.krbsrvname);
+    free(config->postgresql.rewind.krbsrvname);
     free(config->prefix);
     free(config->managed.mark_dir);
     free(config);

@@ -45,7 +45,7 @@ static const char *loopback_of(const char *host)
 {
     static const char *const everywhere[] = { "*", "0.0.0.0", "localhost" };
     for (size_t i = 0; i < sizeof(everywhere) / sizeof(everywhere[0]); i++)
-        if (strcmp(host, everywhere[i]) == 0)
+        if (strcasecmp(host, everywhere[i]) == 0)
             return "127.0.0.1";
     return text_starts_with(host, "127.") ? host : NULL;
 }
@@ -67,4 +67,16 @@ bool config_local_address(const char *hosts, char ret_host[LIMIT_URL])
             text_copy(ret_host, LIMIT_URL, strcmp(host, "::") == 0 ? "::1" : host);
     }
     return ret_host[0] != '\0';
+}
+
+bool config_listen_name(const char *listen, char ret_name[LIMIT_URL])
+{
+    char hosts[LIMIT_URL];
+    int port;
+    if (listen == NULL || !config_split_address(listen, 5432, hosts, &port) ||
+        config_local_address(hosts, ret_name))
+        return false;
+    char *first = hosts + strspn(hosts, ", ");
+    first[strcspn(first, ", ")] = '\0';
+    return text_copy(ret_name, LIMIT_URL, first) && first[0] != '\0';
 }

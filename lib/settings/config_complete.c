@@ -10,6 +10,7 @@
 #include "cluster/sync_state.h"
 #include "cluster/tags_json.h"
 #include "config_etcd.h"
+#include "config_log.h"
 #include "config_methods.h"
 #include "config_passwords.h"
 #include "config_scripts.h"
@@ -77,7 +78,7 @@ static enum err_code complete_log(struct config *config, struct err *err)
         if (strcasecmp(words[i].word, config->log_level) == 0) {
             free(config->log_level);
             config->log_level = mem_strdup(words[i].level);
-            return ERR_OK;
+            return config_complete_log_file(config, err);
         }
     return err_set(err, ERR_INVALID, "log.level: expected debug, info, warn or error, not %s",
                    config->log_level);
@@ -267,19 +268,6 @@ static void complete_port(char **address)
     *address = text_take(&whole);
 }
 
-static enum err_code check_local_address(const struct config_postgresql *pg, struct err *err)
-{
-    char hosts[LIMIT_URL], local[LIMIT_URL];
-    int port;
-    if (pg->use_unix_socket || !config_split_address(pg->listen, 5432, hosts, &port) ||
-        config_local_address(hosts, local))
-        return ERR_OK;
-    return err_set(err, ERR_INVALID,
-                   "postgresql.listen: %s: local connections must not depend on DNS; add "
-                   "localhost or an IP address",
-                   pg->listen);
-}
-
 static enum err_code complete_postgresql(struct config *config, struct err *err)
 {
     struct config_postgresql *pg = &config->postgresql;
@@ -296,7 +284,9 @@ static enum err_code complete_postgresql(struct config *config, struct err *err)
     if (strcmp(pg->data_dir, "/") == 0)
         return err_set(err, ERR_INVALID, "postgresql.data_dir: must not be the root directory");
     copy_login(&pg->rewind, &pg->superuser);
-    return check_local_address(pg, err);
+    pg->superuser.krbsrvname = mem_strdup(pg->replication.krbsrvname);
+    pg->rewind.krbsrvname = mem_strdup(pg->replication.krbsrvname);
+    return ERR_OK;
 }
 
 /* Our state lies beside the data, never inside (design part 6). */

@@ -132,6 +132,31 @@ static enum err_code add_host(struct config_etcd *etcd, const char *host, struct
     return ERR_OK;
 }
 
+static bool is_dns_text(const char *text, size_t max)
+{
+    static const char allowed[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.";
+    return strlen(text) <= max && text[strspn(text, allowed)] == '\0';
+}
+
+static enum err_code check_srv(struct config_etcd *etcd, struct err *err)
+{
+    enum { DOMAIN_MAX = 200, SUFFIX_MAX = 46 }; /* with the service's labels, within DNS's limits */
+    if (etcd->srv != NULL && etcd->srv[0] == '\0')
+        free(take(etcd->srv));
+    if (etcd->srv == NULL)
+        return ERR_OK;
+    if (!is_dns_text(etcd->srv, DOMAIN_MAX) || strstr(etcd->srv, "._tcp.") != NULL)
+        return err_set(err, ERR_INVALID,
+                       "etcd3.srv: expected a domain such as example.com, without the "
+                       "_etcd-client._tcp part, not %s",
+                       etcd->srv);
+    if (etcd->srv_suffix != NULL && !is_dns_text(etcd->srv_suffix, SUFFIX_MAX))
+        return err_set(err, ERR_INVALID, "etcd3.srv_suffix: expected one word, not %s",
+                       etcd->srv_suffix);
+    return ERR_OK;
+}
+
 static enum err_code read_external(struct config_etcd *etcd, struct err *err)
 {
     enum err_code code = ERR_OK;
@@ -146,8 +171,13 @@ static enum err_code read_external(struct config_etcd *etcd, struct err *err)
         code = add_host(etcd, etcd->host, err);
     else if (etcd->hosts.n == 0 && etcd->url != NULL)
         code = add_host(etcd, etcd->url, err);
-    if (code == ERR_OK && etcd->endpoints.n == 0)
-        code = err_set(err, ERR_INVALID, "etcd3: set hosts to a list of host:port");
+    else if (etcd->hosts.n == 0 && etcd->proxy != NULL)
+        code = add_host(etcd, etcd->proxy, err);
+    if (code == ERR_OK)
+        code = check_srv(etcd, err);
+    if (code == ERR_OK && etcd->endpoints.n == 0 && etcd->srv == NULL)
+        code = err_set(err, ERR_INVALID,
+                       "etcd3: set hosts to a list of host:port, or srv to a domain");
     if (code == ERR_OK && etcd->cert == NULL && etcd->key != NULL)
         code = err_set(err, ERR_INVALID, "etcd3: key requires cert");
     if (code == ERR_OK && (etcd->username == NULL) != (etcd->password == NULL))
@@ -177,6 +207,11 @@ enum err_code config_complete_etcd(struct config *config, struct text *warnings,
     if (external)
         return read_external(&config->etcd, err) == ERR_OK ? config_complete_tls(config, err)
                                                            : ERR_INVALID;
+    if (config->managed.tree == NULL && json_object_get(config->tree, "etcd") != NULL)
+        return err_set(err, ERR_INVALID,
+                       "etcd is not configured: the section etcd is for the v2 API, which is not "
+                       "supported; rename it to etcd3. Keys written through v2 are not visible "
+                       "there, so do not mix the two in one cluster");
     if (config->managed.tree == NULL)
         return err_set(err, ERR_INVALID,
                        "etcd is not configured; set etcd3.hosts (external etcd) or "

@@ -17,13 +17,14 @@
 
 /* ---- files -------------------------------------------------------------------------- */
 
-static enum err_code read_file(const char *path, json_t **ret_tree, struct err *err)
+static enum err_code read_file(const char *path, json_t **ret_tree, struct text *warnings,
+                               struct err *err)
 {
     auto_text struct text bytes = text_new(LIMIT_FILE);
     auto_json json_t *tree = NULL;
     enum err_code code = file_read(path, &bytes, err);
     if (code == ERR_OK)
-        code = yaml_parse(text_str(&bytes), bytes.len, path, &tree, err);
+        code = yaml_parse_written(text_str(&bytes), bytes.len, path, &tree, warnings, err);
     if (code != ERR_OK)
         return code;
     if (!json_is_object(tree))
@@ -45,18 +46,19 @@ static int by_name(const struct dirent **a, const struct dirent **b)
 }
 
 static enum err_code merge_file(const char *directory, const char *name, json_t *tree,
-                                struct err *err)
+                                struct text *warnings, struct err *err)
 {
     auto_text struct text path = text_new(LIMIT_PATH);
     auto_json json_t *part = NULL;
     text_addf(&path, "%s/%s", directory, name);
-    enum err_code code = read_file(text_str(&path), &part, err);
+    enum err_code code = read_file(text_str(&path), &part, warnings, err);
     if (code == ERR_OK)
         json_object_update_recursive(tree, part);
     return code;
 }
 
-static enum err_code read_directory(const char *path, json_t **ret_tree, struct err *err)
+static enum err_code read_directory(const char *path, json_t **ret_tree, struct text *warnings,
+                                    struct err *err)
 {
     struct dirent **entries;
     auto_json json_t *tree = json_object();
@@ -66,7 +68,7 @@ static enum err_code read_directory(const char *path, json_t **ret_tree, struct 
         return err_errno(err, errno, "could not read directory %s", path);
     for (int i = 0; i < n; i++) {
         if (code == ERR_OK)
-            code = merge_file(path, entries[i]->d_name, tree, err);
+            code = merge_file(path, entries[i]->d_name, tree, warnings, err);
         free(entries[i]);
     }
     free(entries);
@@ -77,7 +79,8 @@ static enum err_code read_directory(const char *path, json_t **ret_tree, struct 
     return code;
 }
 
-enum err_code config_read_files(const char *path, json_t **ret_tree, struct err *err)
+enum err_code config_read_files(const char *path, json_t **ret_tree, struct text *warnings,
+                                struct err *err)
 {
     struct stat status;
     if (stat(path, &status) < 0) {
@@ -87,8 +90,8 @@ enum err_code config_read_files(const char *path, json_t **ret_tree, struct err 
             return code;
         return err_set(err, ERR_NOT_FOUND, "configuration %s: no such file", path);
     }
-    return S_ISDIR(status.st_mode) ? read_directory(path, ret_tree, err)
-                                   : read_file(path, ret_tree, err);
+    return S_ISDIR(status.st_mode) ? read_directory(path, ret_tree, warnings, err)
+                                   : read_file(path, ret_tree, warnings, err);
 }
 
 /* ---- older names -------------------------------------------------------------------- */
@@ -180,7 +183,8 @@ enum err_code config_read_variable(bool unset, json_t **ret_tree, struct err *er
         *ret_tree = json_object();
         return ERR_OK;
     }
-    enum err_code code = yaml_parse(yaml, strlen(yaml), "PGVIGIL_CONFIGURATION", &tree, err);
+    enum err_code code =
+        yaml_parse_written(yaml, strlen(yaml), "PGVIGIL_CONFIGURATION", &tree, NULL, err);
     if (code == ERR_OK && !json_is_object(tree))
         code = err_set(err, ERR_INVALID, "PGVIGIL_CONFIGURATION: not a mapping of sections");
     if (code == ERR_OK)

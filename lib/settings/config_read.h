@@ -7,8 +7,9 @@
 #include "base/text.h"
 
 /* A file, or a directory whose *.yml and *.yaml are merged in the order of their names. New
- * reference. Errors: ERR_NOT_FOUND, ERR_SYSTEM, ERR_INVALID, ERR_LIMIT. */
-enum err_code config_read_files(const char *path, json_t **ret_tree, struct err *err);
+ * reference. `warnings` may be NULL. Errors: ERR_NOT_FOUND, ERR_SYSTEM, ERR_INVALID, ERR_LIMIT. */
+enum err_code config_read_files(const char *path, json_t **ret_tree, struct text *warnings,
+                                struct err *err);
 /* YAML from PGVIGIL_CONFIGURATION or PATRONI_CONFIGURATION; an empty object when neither is set. */
 enum err_code config_read_variable(bool unset, json_t **ret_tree, struct err *err);
 /* Puts the variables of the option table over the tree; `unset` removes them. */

@@ -27,6 +27,10 @@
 #define IGNORED_STORE(path_, help_)                                                                \
     { .path = (path_), .where = OPTION_STORE, .unsupported = true, .help = (help_) }
 
+#define BIN_NAME(name_, NAME_)                                                                     \
+    ENV_ROW("postgresql.bin_name." #name_, OPTION_TEXT, postgresql.bin_name.name_,                 \
+            "POSTGRESQL_BIN_" NAME_, .help = "another name for the executable " #name_)
+
 #define LOGIN_ROW(role_, ROLE_, key_, KEY_, type_, help_)                                          \
     ENV_ROW("postgresql.authentication." #role_ "." #key_, type_, postgresql.role_.key_,           \
             ROLE_ "_" KEY_, .help = (help_))
@@ -59,7 +63,18 @@ static const struct option rows[] = {
     ENV_ROW("log.level", OPTION_TEXT, log_level, "LOG_LEVEL", .fallback = "info",
             .help = "debug, info, warn or error; Python's level names are also accepted"),
     ENV_ROW("log.type", OPTION_CHOICE, log_type, "LOG_TYPE", .choices = "plain|json",
-            .fallback = "plain", .help = "format of the log on standard error"),
+            .fallback = "plain", .help = "format of the log"),
+    ENV_ROW(
+        "log.dir", OPTION_TEXT, log_dir, "LOG_DIR",
+        .help =
+            "directory of the sidecar's [log file](metrics.md#log-files); default: log to standard "
+            "error"),
+    ENV_ROW("log.file_size", OPTION_BYTES, log_file.size_bytes, "LOG_FILE_SIZE",
+            .fallback = "25000000", .help = "size at which the log file is rotated; 0: never"),
+    ENV_ROW("log.file_num", OPTION_INT, log_file.kept, "LOG_FILE_NUM", .max = 10000,
+            .fallback = "4", .help = "number of rotated log files to keep; 0: never rotate"),
+    ENV_ROW("log.mode", OPTION_TEXT, log_mode, "LOG_MODE",
+            .help = "permissions of the log file, such as 0640; default: by the umask"),
 
     ENV_ROW("restapi.listen", OPTION_TEXT, restapi.listen, "RESTAPI_LISTEN", .required = true,
             .help = "host:port that the REST API listens on; * means all addresses"),
@@ -147,9 +162,13 @@ static const struct option rows[] = {
             .help = "client certificate for etcd"),
     ENV_ROW("etcd3.key", OPTION_TEXT, etcd.key, "ETCD3_KEY",
             .help = "private key for the certificate"),
-    IGNORED("etcd3.srv", "list the endpoints in etcd3.hosts"),
-    IGNORED("etcd3.srv_suffix", "list the endpoints in etcd3.hosts"),
-    IGNORED("etcd3.proxy", "set etcd3.url to the proxy"),
+    ENV_ROW("etcd3.srv", OPTION_TEXT, etcd.srv, "ETCD3_SRV",
+            .help = "external etcd: domain whose [SRV records](machines.md#find-etcd-through-dns) "
+                    "list the endpoints"),
+    ENV_ROW("etcd3.srv_suffix", OPTION_TEXT, etcd.srv_suffix, "ETCD3_SRV_SUFFIX",
+            .help = "suffix of the SRV service name, as in `_etcd-client-<suffix>._tcp`"),
+    ENV_ROW("etcd3.proxy", OPTION_TEXT, etcd.proxy, "ETCD3_PROXY",
+            .help = "external etcd: URL of a proxy, used if no other endpoint is configured"),
     IGNORED("etcd3.use_proxies", "only the configured endpoints are used"),
 
     ENV_ROW("pgvigil.guard.postgres_socket", OPTION_TEXT, postgres_socket, "GUARD_POSTGRES_SOCKET",
@@ -215,8 +234,9 @@ static const struct option rows[] = {
                      "set"),
     IGNORED("bootstrap.users", "create roles in post_bootstrap"),
 
-    ENV_ROW("postgresql.listen", OPTION_TEXT, postgresql.listen, "POSTGRESQL_LISTEN",
-            .required = true, .help = "host[,host]:port that PostgreSQL listens on"),
+    ENV_ROW(
+        "postgresql.listen", OPTION_TEXT, postgresql.listen, "POSTGRESQL_LISTEN", .required = true,
+        .help = "host[,host]:port that PostgreSQL listens on; a host is an address, a name or *"),
     ENV_ROW("postgresql.connect_address", OPTION_TEXT, postgresql.connect_address,
             "POSTGRESQL_CONNECT_ADDRESS", .required = true,
             .help = "host:port that other members connect to"),
@@ -229,6 +249,15 @@ static const struct option rows[] = {
     ENV_ROW("postgresql.bin_dir", OPTION_TEXT, postgresql.bin_dir, "POSTGRESQL_BIN_DIR",
             .help = "directory of the PostgreSQL executables; default: search PATH and "
                     "the usual directories for the version of the data"),
+    BIN_NAME(postgres, "POSTGRES"),
+    BIN_NAME(initdb, "INITDB"),
+    BIN_NAME(pg_controldata, "PG_CONTROLDATA"),
+    BIN_NAME(pg_basebackup, "PG_BASEBACKUP"),
+    BIN_NAME(pg_rewind, "PG_REWIND"),
+    IGNORED("postgresql.bin_name.pg_ctl", "pgvigil does not run it"),
+    IGNORED("postgresql.bin_name.pg_isready", "pgvigil does not run it"),
+    FILE_ROW("postgresql.krbsrvname", OPTION_TEXT, postgresql.replication.krbsrvname,
+             .help = "libpq's krbsrvname, for all of pgvigil's connections"),
     ENV_ROW("postgresql.config_dir", OPTION_TEXT, postgresql.config_dir, "POSTGRESQL_CONFIG_DIR",
             .help = "directory of postgresql.conf; default: data_dir"),
     ENV_ROW("postgresql.pgpass", OPTION_TEXT, postgresql.pgpass, "POSTGRESQL_PGPASS",
@@ -264,8 +293,6 @@ static const struct option rows[] = {
              .help = "command to run before a promotion; a failure cancels the promotion"),
     FILE_ROW("postgresql.before_stop", OPTION_TEXT, scripts.before_stop,
              .help = "command to run before a planned stop of PostgreSQL"),
-    IGNORED("postgresql.bin_name", "provide the executables under their standard names in bin_dir"),
-    IGNORED("postgresql.krbsrvname", "not implemented"),
     FILE_ROW("backup.enabled", OPTION_BOOL, backup.enabled, .fallback = "false",
              .help = "archive WAL with pgBackRest, and let pgvigil-backup take backups"),
     FILE_ROW("backup.stanza", OPTION_TEXT, backup.stanza,
@@ -295,11 +322,7 @@ static const struct option rows[] = {
     IGNORED("log.traceback_level", "there are no tracebacks"),
     IGNORED("log.format", "the log format is fixed; see log.type"),
     IGNORED("log.dateformat", "the log format is fixed; see log.type"),
-    IGNORED("log.max_queue_size", "log lines are dropped and counted when the output pipe is full"),
-    IGNORED("log.dir", "the log goes to standard error"),
-    IGNORED("log.file_num", "the log goes to standard error"),
-    IGNORED("log.file_size", "the log goes to standard error"),
-    IGNORED("log.mode", "the log goes to standard error"),
+    IGNORED("log.max_queue_size", "log lines are dropped and counted when the output is blocked"),
     IGNORED("log.loggers", "there is one logger"),
     IGNORED("log.static_fields", "not implemented"),
     IGNORED("log.deduplicate_heartbeat_logs", "only changes are logged"),

@@ -16,6 +16,9 @@ static void add_etcd(struct text *report, const struct config *config)
     const struct config_managed_etcd *managed = &config->managed;
     if (config->etcd.external) {
         text_add(report, "external etcd at ");
+        if (config->etcd.srv != NULL)
+            text_addf(report, "the SRV records of %s%s", config->etcd.srv,
+                      config->etcd.endpoints.n > 0 ? ", else " : "");
         for (size_t i = 0; i < config->etcd.endpoints.n; i++)
             text_addf(report, "%s%s", i == 0 ? "" : ", ", config->etcd.endpoints.item[i]);
         return;

@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "settings/yaml_scalar.h"
+#include "yaml_characters.h"
 #include "yaml_limits.h"
 #include "json/json.h"
 
@@ -174,9 +175,13 @@ static size_t line_of(const yaml_parser_t *parser, const char *bytes, size_t len
     return line + 1;
 }
 
-static enum err_code parser_error(const yaml_parser_t *parser, const char *name, size_t line,
+static enum err_code parser_error(const yaml_parser_t *parser, const struct yaml_input *input,
                                   struct err *err)
 {
+    const char *name = input->name;
+    size_t line = line_of(parser, input->bytes, input->len);
+    if (yaml_blame_character(input, parser, err))
+        return ERR_INVALID;
     return err_set(
         err, ERR_INVALID, "%s: line %zu, column %zu: %s%s%s", name, line,
         parser->problem_mark.column + 1, parser->problem == NULL ? "not YAML" : parser->problem,
@@ -184,43 +189,63 @@ static enum err_code parser_error(const yaml_parser_t *parser, const char *name,
 }
 
 /* What follows "---" would be read by nobody. */
-static enum err_code check_end(yaml_parser_t *parser, const char *name, struct err *err)
+static enum err_code check_end(yaml_parser_t *parser, const struct yaml_input *input,
+                               struct err *err)
 {
     yaml_document_t next;
     enum err_code code = ERR_OK;
     if (!yaml_parser_load(parser, &next))
-        return parser_error(parser, name, parser->problem_mark.line + 1, err);
+        return parser_error(parser, input, err);
     if (yaml_document_get_root_node(&next) != NULL)
         code = err_set(err, ERR_INVALID,
-                       "%s: line %zu: found a second document (---); only one is allowed", name,
-                       next.start_mark.line + 1);
+                       "%s: line %zu: found a second document (---); only one is allowed",
+                       input->name, next.start_mark.line + 1);
     yaml_document_delete(&next);
+    return code;
+}
+
+static enum err_code check_size(const struct yaml_input *input, struct err *err)
+{
+    if (input->len > LIMIT_FILE)
+        return err_set(err, ERR_LIMIT, "%s: longer than %d bytes", input->name, LIMIT_FILE);
+    return yaml_check_limits(input->bytes, input->len, input->name, err);
+}
+
+static enum err_code load(const struct yaml_input *input, json_t **ret_tree, struct err *err)
+{
+    yaml_parser_t parser;
+    yaml_document_t document;
+    enum err_code code;
+
+    if (!yaml_parser_initialize(&parser))
+        return err_set(err, ERR_SYSTEM, "%s: could not initialize libyaml", input->name);
+    yaml_parser_set_input_string(&parser, (const unsigned char *)input->bytes, input->len);
+    if (yaml_parser_load(&parser, &document)) {
+        code = check_end(&parser, input, err);
+        if (code == ERR_OK)
+            code = convert_document(&document, input->name, ret_tree, err);
+        yaml_document_delete(&document);
+    } else {
+        code = parser_error(&parser, input, err);
+    }
+    yaml_parser_delete(&parser);
     return code;
 }
 
 enum err_code yaml_parse(const char *bytes, size_t len, const char *name, json_t **ret_tree,
                          struct err *err)
 {
-    yaml_parser_t parser;
-    yaml_document_t document;
-    enum err_code code;
+    const struct yaml_input input = { bytes, len, name };
+    enum err_code code = check_size(&input, err);
+    return code == ERR_OK ? load(&input, ret_tree, err) : code;
+}
 
-    if (len > LIMIT_FILE)
-        return err_set(err, ERR_LIMIT, "%s: longer than %d bytes", name, LIMIT_FILE);
-    code = yaml_check_limits(bytes, len, name, err);
-    if (code != ERR_OK)
-        return code;
-    if (!yaml_parser_initialize(&parser))
-        return err_set(err, ERR_SYSTEM, "%s: could not initialize libyaml", name);
-    yaml_parser_set_input_string(&parser, (const unsigned char *)bytes, len);
-    if (yaml_parser_load(&parser, &document)) {
-        code = check_end(&parser, name, err);
-        if (code == ERR_OK)
-            code = convert_document(&document, name, ret_tree, err);
-        yaml_document_delete(&document);
-    } else {
-        code = parser_error(&parser, name, line_of(&parser, bytes, len), err);
-    }
-    yaml_parser_delete(&parser);
-    return code;
+enum err_code yaml_parse_written(const char *bytes, size_t len, const char *name, json_t **ret_tree,
+                                 struct text *warnings, struct err *err)
+{
+    const struct yaml_input input = { bytes, len, name };
+    enum err_code code = check_size(&input, err);
+    if (code == ERR_OK)
+        code = yaml_check_characters(&input, warnings, err);
+    return code == ERR_OK ? load(&input, ret_tree, err) : code;
 }

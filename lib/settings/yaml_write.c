@@ -5,6 +5,7 @@
 #include "base/clean.h"
 #include "settings/yaml.h"
 #include "settings/yaml_scalar.h"
+#include "yaml_characters.h"
 #include "json/json.h"
 
 static int append(void *to, unsigned char *bytes, size_t size)
@@ -32,7 +33,7 @@ static void emit_scalar(yaml_emitter_t *emitter, const char *text, yaml_scalar_s
 static void emit_string(yaml_emitter_t *emitter, const char *text)
 {
     auto_json json_t *read_back = yaml_scalar(text);
-    bool quote = !json_is_string(read_back) || strcmp(text, "<<") == 0;
+    bool quote = !json_is_string(read_back) || strcmp(text, "<<") == 0 || yaml_has_lookalike(text);
     emit_scalar(emitter, text, quote ? YAML_SINGLE_QUOTED_SCALAR_STYLE : YAML_ANY_SCALAR_STYLE);
 }
 

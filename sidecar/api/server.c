@@ -16,13 +16,15 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "http/own_address.h"
 #include "server_internal.h"
 
 enum {
     LISTEN_BACKLOG = LIMIT_API_CONNECTIONS,
     HEADER_TIMEOUT_S = 10,
     KEEPALIVE_TIMEOUT_S = 60,
-    DESTROY_ITERATIONS = 50
+    DESTROY_ITERATIONS = 50,
+    RESOLVE_MS = 200
 };
 
 static const struct lws_protocols protocols[] = {
@@ -176,20 +178,58 @@ static enum err_code make_context(struct api_server *server, struct err *err)
     return ERR_OK;
 }
 
-static enum err_code start(struct api_server *server, struct err *err)
+static enum err_code listen_on(struct api_server *server, const char *host, struct err *err)
 {
-    const struct api_settings *settings = &server->spec.settings;
-    if (settings->certfile != NULL && server_tls_check(settings, err) != ERR_OK)
-        return err_wrap(err, "restapi");
-    enum err_code code = open_listener(settings, &server->fd, err);
+    struct api_settings settings = server->spec.settings;
+    settings.host = host;
+    enum err_code code = open_listener(&settings, &server->fd, err);
     if (code != ERR_OK)
         return code;
     server->port = bound_port(server->fd);
-    code = make_context(server, err);
-    if (code != ERR_OK)
-        return code;
     server->listening = loop_fd(server->spec.loop, server->fd, LOOP_READ, on_connection, server);
     return ERR_OK;
+}
+
+static void on_address(void *arg, const char *address, const struct err *failure)
+{
+    struct api_server *server = arg;
+    struct err err = *failure;
+    if (address == NULL)
+        err_wrap(&err, "restapi.listen");
+    else if (listen_on(server, address, &err) == ERR_OK)
+        log_info("REST: listening on %s (%s)", server->spec.settings.host, address);
+    bool started = server->context != NULL; /* before that, start() reports it */
+    if (err.code != ERR_OK && started && strcmp(err.text, server->listen_error.text) != 0)
+        log_error("%s; the REST API is unavailable until %s", err.text,
+                  address == NULL ? "the name resolves" : "the sidecar is restarted");
+    server->listen_error = err;
+}
+
+/* A mistake in the name is an error at once. Slow DNS must not keep a restarted sidecar from adopting
+ * its primary in time (L5), so the listener then opens later. */
+static enum err_code listen_on_name(struct api_server *server, const char *name, struct err *err)
+{
+    const struct err *error = &server->listen_error;
+    server->resolving = own_address_start(server->spec.loop, name, on_address, server);
+    own_address_wait(server->resolving, RESOLVE_MS);
+    if (error->code != ERR_OK && error->code != ERR_TIMEOUT)
+        return err_set(err, error->code, "%s", error->text);
+    if (server->fd < 0)
+        log_warn("restapi.listen: DNS has not resolved %s yet; the REST API opens when it does",
+                 name);
+    return ERR_OK;
+}
+
+static enum err_code start(struct api_server *server, struct err *err)
+{
+    const struct api_settings *settings = &server->spec.settings;
+    const char *host = settings->host != NULL ? settings->host : "";
+    if (settings->certfile != NULL && server_tls_check(settings, err) != ERR_OK)
+        return err_wrap(err, "restapi");
+    bool named = host[0] != '\0' && strcmp(host, "*") != 0 && strcmp(host, "localhost") != 0 &&
+                 !text_is_address(host);
+    enum err_code code = named ? listen_on_name(server, host, err) : listen_on(server, host, err);
+    return code == ERR_OK ? make_context(server, err) : code;
 }
 
 enum err_code api_server_new(const struct api_server_spec *spec, struct api_server **ret_server,
@@ -236,6 +276,7 @@ struct api_server *api_server_free(struct api_server *server)
 {
     if (server == NULL)
         return NULL;
+    own_address_free(server->resolving);
     source_free(server->listening);
     server_hosts_end(server);
     if (server->fd >= 0)

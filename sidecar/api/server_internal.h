@@ -17,6 +17,8 @@ struct api_server {
     struct source *listening;
     int fd;
     int port;
+    struct own_address *resolving; /* the name in restapi.listen; NULL: it has an address */
+    struct err listen_error;       /* of the last look-up */
     size_t n_connections;
     struct connection *first; /* in the order of their last answer, or of their coming */
     struct connection *last;

@@ -17,7 +17,7 @@ struct etcd_health {
     struct etcd_health_spec spec;
     struct source *timer;
     struct etcd_call *call;
-    size_t turn;
+    int endpoint; /* the one asked last */
     struct mono asked;
     const char *trouble;
 };
@@ -46,11 +46,11 @@ static void on_status(void *arg, const struct etcd_status_result *result)
 static void ask(void *arg)
 {
     struct etcd_health *health = arg;
-    size_t n = health->spec.n_endpoints;
     if (health->call != NULL)
         return;
     health->asked = loop_now(health->spec.loop);
-    struct etcd_how how = { .timeout_ms = ASK_MS, .endpoint = (int)(health->turn++ % n) };
+    health->endpoint = etcd_endpoint_after(health->spec.etcd, health->endpoint);
+    struct etcd_how how = { .timeout_ms = ASK_MS, .endpoint = health->endpoint };
     health->call = etcd_status(health->spec.etcd, how, on_status, health);
 }
 
@@ -65,6 +65,7 @@ struct etcd_health *etcd_health_new(const struct etcd_health_spec *spec)
 {
     struct etcd_health *health = mem_struct(struct etcd_health);
     health->spec = *spec;
+    health->endpoint = ETCD_ANY;
     health->timer = loop_timer(spec->loop, ask, health);
     source_arm_in(health->timer, TROUBLE_MS);
     etcd_on_sign(spec->etcd, on_sign, health);

@@ -11,7 +11,6 @@ struct etcd_health;
 struct etcd_health_spec {
     struct loop *loop;
     struct etcd *etcd;
-    size_t n_endpoints;
     loop_fn *changed;
     void *arg;
 };

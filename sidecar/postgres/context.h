@@ -7,6 +7,7 @@
 #include "sidecar/postgres/datadir/look.h"
 #include "sidecar/postgres/datadir/place.h"
 #include "sidecar/postgres/declared/declared.h"
+#include "sidecar/postgres/listen_name.h"
 #include "sidecar/postgres/passwords/passwords.h"
 #include "sidecar/postgres/postgres.h"
 #include "sidecar/postgres/probe/follower.h"
@@ -50,6 +51,7 @@ struct postgres {
     struct postgres_parts parts;
     struct place place;
     bool usable; /* the place makes sense */
+    struct listen_name listen_name;
     struct tools *tools;
     struct probe *probe;
     struct slots *slots;

@@ -41,6 +41,8 @@ struct postgres *postgres_new(const struct postgres_parts *parts)
         log_error("configuration: %s", err.text);
     postgres->stale = loop_defer(parts->loop, on_stale, postgres);
     postgres->tools = tools_new(parts->loop, parts->guard, parts->config->postgresql.bin_dir);
+    tools_set_names(postgres->tools, &parts->config->postgresql);
+    listen_name_resolve(postgres, false);
     postgres->probe =
         probe_new(parts->loop, &postgres->parts.config, &postgres->place, on_probed, postgres);
     fallback_begin(postgres);
@@ -62,6 +64,7 @@ struct postgres *postgres_free(struct postgres *postgres)
     if (postgres == NULL)
         return NULL;
     look_end(postgres);
+    listen_name_end(postgres);
     upstream_forget(postgres);
     source_free(postgres->compare);
     fallback_end(postgres);

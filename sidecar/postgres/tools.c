@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "settings/config.h"
 
 enum { RETRY_MS = 50, MAX_ENV = 16, ENV_MAX_BYTES = LIMIT_FRAME * 3 / 4, LINE_MAX_BYTES = 1024 };
 
@@ -43,6 +44,7 @@ struct tools {
     struct guard_client *guard;
     char *bin_dir;
     bool configured; /* bin_dir is the user's */
+    json_t *names;   /* postgresql.bin_name: standard name -> the one to run */
     char *path;
     struct tool_call *first;
     struct tool_run *run;
@@ -62,6 +64,17 @@ void tools_set_bin_dir(struct tools *tools, const char *bin_dir)
         text_addf(&path, "%s:", bin_dir);
     text_add(&path, usual_path);
     tools->path = text_take(&path);
+}
+
+void tools_set_names(struct tools *tools, const struct config_postgresql *pg)
+{
+    json_decref(tools->names);
+    tools->names =
+        json_pack("{ss* ss* ss* ss* ss*}", "postgres", pg->bin_name.postgres, "initdb",
+                  pg->bin_name.initdb, "pg_controldata", pg->bin_name.pg_controldata,
+                  "pg_basebackup", pg->bin_name.pg_basebackup, "pg_rewind", pg->bin_name.pg_rewind);
+    /* The search for an installation goes by these two names, so it would find another one. */
+    tools->configured |= pg->bin_name.postgres != NULL || pg->bin_name.pg_controldata != NULL;
 }
 
 const char *tools_bin_dir(const struct tools *tools)
@@ -99,6 +112,7 @@ struct tools *tools_free(struct tools *tools)
     for (struct tool_call *call = tools->first; call != NULL; call = call->next)
         call->tools = NULL;
     source_free(tools->next);
+    json_decref(tools->names);
     free(tools->bin_dir);
     free(tools->path);
     free(tools);
@@ -114,7 +128,9 @@ bool tools_busy(const struct tools *tools)
 
 size_t tools_program(const struct tools *tools, const char *program, char *ret_argv[2])
 {
-    if (strchr(program, '/') != NULL) {
+    const char *renamed = json_string_value(json_object_get(tools->names, program));
+    program = renamed != NULL ? renamed : program;
+    if (renamed != NULL ? program[0] == '/' : strchr(program, '/') != NULL) {
         ret_argv[0] = mem_strdup(program);
         return 1;
     }

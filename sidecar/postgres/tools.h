@@ -8,6 +8,7 @@
 #include "loop/loop.h"
 #include "sidecar/guard_client/guard_client.h"
 
+struct config_postgresql;
 struct tools;
 struct tool_call;
 
@@ -36,6 +37,8 @@ struct tool_spec {
 struct tools *tools_new(struct loop *loop, struct guard_client *guard, const char *bin_dir);
 struct tools *tools_free(struct tools *tools);
 
+/* Copies postgresql.bin_name. */
+void tools_set_names(struct tools *tools, const struct config_postgresql *pg);
 /* Applies to the calls that are made from now on. */
 void tools_set_bin_dir(struct tools *tools, const char *bin_dir);
 const char *tools_bin_dir(const struct tools *tools); /* "": not known yet */

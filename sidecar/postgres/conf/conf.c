@@ -116,6 +116,7 @@ void conf_conninfo(const struct place *place, const struct conf_target *target,
     add_keyword(to, "sslcrl", login->sslcrl);
     add_keyword(to, "sslcrldir", login->sslcrldir);
     add_keyword(to, "gssencmode", login->gssencmode);
+    add_keyword(to, "krbsrvname", login->krbsrvname);
     add_keyword(to, "channel_binding", login->channel_binding);
     add_keyword(to, "sslnegotiation", target->version >= 170000 ? login->sslnegotiation : NULL);
     if (!target->plain)

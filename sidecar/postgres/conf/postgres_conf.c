@@ -241,6 +241,7 @@ void conf_adopt_disk(struct postgres *postgres)
         return;
     }
     adopt_address(postgres, &dir->conf);
+    listen_name_adopt(postgres, dir->conf.local_host);
     *role = (struct conf_role){ .standby = dir->standby_signal,
                                 .ssn = dir->conf.ssn_kind,
                                 .ssn_names = dir->conf.ssn_names,

@@ -103,7 +103,7 @@ static enum err_code read_spec(struct declared_file *file, struct err *err)
     enum err_code code = file_read(file->path, &text, err);
     /* JSON first: libyaml rejects its surrogate pairs. Its errors quote the input, so they are dropped. */
     if (code == ERR_OK && json_parse(text_str(&text), text.len, file->path, &tree, NULL) != ERR_OK)
-        code = yaml_parse(text_str(&text), text.len, file->path, &tree, err);
+        code = yaml_parse_written(text_str(&text), text.len, file->path, &tree, NULL, err);
     if (code != ERR_OK)
         return code;
     code = declared_spec_new(tree, (const char *const *)file->reserved, &file->spec, err);

@@ -184,6 +184,7 @@ static void put_login(struct keywords *keywords, const struct config_login *logi
         put(keywords, "sslnegotiation", login->sslnegotiation);
     /* Kerberos libraries block; whoever configured it wants it. */
     put(keywords, "gssencmode", login->gssencmode != NULL ? login->gssencmode : "disable");
+    put(keywords, "krbsrvname", login->krbsrvname);
     put(keywords, "channel_binding", login->channel_binding);
 }
 
@@ -197,7 +198,9 @@ static enum want connect_start(struct session *session)
     session_settings(SESSION_SUPERUSER, session->version, &options);
     text_addf(&options, " %s", session->settings != NULL ? session->settings : "");
     snprintf(port, sizeof(port), "%d", *session->port);
-    put(&keywords, "host", place_host_name(session->host));
+    char name[LIMIT_URL];
+    bool named = !local && config_listen_name(pg->listen, name);
+    put(&keywords, "host", named ? name : place_host_name(session->host));
     put(&keywords, "hostaddr", local ? NULL : session->host); /* the name is not looked up */
     put(&keywords, "port", port);
     put(&keywords, "dbname", session->database != NULL ? session->database : pg->database);

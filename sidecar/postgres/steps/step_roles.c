@@ -152,7 +152,7 @@ static void run_command(struct pg_op *op)
     const char *env[] = { NULL, text_str(&options), NULL };
     const struct conf_target target = {
         .login = &config->postgresql.superuser,
-        .host = op->pg->place.local_host,
+        .host = listen_name_host(op->pg),
         .port = op->pg->place.port,
         .database = config->postgresql.database,
         .application_name = "pgvigil_bootstrap",

@@ -71,6 +71,7 @@ static enum conf_signal signal_of(const struct pg_op *op)
 static void write_files(struct pg_op *op)
 {
     (void)place_take_address(op->pg->parts.config, &op->pg->place); /* checked when it was read */
+    listen_name_resolve(op->pg, true);
     pg_write_checked(op, signal_of(op), true, after_files);
 }
 

@@ -22,6 +22,7 @@ class NameServer:
 
     def __init__(self, cluster):
         self.addresses = {name_of(node): node.ip for node in cluster.nodes}
+        self.services = {}  # SRV records: name -> [(host, port)]
         self.delay = 0
         self.impaired = 0
         self.closing = threading.Event()
@@ -52,13 +53,18 @@ class NameServer:
         while query[at]:
             labels.append(query[at + 1:at + 1 + query[at]].decode())
             at += 1 + query[at]
-        address = self.addresses.get(".".join(labels).lower())
-        record = b""
-        if address and query[at + 1:at + 3] == b"\0\1":  # type A
-            record = struct.pack("!HHHIH", 0xC00C, 1, 1, 5, 4) + socket.inet_aton(address)
-        header = struct.pack("!HHHHH", 0x8580 if address else 0x8583, 1, bool(record), 0, 0)
+        name, kind = ".".join(labels).lower(), query[at + 2]
+        found = []
+        if name in self.addresses and kind == 1:  # A
+            found = [socket.inet_aton(self.addresses[name])]
+        if kind == 33:  # SRV
+            for host, port in self.services.get(name, []):
+                target = b"".join(bytes([len(label)]) + label for label in f"{host}.".encode().split(b"."))
+                found.append(struct.pack("!HHH", 0, 0, port) + target)
+        records = b"".join(struct.pack("!HHHIH", 0xC00C, kind, 1, 5, len(data)) + data for data in found)
+        header = struct.pack("!HHHHH", 0x8580 if found or name in self.addresses else 0x8583, 1, len(found), 0, 0)
         if not self.closing.wait(delay):
-            self.socket.sendto(query[:2] + header + query[12:at + 5] + record, client)
+            self.socket.sendto(query[:2] + header + query[12:at + 5] + records, client)
 
 
 def up_with_names(context, tls=False):

@@ -84,14 +84,14 @@ START_TEST(unknown_variables)
     struct config *config;
     struct err err;
     put_yaml("", "");
-    setenv("PATRONI_LOG_DIR", "/var/log/secret", 1);
+    setenv("PATRONI_LOG_FORMAT", "/var/log/secret", 1);
     setenv("PATRONI_ETCD_CERT", "/secret", 1); /* Patroni's section of etcd's old protocol */
     setenv("PGVIGIL_RESTAPI_LISTN", "secret", 1);
     setenv("PGVIGIL_LOG_LEVEL", "info", 1);
     setenv("PGVIGIL_GRACE", "30", 1);
     setenv("PATRONICTL_CONFIG_FILE", "/x", 1);
     ck_assert_int_eq(config_load(NULL, false, false, &config, &warnings, &err), ERR_OK);
-    ck_assert_str_eq(text_str(&warnings), "environment: PATRONI_LOG_DIR: unknown, ignored\n"
+    ck_assert_str_eq(text_str(&warnings), "environment: PATRONI_LOG_FORMAT: unknown, ignored\n"
                                           "environment: PATRONI_ETCD_CERT: unknown, ignored\n"
                                           "environment: PGVIGIL_RESTAPI_LISTN: unknown, ignored\n");
     ck_assert_ptr_null(config->managed.cert);

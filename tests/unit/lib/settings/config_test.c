@@ -100,6 +100,40 @@ START_TEST(short_file)
 }
 END_TEST
 
+START_TEST(log_mode_is_octal_or_its_decimal_value)
+{
+    static const char *const modes[] = { "0640", "416", "640", "0o640", "'0640'" };
+    char more[64];
+    snprintf(more, sizeof(more), "log: {dir: logs, file_size: 1MB, mode: %s}\n", modes[_i]);
+    struct config *config = load_text(minimal, more, false);
+    ck_assert_str_eq(config->log_file.dir, "logs");
+    ck_assert_int_eq(config->log_file.mode, 0640);
+    ck_assert_int_eq(config->log_file.size_bytes, 1 << 20);
+    ck_assert_int_eq(config->log_file.kept, 4);
+    config_free(config);
+}
+END_TEST
+
+START_TEST(names_instead_of_addresses)
+{
+    char name[LIMIT_URL];
+    struct config *config =
+        load_text("{scope: s, name: n, etcd3: {srv: example.com, srv_suffix: pg},\n"
+                  " restapi: {listen: 'localhost:8008', connect_address: 'db1:8008'},\n"
+                  " postgresql: {listen: 'db1, vip:5432', connect_address: db1, data_dir: /a/b,\n"
+                  "              krbsrvname: pg, bin_name: {postgres: edb-postgres}}}\n",
+                  "", false);
+    ck_assert_uint_eq(config->etcd.endpoints.n, 0);
+    ck_assert_str_eq(config->etcd.srv, "example.com");
+    ck_assert_str_eq(config->postgresql.rewind.krbsrvname, "pg");
+    ck_assert_str_eq(config->postgresql.bin_name.postgres, "edb-postgres");
+    ck_assert(config_listen_name(config->postgresql.listen, name));
+    ck_assert_str_eq(name, "db1");
+    ck_assert(!config_listen_name("db1,10.0.0.1:5432", name));
+    config_free(config);
+}
+END_TEST
+
 START_TEST(long_file)
 {
     struct config *config =
@@ -392,8 +426,8 @@ static const struct {
       "postgresql.data_dir: must not be the root directory" },
     { minimal, "tags: {a: xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx}\n",
       "tag a: the value is longer" },
-    { minimal, "postgresql: {listen: 'db1', connect_address: 'db1', data_dir: /a/b}\n",
-      "postgresql.listen: db1:5432: local connections must not depend on DNS" },
+    { minimal, "log: {mode: rw}\n", "log.mode: expected permissions" },
+    { minimal, "etcd3: {srv: _etcd._tcp.example.com}\n", "etcd3.srv: expected a domain" },
     { minimal, "postgresql: {listen: '*', connect_address: 'fd00::1:5432', data_dir: /a/b}\n",
       "postgresql.connect_address: fd00::1:5432: enclose an IPv6 address in brackets" },
     { minimal, "tags: [a]\n", "tags: expected a mapping" },
@@ -567,6 +601,8 @@ int main(void)
     tcase_add_checked_fixture(tc, clear_environment, clear_environment);
     tcase_add_test(tc, short_file);
     tcase_add_test(tc, long_file);
+    tcase_add_loop_test(tc, log_mode_is_octal_or_its_decimal_value, 0, 5);
+    tcase_add_test(tc, names_instead_of_addresses);
     tcase_add_test(tc, said_explicitly);
     tcase_add_test(tc, managed_etcd);
     tcase_add_test(tc, one_endpoint);

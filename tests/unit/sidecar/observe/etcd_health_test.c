@@ -38,8 +38,8 @@ static void setup(void)
     rest_stub_start(&stub, loop, full);
     *strrchr(stub.url, '/') = '\0';
     etcd = etcd_new(loop, http, &(struct etcd_config){ .endpoints = endpoints });
-    health = etcd_health_new(&(struct etcd_health_spec){
-        .loop = loop, .etcd = etcd, .n_endpoints = 1, .changed = on_change });
+    health = etcd_health_new(
+        &(struct etcd_health_spec){ .loop = loop, .etcd = etcd, .changed = on_change });
 }
 
 static void teardown(void)

@@ -1,0 +1,59 @@
+/* The order of `topology`: each standby follows the member that it is configured to stream from. */
+#include <string.h>
+
+#include "ctl/ctl.h"
+
+static bool is_leader(const json_t *member)
+{
+    return strstr(ctl_text(member, "role"), "leader") != NULL;
+}
+
+static const char *upstream_of(const json_t *member)
+{
+    return ctl_text(json_object_get(member, "tags"), "replicatefrom");
+}
+
+static bool has_upstream_standby(const json_t *members, const json_t *member)
+{
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *other = json_array_get(members, i);
+        if (other != member && !is_leader(other) &&
+            strcmp(ctl_text(other, "name"), upstream_of(member)) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Appends the member and the standbys below it. A member that has its label is placed already. */
+static void place(json_t *members, json_t *member, int depth, json_t *ordered)
+{
+    const char *name = ctl_text(member, "name");
+    if (json_object_get(member, CTL_TREE_LABEL) != NULL)
+        return;
+    json_object_set_new(member, CTL_TREE_LABEL,
+                        depth == 0 ? json_string(name)
+                                   : json_sprintf("%*s+ %s", 2 * (depth - 1), "", name));
+    json_array_append(ordered, member);
+    for (size_t i = 0; depth > 0 && i < json_array_size(members); i++)
+        if (strcmp(upstream_of(json_array_get(members, i)), name) == 0)
+            place(members, json_array_get(members, i), depth + 1, ordered);
+}
+
+void ctl_order_as_tree(json_t *members)
+{
+    auto_json json_t *ordered = json_array();
+    size_t i;
+    json_t *member;
+    json_array_foreach (members, i, member) {
+        if (is_leader(member))
+            place(members, member, 0, ordered);
+    }
+    json_array_foreach (members, i, member) {
+        if (!has_upstream_standby(members, member))
+            place(members, member, 1, ordered);
+    }
+    json_array_foreach (members, i, member) /* those whose tags form a cycle */
+        place(members, member, 1, ordered);
+    json_array_clear(members);
+    json_array_extend(members, ordered);
+}

@@ -1,0 +1,231 @@
+/* query: runs SQL on a member. Each round of -w chooses the member again, so it follows a failover. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clean.h"
+#include "base/file.h"
+#include "base/mem.h"
+#include "ctl/query_result.h"
+#include "settings/config.h"
+#include "settings/password.h"
+
+struct query {
+    const char *sql;
+    struct config_login login; /* borrowed texts; NULL: libpq's default */
+    const char *database;
+    char *password; /* typed, or read from password_file */
+};
+
+/* ---- what to run, and as whom ----------------------------------------------------------------- */
+
+static enum err_code read_sql(const struct ctl_args *args, struct text *sql, struct err *err)
+{
+    if (args->command != NULL) {
+        text_add(sql, args->command);
+        return ERR_OK;
+    }
+    enum err_code code =
+        file_read(strcmp(args->file, "-") == 0 ? "/dev/stdin" : args->file, sql, err);
+    if (code == ERR_OK && strlen(text_str(sql)) != sql->len)
+        return err_set(err, ERR_INVALID, "%s contains a zero byte; save it as UTF-8", args->file);
+    return code;
+}
+
+/* A member's file lends its superuser, unless the caller names another role. */
+static const struct config_login *configured_login(const struct ctl *ctl)
+{
+    const char *user = ctl->args.username != NULL ? ctl->args.username : getenv("PGUSER");
+    if (ctl->config == NULL ||
+        option_get(ctl->config->tree, "postgresql.authentication.superuser") == NULL)
+        return NULL;
+    const struct config_login *superuser = &ctl->config->postgresql.superuser;
+    return user == NULL || text_equal(user, superuser->username) ? superuser : NULL;
+}
+
+static enum err_code choose_login(const struct ctl *ctl, struct query *query, struct err *err)
+{
+    const struct config_login *configured = configured_login(ctl);
+    query->database = ctl->args.dbname;
+    query->login.username = (char *)(uintptr_t)ctl->args.username;
+    if (configured != NULL) {
+        query->login = *configured;
+        query->login.krbsrvname = ctl->config->postgresql.replication.krbsrvname;
+    }
+    if (configured != NULL && query->database == NULL && getenv("PGDATABASE") == NULL)
+        query->database = ctl->config->postgresql.database;
+    if (ctl->args.ask_password) {
+        char *typed = getpass("Password: ");
+        if (typed == NULL)
+            return err_errno(err, errno, "could not read the password");
+        query->password = mem_strdup(typed);
+        explicit_bzero(typed, strlen(typed));
+    } else if (getenv("PGPASSWORD") != NULL) {
+        query->login.password = NULL;
+    } else if (query->login.password_file != NULL &&
+               password_read_file(query->login.password_file, &query->password, err) != ERR_OK) {
+        return ERR_INVALID;
+    }
+    if (query->password != NULL)
+        query->login.password = query->password;
+    return ERR_OK;
+}
+
+/* ---- one round -------------------------------------------------------------------------------- */
+
+static PGconn *connect_to(const json_t *member, const struct query *query)
+{
+    const struct config_login *login = &query->login;
+    char port[16];
+    (void)snprintf(port, sizeof(port), "%d", ctl_member_port(member));
+    const char *const pairs[][2] = {
+        { "host", ctl_text(member, "host") },
+        { "port", port },
+        { "dbname", query->database },
+        { "user", login->username },
+        { "password", login->password },
+        { "sslmode", login->sslmode },
+        { "sslkey", login->sslkey },
+        { "sslcert", login->sslcert },
+        { "sslpassword", login->sslpassword },
+        { "sslrootcert", login->sslrootcert },
+        { "sslcrl", login->sslcrl },
+        { "sslcrldir", login->sslcrldir },
+        { "gssencmode", login->gssencmode },
+        { "krbsrvname", login->krbsrvname },
+        { "channel_binding", login->channel_binding },
+        { "fallback_application_name", "pgvigilctl" },
+        { "client_encoding", "UTF8" },
+        { "connect_timeout", "5" },
+        { "keepalives_idle", "10" },
+        { "keepalives_interval", "5" },
+        { "keepalives_count", "3" },
+    };
+    enum { N_PAIRS = sizeof(pairs) / sizeof(pairs[0]) };
+    const char *names[N_PAIRS + 1] = { NULL }, *values[N_PAIRS + 1] = { NULL };
+    for (size_t i = 0; i < N_PAIRS; i++) {
+        names[i] = pairs[i][0];
+        values[i] = pairs[i][1];
+    }
+    return PQconnectdbParams(names, values, 0);
+}
+
+/* As in patronictl, a failure is a row with the time. JSON and YAML have no place for it. */
+static int report_failure(const struct ctl *ctl, const char *row, const char *detail)
+{
+    char now[CTL_LOCAL_TIME_MAX];
+    const char *delimiter = ctl->args.delimiter != NULL ? ctl->args.delimiter : "\t";
+    if (ctl->args.format == CTL_TSV || ctl->args.format == CTL_PRETTY)
+        printf("%s%s%s\n", ctl_local_time(now), delimiter, row);
+    fflush(stdout);
+    size_t len = strlen(detail);
+    return ctl_fail("%.*s", (int)(len > 0 && detail[len - 1] == '\n' ? len - 1 : len), detail);
+}
+
+static int report_no_member(const struct ctl *ctl)
+{
+    const struct ctl_args *args = &ctl->args;
+    auto_text struct text row = text_new(LIMIT_LOG_LINE);
+    text_add(&row, "No connection ");
+    if (args->member != NULL)
+        text_addf(&row, "to member %s ", args->member);
+    else if (args->role != NULL)
+        text_addf(&row, "to role %s ", args->role);
+    text_add(&row, "is available");
+    return report_failure(ctl, text_str(&row), "no suitable member; see pgvigilctl list");
+}
+
+static int report_error(const struct ctl *ctl, const PGconn *conn, const PGresult *result)
+{
+    const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+    auto_text struct text row = text_new(LIMIT_LOG_LINE);
+    text_addf(&row, "ERROR, SQLSTATE: %s", state != NULL ? state : PQerrorMessage(conn));
+    text_make_printable(row.data);
+    return report_failure(ctl, text_str(&row), PQerrorMessage(conn));
+}
+
+/* etcd can be behind the server, so the server confirms the role before any SQL runs. */
+static bool has_role(PGconn *conn, const char *role)
+{
+    if (role == NULL || strcmp(role, "any") == 0 || strcmp(role, "leader") == 0)
+        return true;
+    PGresult *result = PQexec(conn, "SELECT pg_catalog.pg_is_in_recovery()");
+    bool fits = PQntuples(result) == 1 &&
+                (PQgetvalue(result, 0, 0)[0] == 'f') == (strcmp(role, "primary") == 0);
+    PQclear(result);
+    return fits;
+}
+
+static int print_rows(const struct ctl *ctl, const PGresult *result)
+{
+    auto_text struct text output = text_new(LIMIT_CTL_OUTPUT);
+    ctl_result_write(&output, result, ctl->args.format,
+                     ctl->args.delimiter != NULL ? ctl->args.delimiter : "\t");
+    if (output.overflow)
+        return ctl_fail("the SQL has run, but its result is too large to print; use psql");
+    if (fputs(text_str(&output), stdout) == EOF || fflush(stdout) != 0)
+        return ctl_fail("could not write the result: %s", strerror(errno));
+    return CTL_OK;
+}
+
+static int execute(const struct ctl *ctl, PGconn *conn, const char *sql)
+{
+    if (PQstatus(conn) != CONNECTION_OK)
+        return report_error(ctl, conn, NULL);
+    if (!has_role(conn, ctl->args.role))
+        return report_no_member(ctl);
+    PGresult *result = PQexec(conn, sql);
+    ExecStatusType kind = PQresultStatus(result);
+    int status = CTL_OK;
+    if (kind == PGRES_COPY_IN || kind == PGRES_COPY_OUT)
+        status = ctl_fail("COPY with STDIN or STDOUT is not supported; use psql");
+    else if (kind != PGRES_TUPLES_OK && kind != PGRES_COMMAND_OK && kind != PGRES_EMPTY_QUERY)
+        status = report_error(ctl, conn, result);
+    else if (kind == PGRES_TUPLES_OK)
+        status = print_rows(ctl, result);
+    if (status == CTL_OK && PQtransactionStatus(conn) == PQTRANS_INTRANS)
+        status = ctl_fail("the SQL left a transaction open, which is rolled back; add COMMIT");
+    PQclear(result);
+    return status;
+}
+
+static int run_round(struct ctl *ctl, void *arg)
+{
+    const struct query *query = arg;
+    struct err err;
+    struct ctl_cluster cluster;
+    if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
+        return ctl_fail("%s", err.text);
+    const json_t *member = ctl_pick_one(&ctl->args, &cluster);
+    PGconn *conn = member != NULL ? connect_to(member, query) : NULL;
+    int status = member != NULL ? execute(ctl, conn, query->sql) : report_no_member(ctl);
+    PQfinish(conn);
+    ctl_cluster_done(&cluster);
+    return status;
+}
+
+int ctl_verb_query(struct ctl *ctl)
+{
+    static const char bom[] = "\xef\xbb\xbf";
+    const struct ctl_args *args = &ctl->args;
+    if (!ctl_check_one(args))
+        return CTL_FAILED;
+    if (args->file != NULL && args->command != NULL)
+        return ctl_fail("--file and --command are mutually exclusive options");
+    if (args->file == NULL && args->command == NULL)
+        return ctl_fail("You need to specify either --command or --file");
+    auto_text struct text sql = text_new(LIMIT_CTL_OUTPUT);
+    struct query query = { 0 };
+    struct err err;
+    if (read_sql(args, &sql, &err) != ERR_OK || choose_login(ctl, &query, &err) != ERR_OK)
+        return ctl_fail("%s", err.text);
+    query.sql = text_str(&sql) + (text_starts_with(text_str(&sql), bom) ? strlen(bom) : 0);
+    /* Either would send the SQL to another server than the member. */
+    unsetenv("PGHOSTADDR");
+    unsetenv("PGSERVICE");
+    int status = ctl_watch(ctl, run_round, &query, false);
+    password_free(query.password);
+    return status;
+}

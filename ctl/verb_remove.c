@@ -1,0 +1,215 @@
+/* remove: deletes the keys of a stopped cluster, after patronictl's confirmations. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/clock.h"
+#include "cluster/rest.h"
+#include "ctl/removal.h"
+#include "settings/config.h"
+
+enum { ETCD_MS = 10000, ASK_MS = 2000, POLL_MS = 250, EXPIRY_SLACK_MS = 5000 };
+
+struct removing {
+    struct ctl *ctl;
+    struct removal found;
+    int64_t revision;        /* of `found` */
+    struct mono quiet_since; /* when found.renewed_at was first seen */
+    bool deleted;
+    struct err err; /* of the last request */
+};
+
+/* ---- confirmations ---------------------------------------------------------------------------- */
+
+static bool is_answer(const char *question, const char *expected, const char *complaint)
+{
+    auto_free char *answer = ctl_demand(question);
+    if (!text_equal(answer, expected))
+        ctl_fail("%s", answer != NULL ? complaint : "Aborted; nothing was removed");
+    return text_equal(answer, expected);
+}
+
+static bool confirm(const struct ctl *ctl, const struct ctl_cluster *cluster)
+{
+    auto_text struct text warning = text_new(LIMIT_LOG_LINE);
+    text_addf(&warning,
+              "You are about to remove all information in DCS for %s, please type: "
+              "\"Yes I am aware\"",
+              ctl->scope);
+    return is_answer("Please confirm the cluster name to remove", ctl->scope,
+                     "Cluster names specified do not match") &&
+           is_answer(text_str(&warning), "Yes I am aware",
+                     "You did not exactly type \"Yes I am aware\"") &&
+           (cluster->leader == NULL ||
+            is_answer("This cluster currently is healthy. Please specify the leader name to "
+                      "continue",
+                      cluster->leader, "You did not specify the current leader of the cluster"));
+}
+
+/* ---- etcd ------------------------------------------------------------------------------------- */
+
+static void on_keys(void *arg, const struct etcd_range_result *result)
+{
+    struct removing *removing = arg;
+    err_set(&removing->err, result->outcome.code, "%s", result->outcome.error);
+    loop_stop(removing->ctl->loop);
+    if (result->outcome.code != ERR_OK)
+        return;
+    struct removal found = removal_read(result->kvs, result->n_kvs, strlen(removing->ctl->prefix));
+    if (removing->revision == 0 || found.renewed_at != removing->found.renewed_at)
+        removing->quiet_since = clock_mono();
+    removal_done(&removing->found);
+    removing->found = found;
+    removing->revision = result->outcome.header.revision;
+}
+
+static bool read_keys(struct removing *removing)
+{
+    struct ctl *ctl = removing->ctl;
+    const struct etcd_range range = { .key = ctl->prefix, .prefix = true };
+    struct etcd_call *call =
+        etcd_range(ctl->etcd, &range, (struct etcd_how){ ETCD_MS, ETCD_ANY }, on_keys, removing);
+    loop_run(ctl->loop);
+    etcd_call_free(call);
+    if (removing->err.code != ERR_OK)
+        ctl_fail("cannot read the cluster from etcd: %s", removing->err.text);
+    return removing->err.code == ERR_OK;
+}
+
+static void on_deleted(void *arg, const struct etcd_txn_result *result)
+{
+    struct removing *removing = arg;
+    err_set(&removing->err, result->outcome.code, "%s", result->outcome.error);
+    removing->deleted = result->outcome.code == ERR_OK && result->succeeded;
+    loop_stop(removing->ctl->loop);
+}
+
+/* A member that has started since the keys were judged has written one, which fails the comparison. */
+static int delete_keys(struct removing *removing)
+{
+    struct ctl *ctl = removing->ctl;
+    struct etcd_txn *txn = etcd_txn_new();
+    etcd_txn_compare_unchanged(txn, ctl->prefix, removing->revision);
+    etcd_txn_delete(txn, ETCD_THEN, &(struct etcd_delete){ .key = ctl->prefix, .prefix = true });
+    struct etcd_call *call =
+        etcd_txn_send(ctl->etcd, txn, (struct etcd_how){ ETCD_MS, ETCD_ANY }, on_deleted, removing);
+    loop_run(ctl->loop);
+    etcd_call_free(call);
+    etcd_txn_free(txn);
+    if (removing->err.code != ERR_OK)
+        return ctl_fail("the removal was not confirmed: %s; run the command again",
+                        removing->err.text);
+    if (!removing->deleted)
+        return ctl_fail("a key of cluster %s has just changed, so nothing was removed; stop every "
+                        "member and run the command again",
+                        ctl->scope);
+    return CTL_OK;
+}
+
+/* ---- is it stopped? --------------------------------------------------------------------------- */
+
+/* Only saves waiting for the keys, except for a primary that runs without etcd. */
+static const char *running_member(struct ctl *ctl, json_t *api_urls)
+{
+    const char *name;
+    json_t *api_url;
+    json_object_foreach (api_urls, name, api_url) {
+        auto_free char *url = ctl_url(ctl_text(api_urls, name), REST_PATRONI);
+        struct ctl_answer answer = ctl_rest(ctl, "GET", url, NULL, ASK_MS);
+        auto_json json_t *status = NULL;
+        (void)json_parse(answer.body, strlen(answer.body), url, &status, NULL);
+        ctl_answer_done(&answer);
+        /* The address may belong to another cluster by now. */
+        if (text_equal(ctl_text(json_object_get(status, "patroni"), "scope"), ctl->scope))
+            return name;
+    }
+    return NULL;
+}
+
+static int refuse_running(const struct ctl *ctl, const char *evidence, const char *name)
+{
+    const struct config *config = ctl->config;
+    bool managed =
+        config != NULL && !config->etcd.external && text_equal(config->scope, ctl->scope);
+    return ctl_fail(
+        "cluster %s is still running (%s %s), so nothing was removed: without its keys, "
+        "a second primary could start. %s",
+        ctl->scope, evidence, name,
+        managed ? "Its members run etcd themselves: stop them all and delete "
+                  "pgvigil.etcd.data_dir and the state directory on each."
+                : "Stop every member and run the command again.");
+}
+
+static int refuse_unfenced(const struct removal *found)
+{
+    const char *name = found->last_leader[0] != '\0' ? found->last_leader : "MEMBER";
+    return ctl_fail("the last leader may still be running as primary without a lease (pause or "
+                    "failsafe_mode), so nothing was removed. Make sure that its PostgreSQL is "
+                    "stopped, then add --dead %s",
+                    name);
+}
+
+static int await_stopped(struct removing *removing)
+{
+    struct ctl *ctl = removing->ctl;
+    const struct removal *found = &removing->found;
+    const char *running = running_member(ctl, found->api_urls);
+    if (running != NULL)
+        return refuse_running(ctl, "got a response from", running);
+    struct mono end = mono_add(clock_mono(), found->ttl_ms + EXPIRY_SLACK_MS);
+    for (bool first = true;; first = false) {
+        struct mono asked = clock_mono();
+        if (!read_keys(removing))
+            return CTL_FAILED;
+        enum removal_verdict verdict =
+            removal_judge(found, mono_diff(asked, removing->quiet_since), &ctl->args);
+        if (verdict == REMOVAL_SAFE)
+            return CTL_OK;
+        if (verdict == REMOVAL_UNFENCED)
+            return refuse_unfenced(found);
+        if (mono_before(end, clock_mono()))
+            return refuse_running(ctl, "a process keeps renewing",
+                                  verdict == REMOVAL_WAIT_KEYS ? found->leased : "its lease");
+        if (first)
+            fprintf(stderr, "Waiting up to %lld s for the members' leases to expire\n",
+                    (long long)((found->ttl_ms + EXPIRY_SLACK_MS) / 1000));
+        ctl_pause(ctl, POLL_MS);
+    }
+}
+
+static void print_outcome(const struct ctl *ctl, const struct removal *found)
+{
+    const char *leader = found->last_leader;
+    if (found->n_keys == 0) {
+        fprintf(stderr, "There are no keys under %s\n", ctl->prefix);
+        return;
+    }
+    fprintf(stderr,
+            "Removed %zu keys under %s. The data directories are unchanged.\n"
+            "To use the data again, start the last leader%s%s first; other members may lack "
+            "commits. If it waits, run \"pgvigilctl accept\" for it.\n"
+            "To create a new cluster instead, delete the data directory and the state directory "
+            "of every member.\n",
+            found->n_keys, ctl->prefix, leader[0] != '\0' ? " " : "", leader);
+}
+
+int ctl_verb_remove(struct ctl *ctl)
+{
+    struct removing removing = { .ctl = ctl };
+    struct ctl_cluster cluster;
+    if (ctl->etcd == NULL)
+        return ctl_fail("remove needs etcd; use -c or -e instead of -d");
+    if (ctl_cluster_load(ctl, &cluster, &removing.err) != ERR_OK)
+        return ctl_fail("%s", removing.err.text);
+    ctl_cluster_print(ctl, &cluster);
+    fflush(stdout);
+    bool confirmed = read_keys(&removing) && (ctl->args.force || confirm(ctl, &cluster));
+    ctl_cluster_done(&cluster);
+    int status = confirmed ? await_stopped(&removing) : CTL_FAILED;
+    if (status == CTL_OK)
+        status = delete_keys(&removing);
+    if (status == CTL_OK)
+        print_outcome(ctl, &removing.found);
+    removal_done(&removing.found);
+    return status;
+}

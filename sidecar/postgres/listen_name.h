@@ -1,0 +1,26 @@
+#pragma once
+/* postgresql.listen with nothing but host names. The first name is resolved beside the loop, at each start
+ * of the server, and its address becomes place.local_host. postgresql.conf records it, so neither a
+ * connection nor a restarted sidecar needs DNS. Until it is known, local_host is the name, and sessions
+ * fail without a look-up. */
+#include <stdbool.h>
+
+#include "base/limits.h"
+
+struct postgres;
+
+struct listen_name {
+    char name[LIMIT_URL];    /* "": the configuration has an address */
+    char address[LIMIT_URL]; /* of the last look-up of `name`; "": none yet */
+    struct own_address *lookup;
+    bool starting; /* the look-up is for a server that this process starts */
+    bool warned;
+};
+
+/* After place_take_address. `starting`: a server is about to start, and resolves the name itself. */
+void listen_name_resolve(struct postgres *postgres, bool starting);
+/* `recorded` is the host in postgresql.conf, which stands in while the name is not resolved. */
+void listen_name_adopt(struct postgres *postgres, const char *recorded);
+/* The host for a program that connects to the local server, and may check its certificate. */
+const char *listen_name_host(const struct postgres *postgres);
+void listen_name_end(struct postgres *postgres);
