@@ -85,6 +85,12 @@ void values_remove_slots(json_t *patch, const json_t *now, const json_t *config)
         json_object_set_new(patch, "slots", slots);
 }
 
+void values_keep_promotion(json_t *patch, const json_t *applied, const json_t *config)
+{
+    if (standby_cluster_is_set(applied) && !standby_cluster_is_set(config))
+        (void)json_object_del(patch, "standby_cluster");
+}
+
 static json_t *parameters_of(const json_t *settings)
 {
     return json_object_get(json_object_get(settings, "postgresql"), "parameters");
@@ -311,6 +317,7 @@ void values_step(struct values *values, const struct cluster_view *cluster)
         return;
     auto_json json_t *patch = values_patch(before, values->now);
     values_remove_slots(patch, values->now, config);
+    values_keep_promotion(patch, stored, config);
     bool changed = false;
     auto_json json_t *result = settings_patch(config, patch, &changed);
     const struct rest_order order = { .api_url = target->api_url,

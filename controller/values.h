@@ -49,6 +49,10 @@ json_t *values_patch(const json_t *before, const json_t *now);
 /* Corrects such a patch for the section `slots`, whose entries are removed as a whole. */
 void values_remove_slots(json_t *patch, const json_t *now, const json_t *config);
 
+/* An administrator has promoted the standby cluster that the `applied` values made. Demoting it again
+ * would discard its commits, so standby_cluster is taken out of the patch. */
+void values_keep_promotion(json_t *patch, const json_t *applied, const json_t *config);
+
 /* What pgvigil/values shall remember once `now` is in `config`: `now`, and as null each parameter of
  * PostgreSQL that the values had and dropped and nobody has set since. New reference. */
 json_t *values_note(const json_t *before, const json_t *now, const json_t *config);

@@ -178,6 +178,12 @@ static enum err_code load_rest(struct ctl *ctl, struct ctl_cluster *cluster, str
     return ERR_OK;
 }
 
+bool ctl_member_leads(const json_t *member)
+{
+    const char *role = ctl_text(member, "role");
+    return strcmp(role, "leader") == 0 || strcmp(role, "standby_leader") == 0;
+}
+
 enum err_code ctl_cluster_load(struct ctl *ctl, struct ctl_cluster *ret_cluster, struct err *err)
 {
     struct ctl_cluster cluster = { 0 };
@@ -191,7 +197,7 @@ enum err_code ctl_cluster_load(struct ctl *ctl, struct ctl_cluster *ret_cluster,
     size_t i;
     json_t *member;
     json_array_foreach (json_object_get(cluster.cluster, "members"), i, member) {
-        if (strcmp(ctl_text(member, "role"), "leader") == 0)
+        if (ctl_member_leads(member))
             cluster.leader = ctl_text(member, "name");
     }
     *ret_cluster = cluster;

@@ -36,6 +36,7 @@ struct ctl_args {
     enum ctl_format format;
     bool extended, timestamp, insecure, force, wait, any, pending, from_leader, help;
     const char *role, *leader, *candidate, *scheduled, *pg_version, *timeout;
+    const char *host, *port, *restore_command, *primary_slot_name;
     const char *apply, *replace, *member, *type;
     struct ctl_pair set[LIMIT_ARGV];
     size_t n_set;
@@ -99,6 +100,7 @@ void ctl_cluster_done(struct ctl_cluster *cluster);
 bool ctl_rest_any(struct ctl *ctl, const struct ctl_cluster *cluster, const char *method,
                   const char *path, const char *body, struct text *said);
 json_t *ctl_cluster_member(const struct ctl_cluster *cluster, const char *name); /* borrowed */
+bool ctl_member_leads(const json_t *member);                 /* as primary or standby leader */
 const char *ctl_text(const json_t *object, const char *key); /* "" when absent */
 /* Prints the table of `list`. */
 void ctl_cluster_print(struct ctl *ctl, const struct ctl_cluster *cluster);
@@ -171,6 +173,8 @@ ctl_verb_fn ctl_verb_reinit;
 ctl_verb_fn ctl_verb_flush;
 ctl_verb_fn ctl_verb_pause;
 ctl_verb_fn ctl_verb_resume;
+ctl_verb_fn ctl_verb_demote_cluster;
+ctl_verb_fn ctl_verb_promote_cluster;
 ctl_verb_fn ctl_verb_history;
 ctl_verb_fn ctl_verb_show_config;
 ctl_verb_fn ctl_verb_edit_config;

@@ -39,16 +39,21 @@ static bool role_fits(const char *role, const json_t *member)
     const char *is = ctl_text(member, "role");
     if (role == NULL || strcmp(role, "any") == 0)
         return true;
-    if (strcmp(role, "leader") == 0 || strcmp(role, "primary") == 0)
+    if (strcmp(role, "leader") == 0)
+        return ctl_member_leads(member);
+    if (strcmp(role, "primary") == 0)
         return strcmp(is, "leader") == 0;
+    if (strcmp(role, "standby-leader") == 0)
+        return strcmp(is, "standby_leader") == 0;
     if (strcmp(role, "replica") == 0 || strcmp(role, "standby") == 0)
-        return strcmp(is, "leader") != 0;
+        return !ctl_member_leads(member);
     return false;
 }
 
 static bool is_role(const char *role)
 {
-    static const char *const roles[] = { "any", "leader", "primary", "replica", "standby" };
+    static const char *const roles[] = { "any",     "leader", "primary", "standby-leader",
+                                         "replica", "standby" };
     for (size_t i = 0; role != NULL && i < sizeof(roles) / sizeof(roles[0]); i++)
         if (strcmp(roles[i], role) == 0)
             return true;
@@ -94,7 +99,8 @@ bool ctl_pick_members(struct ctl *ctl, const struct ctl_cluster *cluster, json_t
     json_t *list = json_array();
     bool good = is_role(args->role);
     if (!good)
-        ctl_fail("unknown role: %s (leader, primary, replica, standby, any)", args->role);
+        ctl_fail("unknown role: %s (leader, primary, standby-leader, replica, standby, any)",
+                 args->role);
     for (size_t i = 0; good && i < args->n_names; i++)
         good = add_named(ctl, cluster, args->names[i], list);
     if (good && args->n_names == 0 && strcmp(args->verb, "reinit") == 0 && !args->force)

@@ -27,6 +27,8 @@ static const struct {
     { "backup", " type timeout format wait " },
     { "pause", " wait " },
     { "resume", " wait " },
+    { "demote-cluster", " host port restore-command primary-slot-name timeout " },
+    { "promote-cluster", " timeout " },
     { "show-config", " format " },
     { "edit-config", " set pg apply replace quiet " },
     { "recover-quorum", " member " },

@@ -1,49 +1,12 @@
 #include "restore/inherited.h"
 
 #include <string.h>
-#include <strings.h>
 
 #include "base/clean.h"
 #include "restore/say.h"
 #include "sidecar/postgres/conf/conf.h"
 #include "sidecar/postgres/conf/conf_saved.h"
 #include "sidecar/postgres/datadir/files.h"
-
-/* Prefixes of parameter names. */
-static const char *const tied[] = {
-    /* the archive and the peers */
-    "archive_", "restore_command", "recovery_", "primary_", "synchronous_standby_names",
-    "synchronized_standby_slots", "cluster_name",
-    /* files and addresses */
-    "data_directory", "hba_file", "ident_file", "external_pid_file", "include", "log_directory",
-    "ssl", "krb_server_keyfile", "listen_addresses", "port", "unix_socket_",
-    /* what may keep the server from starting or from accepting writes */
-    "shared_buffers", "huge_page", "max_connections", "shared_preload_libraries",
-    "default_transaction_read_only", NULL
-};
-
-static bool is_tied(const char *name)
-{
-    for (const char *const *prefix = tied; *prefix != NULL; prefix++)
-        if (strncasecmp(name, *prefix, strlen(*prefix)) == 0)
-            return true;
-    return false;
-}
-
-void inherited_filter(const char *conf, struct text *kept, struct text *dropped)
-{
-    while (*conf != '\0') {
-        size_t len = strcspn(conf, "\n");
-        const char *name = conf + strspn(conf, " \t");
-        size_t name_len = strcspn(name, " \t='\n");
-        len += conf[len] == '\n';
-        if (is_tied(name) && memchr(name, '.', name_len) == NULL)
-            text_addf(dropped, "%s%.*s", dropped->len > 0 ? ", " : "", (int)name_len, name);
-        else
-            text_add_bytes(kept, conf, len);
-        conf += len;
-    }
-}
 
 static enum err_code write_filtered(const char *data, const char *name, const char *conf,
                                     struct err *err)

@@ -3,9 +3,7 @@
  * machine must not reach the new cluster. */
 #include "base/err.h"
 #include "base/text.h"
-
-/* Copies a configuration file's text without those settings, and lists their names. Pure. */
-void inherited_filter(const char *conf, struct text *kept, struct text *dropped);
+#include "sidecar/postgres/conf/conf_inherited.h"
 
 /* Before recovery: cleans the data directory and takes postgresql.auto.conf out of it, which would
  * override the private server's configuration. */

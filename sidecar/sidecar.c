@@ -9,6 +9,7 @@
 #include "cluster/keys.h"
 #include "sidecar/act/archive_keys.h"
 #include "sidecar/act/failsafe_key.h"
+#include "sidecar/core/remote.h"
 #include "sidecar/report/member_key.h"
 #include "sidecar/sidecar_internal.h"
 
@@ -75,8 +76,6 @@ static void observe(struct sidecar *sidecar)
     struct view *view = &sidecar->view;
     observe_cluster(sidecar);
     view->tags = sidecar->tags;
-    if (live_settings_forbid_leading(sidecar->settings))
-        tags_forbid_failover(&view->tags);
     fill_survey(sidecar, &view->store);
     view->store.failsafe_committed = publish_failsafe_committed(sidecar->publish);
     peers_fill(sidecar->peers, view->now, &view->store);
@@ -88,6 +87,7 @@ static void observe(struct sidecar *sidecar)
     view->lease = *lease_keeper_lease(sidecar->keeper);
     observe_slots(sidecar);
     postgres_fill(sidecar->postgres, view);
+    lease_keeper_set_standby(sidecar->keeper, remote_needs_no_deadline(view));
     view->poolers = pooler_polls_observe(sidecar->pooler_polls, view->now);
 }
 
@@ -115,7 +115,7 @@ static void publish(struct sidecar *sidecar, const struct member *self)
     const struct pg_facts *facts = postgres_facts(sidecar->postgres);
     member_key_publish(sidecar->publish, sidecar->config, &sidecar->machine, facts,
                        control_local_scheduled(sidecar->control_local));
-    if (view_is_primary(view) && view_self_leads(view)) {
+    if ((view_is_primary(view) && view_self_leads(view)) || remote_self_leads(view)) {
         confirmed_key_note_boundary(sidecar->confirmed, facts->boundary);
         publish_status(sidecar->publish, view->pg.position);
         failsafe_key_publish(sidecar->publish, sidecar->cluster, self, view);

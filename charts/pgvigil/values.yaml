@@ -268,6 +268,35 @@ restore:
   # One of time ("2026-01-31 14:30:00+00"), lsn and name; also exclusive, timeline and backup. Empty: all archived WAL.
   target: {}
 
+# Makes the release a read-only copy of another PostgreSQL server, the remote; see docs/standby-clusters.md.
+standbyCluster:
+  # Changing it to true demotes the cluster, and changing it to false promotes it. Neither replaces a pod.
+  enabled: false
+  # The remote's address; of several, separated by commas, the primary is used.
+  host: ""
+  port: 5432
+  # An existing physical slot on the remote.
+  primarySlotName: ""
+  restoreCommand: ""
+  archiveCleanupCommand: ""
+  recoveryMinApplyDelay: ""
+  # The remote's roles. Without a secret, it must have this release's replication and rewind passwords.
+  auth:
+    secret: ""
+    username: replicator
+    passwordKey: replication-password
+    # For pg_rewind. Empty: the role above.
+    rewindUsername: ""
+    rewindPasswordKey: rewind-password
+  tls:
+    # A Secret with the CA of the remote's certificate.
+    caSecret: ""
+    caKey: ca.crt
+    # Empty: verify-full with a caSecret, otherwise prefer.
+    sslmode: ""
+  # NetworkPolicy peers of the other site. They limit egress to the remote, and are added to networkPolicy.clients.
+  peers: []
+
 tls:
   # auto     A new cluster has mutual TLS for etcd and verified TLS for replication, and offers TLS to clients. A
   #          cluster that was installed without TLS keeps running without it, and raises the alarm "plaintext".

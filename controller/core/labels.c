@@ -44,7 +44,7 @@ static bool is_primary(const struct cluster_view *cluster, const struct pod *pod
     const struct member *member = cluster_member(cluster, pod->name);
     return pod->component == COMPONENT_DATA && !pod->ended && member != NULL &&
            strcmp(cluster->leader, pod->name) == 0 && member->state == MEMBER_RUNNING &&
-           member->role == MEMBER_ROLE_PRIMARY;
+           member_role_leads(member->role);
 }
 
 static lsn_t position(const struct member *member)

@@ -250,7 +250,8 @@ static bool all_stream(const struct roll_view *view)
 {
     int streaming = 0;
     for (size_t i = 0; i < view->cluster->n_members; i++)
-        streaming += view->cluster->members[i].streaming;
+        streaming += view->cluster->members[i].streaming &&
+                     view->cluster->members[i].role != MEMBER_ROLE_STANDBY_LEADER;
     return streaming + 1 >= view->replicas;
 }
 

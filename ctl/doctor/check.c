@@ -45,9 +45,15 @@ bool is_running(const json_t *member)
     return strcmp(text_at(member, "status.state"), "running") == 0;
 }
 
+bool is_standby_leader(const json_t *member)
+{
+    return strcmp(text_at(member, "status.role"), "standby_leader") == 0;
+}
+
 bool is_primary(const json_t *member)
 {
-    return is_running(member) && strcmp(text_at(member, "status.role"), "primary") == 0;
+    return is_running(member) &&
+           (strcmp(text_at(member, "status.role"), "primary") == 0 || is_standby_leader(member));
 }
 
 const char *size_text(int64_t bytes, char buffer[SIZE_TEXT_MAX])

@@ -40,6 +40,7 @@ int64_t number_at(const json_t *object, const char *path);
 
 const char *name_of(const json_t *member);
 bool is_running(const json_t *member);
+bool is_standby_leader(const json_t *member);
 bool is_primary(const json_t *member);
 
 json_t *printable(const char *text);

@@ -28,6 +28,8 @@ void check_backup(struct check *check)
         return;
     if (backup == NULL)
         check_skip(check, "backups are not enabled");
+    else if (is_standby_leader(check->primary))
+        check_skip(check, "a standby cluster takes no backups");
     else if (value_at(backup, "recoverable_from") == NULL)
         check_add(check,
                   (struct finding){ LEVEL_WARNING, "no-backup", NULL,

@@ -134,7 +134,8 @@ static void check_primary(struct check *check)
                   (struct finding){ LEVEL_WARNING, "no-candidate", NULL,
                                     "Add a standby, or remove the nofailover tag from one." },
                   "no standby is eligible for failover");
-    text_addf(&check->summary, "%s is the primary and holds the leader lease", name);
+    text_addf(&check->summary, "%s is the %s and holds the leader lease", name,
+              is_standby_leader(check->primary) ? "standby leader" : "primary");
 }
 
 void check_leader(struct check *check)

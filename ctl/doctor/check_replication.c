@@ -18,6 +18,10 @@ void check_sync_standby(struct check *check)
     const json_t *details = check_primary_details(check);
     if (details == NULL)
         return;
+    if (is_standby_leader(check->primary)) {
+        check_skip(check, "a standby cluster has no synchronous standby");
+        return;
+    }
     if (!true_at(details, "settings.synchronous_mode")) {
         check_skip(check, "synchronous_mode is off; a failover can lose commits");
         return;
@@ -104,6 +108,14 @@ void check_lag(struct check *check)
     int64_t most = -1;
     size_t i;
     json_t *member;
+    if (is_standby_leader(check->primary) &&
+        value_at(check->primary, "status.replication_state") == NULL)
+        check_add(
+            check,
+            (struct finding){ LEVEL_WARNING, "remote-not-streaming", name_of(check->primary),
+                              "Check standby_cluster, the remote server's pg_hba.conf and slot, "
+                              "and this member's PostgreSQL log." },
+            "the standby leader %s receives no WAL", name_of(check->primary));
     json_array_foreach (check->members, i, member) {
         if (member == check->primary || true_at(member, "witness"))
             continue;

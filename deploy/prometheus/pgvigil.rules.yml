@@ -5,7 +5,7 @@ groups:
   - name: pgvigil
     rules:
       - alert: PgvigilNoLeader
-        expr: max by (scope) (patroni_primary) == 0
+        expr: max by (scope) (patroni_primary) == 0 unless on (scope) patroni_standby_leader == 1
         for: 15s
         labels:
           severity: critical
@@ -70,7 +70,9 @@ groups:
           description: "Replay is more than 64 MB behind the primary, which delays a failover. Check its disk, network and long queries."
           runbook_url: "docs/runbook.md#pgvigilreplicationlag"
       - alert: PgvigilNotStreaming
-        expr: patroni_replica == 1 and on (scope, name) patroni_postgres_streaming == 0
+        expr: >-
+          (patroni_replica == 1 or (patroni_standby_leader == 1 unless on (scope, name)
+          patroni_postgres_in_archive_recovery == 1)) and on (scope, name) patroni_postgres_streaming == 0
         for: 1m
         labels:
           severity: warning

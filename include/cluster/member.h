@@ -35,6 +35,7 @@ enum member_role {
     MEMBER_ROLE_REPLICA,
     MEMBER_ROLE_PRIMARY,
     MEMBER_ROLE_DEMOTED,
+    MEMBER_ROLE_STANDBY_LEADER,
     MEMBER_ROLE_MAX
 };
 
@@ -62,6 +63,8 @@ const char *member_state_name(enum member_state state);     /* "unknown" for UNK
 enum member_state member_state_from_name(const char *name); /* UNKNOWN when not one */
 const char *member_role_name(enum member_role role);
 enum member_role member_role_from_name(const char *name); /* UNINITIALIZED when not one */
+/* The role of a leader that the other members can follow: primary or standby leader. */
+bool member_role_leads(enum member_role role);
 
 /* The physical slot of a member (patroni-compat 1.9): lower case, '-' and '.' become '_', anything
  * else u%04d, cut at 63. */

@@ -116,7 +116,8 @@ struct config_postgresql {
         char *postgres, *initdb, *pg_controldata, *pg_basebackup, *pg_rewind;
     } bin_name;                                         /* NULL: the standard name */
     struct config_login superuser, replication, rewind; /* rewind: default superuser's */
-    struct text_list create_replica_methods;            /* default: basebackup */
+    struct config_login remote, remote_rewind; /* of a standby cluster; username NULL: the above */
+    struct text_list create_replica_methods;   /* default: basebackup */
     json_t *basebackup; /* array or object of pg_basebackup's options, or NULL */
     json_t *tree;       /* the whole section: <method> sections are read from here */
 };

@@ -36,6 +36,8 @@ struct parameter_node {
     int server_version; /* 170004; parameters that it does not know are left out; 0: 17 */
     struct parameter_floors floors;
     bool needs_archive; /* a standby that must fetch WAL from the backup repository */
+    const json_t
+        *remote; /* a standby that follows the remote: standby_cluster's recovery parameters */
 };
 
 /* Never fails: a value that makes no sense gives way to the default, with a line in `warnings` (may

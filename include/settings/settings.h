@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "base/text.h"
 #include "settings/config.h"
+#include "settings/standby_cluster.h"
 
 /* `quorum` is understood and refused with a clear message. */
 enum sync_mode { SYNC_OFF, SYNC_ON, SYNC_QUORUM };
@@ -33,6 +34,7 @@ struct settings {
     json_t *ignore_slots;
     int64_t pooler_pause_timeout_s;
     char *archive_ignore_before;
+    struct standby_cluster standby;
 
     /* postgresql.*: the store's, over which the local file goes */
     bool use_slots;

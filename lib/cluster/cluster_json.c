@@ -23,10 +23,11 @@ static void add_address(json_t *entry, const char *conn_url)
         json_object_set_new(entry, "port", json_integer(url.port));
 }
 
-static const char *role_of(const struct cluster_facts *facts, const char *name)
+static const char *role_of(const struct cluster_facts *facts, const char *name,
+                           const json_t *member)
 {
     if (strcmp(facts->leader, name) == 0)
-        return "leader";
+        return strcmp(text_of(member, "role"), "standby_leader") == 0 ? "standby_leader" : "leader";
     bool sync = facts->sync != NULL && sync_in_force(facts->sync) &&
                 names_has(&facts->sync->standbys, name);
     if (!sync)
@@ -56,7 +57,7 @@ json_t *cluster_member_json(const struct cluster_facts *facts, const char *name,
     static const char *const copied[] = { "timeline", "pending_restart", "pending_restart_reason",
                                           "scheduled_restart", "tags" };
     json_t *entry = json_object();
-    const char *role = role_of(facts, name);
+    const char *role = role_of(facts, name, member);
     bool leader = strcmp(role, "leader") == 0;
     const char *state = leader ? "" : text_of(member, "replication_state");
     json_object_set_new(entry, "name", json_string(name));
@@ -69,7 +70,7 @@ json_t *cluster_member_json(const struct cluster_facts *facts, const char *name,
     for (size_t i = 0; i < sizeof(copied) / sizeof(copied[0]); i++)
         if (json_object_get(member, copied[i]) != NULL)
             json_object_set(entry, copied[i], json_object_get(member, copied[i]));
-    if (leader)
+    if (strcmp(facts->leader, name) == 0)
         return entry;
     add_position(entry, "receive_lsn", "receive_lag", json_object_get(member, "receive_lsn"),
                  facts->optime);

@@ -16,6 +16,7 @@ static const char *const role_names[] = {
     [MEMBER_ROLE_REPLICA] = "replica",
     [MEMBER_ROLE_PRIMARY] = "primary",
     [MEMBER_ROLE_DEMOTED] = "demoted",
+    [MEMBER_ROLE_STANDBY_LEADER] = "standby_leader",
 };
 _Static_assert(sizeof(role_names) / sizeof(role_names[0]) == MEMBER_ROLE_MAX,
                "every role has a name");
@@ -44,6 +45,11 @@ enum member_role member_role_from_name(const char *name)
         if (strcmp(role_names[role], name) == 0)
             return (enum member_role)role;
     return MEMBER_ROLE_UNINITIALIZED;
+}
+
+bool member_role_leads(enum member_role role)
+{
+    return role == MEMBER_ROLE_PRIMARY || role == MEMBER_ROLE_STANDBY_LEADER;
 }
 
 /* The next code point of UTF-8 text; a byte that is not UTF-8 stands for itself. */

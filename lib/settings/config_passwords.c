@@ -37,6 +37,10 @@ enum err_code config_read_passwords(struct config *config, bool postgresql, stru
           &pg->replication.password, postgresql },
         { "postgresql.authentication.rewind", pg->rewind.password_file, &pg->rewind.password,
           postgresql },
+        { "postgresql.authentication.remote", pg->remote.password_file, &pg->remote.password,
+          postgresql },
+        { "postgresql.authentication.remote_rewind", pg->remote_rewind.password_file,
+          &pg->remote_rewind.password, postgresql },
         { "pooler", config->pooler_password_file, &config->pooler_password, postgresql },
     };
     enum err_code code = ERR_OK;

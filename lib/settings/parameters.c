@@ -334,8 +334,11 @@ void parameters_build(const struct settings *settings, const struct config *conf
 
     put_defaults(&building, config);
     put_backup(&building, config);
+    if (json_object_get(node->remote, "restore_command") != NULL) /* each attempt runs it */
+        put(&building, "wal_retrieve_retry_interval", "2s");
     put_users(&building, settings->parameters);
     put_recovery(&building, settings->recovery_conf);
+    put_recovery(&building, node->remote);
     put_fixed(&building, config);
 
     ret_parameters->n = json_object_size(values);

@@ -171,6 +171,8 @@ static enum err_code build(struct settings *settings, const json_t *store, json_
     settings->postgresql = json_deep_copy(json_object_get(tree, "postgresql"));
     code = set_fields(settings, tree, "local file", warnings, err);
     if (code == ERR_OK)
+        code = standby_cluster_complete(&settings->standby, err);
+    if (code == ERR_OK)
         warn_slots(settings, warnings);
     return code == ERR_OK ? check(settings, err) : code;
 }

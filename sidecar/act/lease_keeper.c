@@ -299,6 +299,11 @@ void lease_keeper_set_lift(struct lease_keeper *keeper, bool lifted, bool keep)
     lease_keeper_run(keeper);
 }
 
+void lease_keeper_set_standby(struct lease_keeper *keeper, bool stands_by)
+{
+    keeper_set_standby(&keeper->state, stands_by);
+}
+
 void lease_keeper_set_ttl(struct lease_keeper *keeper, int64_t ttl_ms)
 {
     keeper_set_ttl(&keeper->state, ttl_ms, clock_mono());

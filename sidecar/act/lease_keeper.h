@@ -51,6 +51,8 @@ void lease_keeper_alive(struct lease_keeper *keeper, struct mono now);
 /* L8. `lifted`: the guard's word that the child runs without a deadline. `keep`: the pause lasts, so
  * that no deadline goes to the guard; without it the next renewal that counts ends the lift. */
 void lease_keeper_set_lift(struct lease_keeper *keeper, bool lifted, bool keep);
+/* R2: while true, renewals give the guard no deadline. */
+void lease_keeper_set_standby(struct lease_keeper *keeper, bool stands_by);
 /* L6: a round of /failsafe was accepted by all; `sent` and `ttl_ms` as lease_promised has them. Moves
  * the guard's deadline like a renewal. */
 void lease_keeper_promised(struct lease_keeper *keeper, struct mono sent, int64_t ttl_ms);

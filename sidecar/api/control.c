@@ -244,8 +244,9 @@ struct reply api_post_reinitialize(const struct api_state *state, const struct r
         is_on(request->json, "from_leader") || is_on(request->json, "from-leader");
     if (api_cluster_unlocked(state))
         return reply_text(503, "Cluster has no leader, can not reinitialize");
-    if (api_holds_lock(state, request->now) ||
-        (state->view != NULL && view_self_leads(state->view)))
+    bool leads = api_holds_lock(state, request->now) || view_self_leads(state->view);
+    /* A standby leader clones from the remote. */
+    if (leads && state->postgres.role != MEMBER_ROLE_STANDBY_LEADER)
         return reply_text(503, "I am the leader, can not reinitialize");
     if (!reply.order.force && state->running != NULL)
         return reply_textf(503, "%s already in progress", state->running);

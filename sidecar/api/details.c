@@ -125,8 +125,9 @@ static void add_cluster(json_t *details, const struct details_input *input)
     json_object_set_new(details, "archiving", json_boolean(input->archiving));
     json_object_set_new(details, "settings",
                         json_pack("{s:I,s:b,s:b,s:i,s:I}", "ttl", (json_int_t)policy->ttl_ms / 1000,
-                                  "synchronous_mode", policy->sync_on, "synchronous_mode_strict",
-                                  policy->sync_strict, "synchronous_node_count", policy->sync_count,
+                                  "synchronous_mode", policy->sync_on && !policy->standby_cluster,
+                                  "synchronous_mode_strict", policy->sync_strict,
+                                  "synchronous_node_count", policy->sync_count,
                                   "maximum_lag_on_failover",
                                   (json_int_t)policy->max_lag_on_failover));
     if (policy->sync_quorum)
@@ -156,7 +157,7 @@ json_t *details_status(const struct details_input *input)
         add_cluster(details, input);
     if (view != NULL && !state->witness)
         json_object_set_new(details, "guard_connected", json_boolean(view->guard.connected));
-    if (view != NULL && state->postgres.queryable && state->postgres.role == MEMBER_ROLE_PRIMARY)
+    if (view != NULL && state->postgres.queryable && member_role_leads(state->postgres.role))
         json_object_set_new(details, "replication", replication_json(view));
     add_storage(details, input);
     json_t *status = status_json(state, &(struct request){ .now = input->now });

@@ -9,6 +9,7 @@
 struct facts {
     bool holds_lock;
     bool writable; /* and PostgreSQL is running as a primary */
+    bool standby_leader;
     bool running;
     bool standby_ok; /* "R": a replica that runs and may serve */
     bool sync;
@@ -18,15 +19,14 @@ struct facts {
 
 typedef bool check_fn(const struct facts *facts);
 
-static bool never(const struct facts *facts)
-{
-    (void)facts;
-    return false;
-}
-
 static bool is_leader(const struct facts *facts)
 {
     return facts->holds_lock;
+}
+
+static bool is_standby_leader(const struct facts *facts)
+{
+    return facts->holds_lock && facts->standby_leader;
 }
 
 static bool is_primary(const struct facts *facts)
@@ -86,8 +86,8 @@ static const struct {
     check_fn *check;
     bool tags; /* tag_* filters apply */
 } checks[] = {
-    { CONTAINS, "standby_leader", never, false },
-    { CONTAINS, "standby-leader", never, false },
+    { CONTAINS, "standby_leader", is_standby_leader, false },
+    { CONTAINS, "standby-leader", is_standby_leader, false },
     { CONTAINS, "leader", is_leader, false },
     { CONTAINS, "master", is_primary, false },
     { CONTAINS, "primary", is_primary, false },
@@ -228,6 +228,7 @@ int health_status(const struct api_state *state, const struct request *request)
         .holds_lock = api_holds_lock(state, request->now),
         .writable = state->postgres.role == MEMBER_ROLE_PRIMARY &&
                     (state->postgres.state == MEMBER_RUNNING || state->postgres.unmonitored),
+        .standby_leader = state->postgres.role == MEMBER_ROLE_STANDBY_LEADER,
         .running = running,
         .standby_ok = is_standby_ok(state, request, running),
         .sync = api_is_sync_standby(state),

@@ -64,12 +64,14 @@ static void add_roles(struct metrics *to, const struct api_state *state)
     const struct api_postgres *pg = told(state);
     bool primary = state->postgres.role == MEMBER_ROLE_PRIMARY;
     bool replica = state->postgres.role == MEMBER_ROLE_REPLICA;
+    bool standby_leader = state->postgres.role == MEMBER_ROLE_STANDBY_LEADER;
+    bool recovers = replica || standby_leader;
     gauge(to, "patroni_primary", "Value is 1 if this node is the leader, 0 otherwise.", primary);
     number(to, "patroni_xlog_location", "counter",
            "Current location of the Postgres transaction log, 0 if this node is not the leader.",
            primary ? pg->flushed : 0);
     gauge(to, "patroni_standby_leader",
-          "Value is 1 if this node is the standby_leader, 0 otherwise.", 0);
+          "Value is 1 if this node is the standby_leader, 0 otherwise.", standby_leader);
     gauge(to, "patroni_replica", "Value is 1 if this node is a replica, 0 otherwise.", replica);
     gauge(to, "patroni_sync_standby", "Value is 1 if this node is a sync standby, 0 otherwise.",
           replica && api_is_sync_standby(state));
@@ -78,16 +80,16 @@ static void add_roles(struct metrics *to, const struct api_state *state)
     number(to, "patroni_xlog_received_location", "counter",
            "Current location of the received Postgres transaction log, 0 if this node is not a "
            "replica.",
-           replica ? pg->received : 0);
+           recovers ? pg->received : 0);
     number(to, "patroni_xlog_replayed_location", "counter",
            "Current location of the replayed Postgres transaction log, 0 if this node is not a "
            "replica.",
-           replica ? pg->replayed : 0);
+           recovers ? pg->replayed : 0);
     seconds(to, "patroni_xlog_replayed_timestamp",
             "Current timestamp of the replayed Postgres transaction log, 0 if null.",
-            replica ? pg->replayed_timestamp_us : 0);
+            recovers ? pg->replayed_timestamp_us : 0);
     gauge(to, "patroni_xlog_paused", "Value is 1 if the Postgres xlog is paused, 0 otherwise.",
-          replica && pg->replay_paused);
+          recovers && pg->replay_paused);
 }
 
 static void add_server(struct metrics *to, const struct api_state *state)

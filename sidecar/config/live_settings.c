@@ -22,7 +22,8 @@ enum {
 struct live_settings {
     struct live_settings_spec spec;
     struct settings *settings;
-    int64_t revision; /* mod_revision of the /config that they were made from; 0: defaults */
+    int64_t revision;     /* mod_revision of the /config that they were made from; 0: defaults */
+    bool standby_cluster; /* as the settings say; see use_config for the exception */
 };
 
 enum err_code live_settings_new(const struct live_settings_spec *spec, const struct config *local,
@@ -36,7 +37,9 @@ enum err_code live_settings_new(const struct live_settings_spec *spec, const str
         return code;
     log_warn_lines("settings", text_str(&warnings));
     *ret_live = mem_struct(struct live_settings);
-    **ret_live = (struct live_settings){ .spec = *spec, .settings = settings };
+    **ret_live = (struct live_settings){ .spec = *spec,
+                                         .settings = settings,
+                                         .standby_cluster = settings->standby.active };
     return ERR_OK;
 }
 
@@ -59,20 +62,11 @@ void live_settings_invalidate(struct live_settings *live)
     live->revision = 0;
 }
 
-static bool follows_elsewhere(const struct settings *settings)
-{
-    return json_object_size(json_object_get(settings->config, "standby_cluster")) > 0;
-}
-
-bool live_settings_forbid_leading(const struct live_settings *live)
-{
-    return follows_elsewhere(live->settings);
-}
-
 static void use_settings(struct live_settings *live, struct settings *settings)
 {
     struct settings *former = live->settings;
     live->settings = settings;
+    live->standby_cluster = settings->standby.active;
     live->spec.changed(live->spec.arg, settings);
     settings_free(former);
 }
@@ -104,6 +98,9 @@ static void use_config(struct live_settings *live, const struct config *local, j
     struct err err;
     if (settings_new(config, local, &settings, &warnings, &err) != ERR_OK) {
         log_error("settings: %s; keeping the previous settings", err.text);
+        /* R3: those are from bootstrap.dcs, and the cluster may have changed its role since. */
+        if (live->settings->config == NULL)
+            live->standby_cluster = standby_cluster_is_set(config);
         return;
     }
     settings->config = json_incref(config);
@@ -111,9 +108,6 @@ static void use_config(struct live_settings *live, const struct config *local, j
     log_info("settings: applied %s: ttl %d s, synchronous_mode %s%s, pause %s", what,
              (int)settings->ttl_s, sync_modes[settings->synchronous_mode],
              settings->synchronous_mode_strict ? " (strict)" : "", settings->pause ? "on" : "off");
-    if (follows_elsewhere(settings))
-        log_error("settings: standby_cluster is not implemented; no member becomes leader while "
-                  "it is set. Remove it with \"pgvigilctl edit-config\"");
     if (settings->ttl_s < LIMITED_TTL_S && is_cpu_limited(live, local))
         log_warn("settings: ttl is %d s and the container has a CPU limit; a delayed lease "
                  "renewal can demote the primary. Set ttl to at least 5 s or remove the limit",
@@ -183,6 +177,8 @@ struct policy live_settings_policy(const struct live_settings *live, const struc
         .before_stop = local->scripts.before_stop != NULL,
         .pooler_pause_ms =
             local->pooler_password != NULL ? settings->pooler_pause_timeout_s * 1000 : 0,
+        .standby_cluster = live->standby_cluster,
+        .remote_streams = settings->standby.host[0] != '\0',
         /* Without a bootstrap section, such a method is where the data are meant to come from. */
         .may_bootstrap = local->bootstrap.tree != NULL || !no_leader,
         .clone_without_leader = no_leader,

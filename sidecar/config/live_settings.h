@@ -39,8 +39,6 @@ void live_settings_update(struct live_settings *live, const struct config *local
 void live_settings_invalidate(struct live_settings *live);
 
 struct policy live_settings_policy(const struct live_settings *live, const struct config *local);
-/* standby_cluster is set, which is not implemented: no member may lead. */
-bool live_settings_forbid_leading(const struct live_settings *live);
 /* The value for a missing /config. patroni-compat 1.1: "a leader that finds no /config writes the cached
  * one back"; a new cluster has none. */
 void live_settings_write(const struct live_settings *live, const struct config *local,

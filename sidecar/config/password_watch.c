@@ -6,7 +6,7 @@
 #include "settings/password.h"
 #include "sidecar/config/file_watch.h"
 
-enum { FILES = 6, PACE_MS = 2000 };
+enum { FILES = 8, PACE_MS = 2000 };
 
 struct password_watch {
     const char *paths[FILES + 1];
@@ -47,6 +47,8 @@ struct password_watch *password_watch_new(struct loop *loop, const struct config
         { pg->superuser.password_file, pg->superuser.password },
         { pg->replication.password_file, pg->replication.password },
         { pg->rewind.password_file, pg->rewind.password },
+        { pg->remote.password_file, pg->remote.password },
+        { pg->remote_rewind.password_file, pg->remote_rewind.password },
         { config->pooler_password_file, config->pooler_password },
     };
     struct password_watch *watch = mem_struct(struct password_watch);

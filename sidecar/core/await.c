@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "sidecar/core/plan_scripts.h"
+#include "sidecar/core/remote.h"
 #include "sidecar/core/sync.h"
 
 enum { REPLAY_LAG_BYTES = 8 << 20 }; /* about 0.1 s of replay */
@@ -148,6 +149,8 @@ static enum await received(const struct view *view, const struct step *step)
 static enum await leads_still(const struct view *view, const struct step *step)
 {
     bool leads = view->store.leader_exists && strcmp(view->store.leader, step->name) == 0;
+    if (remote_is_named(step->name))
+        leads = remote_is_source(view);
     return leads ? AWAIT_YES : AWAIT_FAILED;
 }
 
@@ -252,6 +255,7 @@ enum await step_await(const struct view *view, const struct step *step,
     case STEP_REMOVE_DATA:
     case STEP_SET_ASIDE:
     case STEP_BYPASS_ARCHIVE:
+    case STEP_SEAL_WAL:
     case STEP_REWIND:
     case STEP_FOLLOW:
     case STEP_END_BLOCKERS:

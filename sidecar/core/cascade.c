@@ -1,5 +1,7 @@
 #include "sidecar/core/cascade.h"
 
+#include "sidecar/core/remote.h"
+
 #include <string.h>
 
 enum {
@@ -104,7 +106,7 @@ const char *cascade_own_upstream(const struct view *view)
 {
     const struct cascade_memory *memory = &view->memory.cascade;
     if (!view_other_leads(view))
-        return "";
+        return remote_is_source(view) ? REMOTE_NAME : "";
     /* S5: commits would wait for a synchronous standby that left before the leader removed it. */
     if (names_has(&view->store.sync.standbys, view->self))
         return view->store.leader;

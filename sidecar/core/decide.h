@@ -22,13 +22,14 @@
     X(START_STANDBY, "start standby")                                                              \
     X(READ_WAL, "read WAL") /* does it reach what is confirmed? (S7) */                            \
     X(START_PRIMARY, "restart in place")                                                           \
-    X(RELEASE, "release")         /* Postgres is gone: hand the key on */                          \
-    X(TAKE, "acquire leader key") /* and promote */                                                \
-    X(PROMOTE, "promote")         /* the key is ours, Postgres is a standby */                     \
-    X(HANDOVER, "hand over")      /* switchover, or stop of a primary */                           \
-    X(LEAVE, "leave")             /* stop of a standby */                                          \
-    X(STOPPED, "stopped")         /* tell the guard that we are done */                            \
-    X(FOLLOW, "follow")           /* stream from another leader */                                 \
+    X(RELEASE, "release")               /* Postgres is gone: hand the key on */                    \
+    X(TAKE, "acquire leader key")       /* and promote */                                          \
+    X(PROMOTE, "promote")               /* the key is ours, Postgres is a standby */               \
+    X(HANDOVER, "hand over")            /* switchover, or stop of a primary */                     \
+    X(DEMOTE_CLUSTER, "demote cluster") /* a clean stop of the primary, which keeps the key */     \
+    X(LEAVE, "leave")                   /* stop of a standby */                                    \
+    X(STOPPED, "stopped")               /* tell the guard that we are done */                      \
+    X(FOLLOW, "follow")                 /* stream from another leader */                           \
     X(REWIND, "rewind")                                                                            \
     X(RECLONE, "clone again")             /* wipe what the configuration allows, clone */          \
     X(SYNC_SHRINK, "remove sync standby") /* or align: /sync first, then the names (S2) */         \

@@ -24,6 +24,14 @@ static const struct timeline *leader_timeline(const struct view *view)
     return NULL;
 }
 
+/* A standby leader may have yet to reach a timeline switch that its predecessor passed on to us. */
+static bool leader_trails(const struct view *view, const struct timeline *timeline)
+{
+    const struct member *leader = &view_peer(view, view->store.leader)->member;
+    return leader->role == MEMBER_ROLE_STANDBY_LEADER &&
+           timeline_contains(&view->pg.timeline, timeline, leader->xlog_location);
+}
+
 bool history_is_told(const struct view *view)
 {
     return leader_timeline(view) != NULL;
@@ -45,7 +53,7 @@ enum history_verdict history_against_leader(const struct view *view)
     if (leader == NULL || view->pg.timeline.tli == 0)
         return HISTORY_UNKNOWN;
     bool running = view->pg.state != PG_DOWN;
-    if (timeline_equal(leader, &view->pg.timeline))
+    if (timeline_equal(leader, &view->pg.timeline) || leader_trails(view, leader))
         return HISTORY_SAME;
     /* A stopped primary's last record begins at its position: it must lie before the fork. */
     bool last_record_begins = !running && view->pg.was_primary;
@@ -80,7 +88,7 @@ const char *history_room_note(const struct view *view)
 }
 
 /* If the last clone never streamed, another one would only use more space. */
-static bool may_set_aside(const struct view *view)
+bool history_may_set_aside(const struct view *view)
 {
     return view->policy.auto_reclone && !view->pg.no_room && !view->memory.clone_unproven;
 }
@@ -88,7 +96,7 @@ static bool may_set_aside(const struct view *view)
 static bool leader_is_ready(const struct view *view)
 {
     const struct peer *leader = view_peer(view, view->store.leader);
-    return leader != NULL && leader->member.role == MEMBER_ROLE_PRIMARY &&
+    return leader != NULL && member_role_leads(leader->member.role) &&
            leader->member.state == MEMBER_RUNNING;
 }
 
@@ -104,7 +112,7 @@ bool history_wal_missing(const struct view *view, struct decision *decision)
     if (view->memory.clone_unproven)
         return false;
     if (!view->pg.wal_missing || strcmp(view->pg.upstream, view->store.leader) != 0 ||
-        !(removes || may_set_aside(view)) || !known_store || !leader_is_ready(view) ||
+        !(removes || history_may_set_aside(view)) || !known_store || !leader_is_ready(view) ||
         awaits_removal)
         return false;
     text_into(decision->peer, view->store.leader);
@@ -152,7 +160,7 @@ bool history_mend(const struct view *view, struct decision *decision, enum histo
                    "the local timeline %s that of %s, and the configuration allows a clone", fact,
                    view->store.leader);
     const char *why = failed ? outcome : "use_pg_rewind is off";
-    decision->keeps_data = failed && may_set_aside(view);
+    decision->keeps_data = failed && history_may_set_aside(view);
     if (decision->keeps_data)
         return say(decision, ACT_RECLONE, "%s; moving the old data aside (auto_reclone)", why);
     return stay_out(view, decision, verdict, why);

@@ -25,6 +25,9 @@ bool history_mend(const struct view *view, struct decision *decision, enum histo
  * that for a member that cannot follow; else false. */
 bool history_wal_missing(const struct view *view, struct decision *decision);
 
+/* auto_reclone allows a clone beside the old data. */
+bool history_may_set_aside(const struct view *view);
+
 /* Copies a name into a decision's field. */
 void text_into(char to[LIMIT_NAME], const char *from);
 

@@ -58,7 +58,8 @@ static void offer_deadline(struct keeper *keeper)
         keeper->cookie_lease = lease->id;
         keeper->cookie_create = lease->create_revision;
     }
-    if (!(lease->owns_key || lease->keyless) || keeper->policy.witness || keeper->keeps_lift)
+    if (!(lease->owns_key || lease->keyless) || keeper->policy.witness || keeper->keeps_lift ||
+        keeper->stands_by)
         return;
     int64_t margin_ms = lease_margin_ms(lease->ttl_ms, keeper->policy.cpu_limited);
     keeper->effects.offer = true;
@@ -376,6 +377,11 @@ void keeper_set_lift(struct keeper *keeper, bool lifted, bool keep, struct mono 
         next_round_at(keeper, now);
     keeper->lease.lifted = lifted;
     keeper->keeps_lift = keep;
+}
+
+void keeper_set_standby(struct keeper *keeper, bool stands_by)
+{
+    keeper->stands_by = stands_by;
 }
 
 void keeper_promised(struct keeper *keeper, struct mono sent, int64_t ttl_ms)

@@ -60,6 +60,7 @@ struct keeper {
     bool stalled;         /* nothing completed within the stall limit */
     struct mono alive_at;
 
+    bool stands_by;       /* R2: the guard of a standby leader gets no deadline */
     bool keeps_lift;      /* L8: the guard gets no deadline */
     int64_t cookie_lease; /* the key as the guard knows it, even after the key is gone */
     int64_t cookie_create;
@@ -101,6 +102,7 @@ void keeper_move_ended(struct keeper *keeper, enum err_code code, int64_t revisi
 void keeper_alive(struct keeper *keeper, struct mono at);
 void keeper_suspend(struct keeper *keeper, bool suspended, struct mono now);
 void keeper_set_lift(struct keeper *keeper, bool lifted, bool keep, struct mono now);
+void keeper_set_standby(struct keeper *keeper, bool stands_by);
 void keeper_set_ttl(struct keeper *keeper, int64_t ttl_ms, struct mono now);
 void keeper_promised(struct keeper *keeper, struct mono sent, int64_t ttl_ms);
 void keeper_missed(struct keeper *keeper, int64_t lease_id, struct mono now);

@@ -6,6 +6,7 @@
 #include "sidecar/core/cascade.h"
 #include "sidecar/core/give_way.h"
 #include "sidecar/core/pause.h"
+#include "sidecar/core/remote.h"
 #include "sidecar/core/sync.h"
 
 enum {
@@ -56,13 +57,16 @@ static void update_memory(struct machine *machine)
     cascade_observe(view);
     sync_note_failures(view);
     pause_observe(view);
+    /* A standby cluster can diverge from its remote again under the same leader. */
+    if (view->pg.streaming && view->policy.standby_cluster)
+        view->memory.rewind_failed = view->memory.rewind_checked = false;
 }
 
 static void update_orders(struct view *view, struct effects *effects)
 {
     struct orders *orders = &view->orders;
     /* Later, a standby again, it must not give up its data for a request from before it led. */
-    if (orders->reinit && view->lease.owns_key) {
+    if (orders->reinit && view->lease.owns_key && !view->policy.standby_cluster) {
         orders->reinit = false;
         effects->reinit_canceled = true;
     }
@@ -81,6 +85,8 @@ static void observed(struct machine *machine, const struct machine_event *event,
     check_clocks(machine, event->observed.wall_offset_ms, effects);
     guard_watch_judge(&machine->guard, view, event->observed.guard, run_action(&machine->run),
                       effects);
+    if (remote_founds_cluster(view) && machine->record.read && !machine->record.broken)
+        view->accept_restored = true;
     effects->write_record = record_judge(&machine->record, view, event->observed.store);
     update_memory(machine);
     update_orders(view, effects);

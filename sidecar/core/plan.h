@@ -69,7 +69,8 @@
     X(REMOVE_DATA, "remove data")       /* only where the configuration or a person said so */     \
     X(CHECK_ROOM, "check free space")   /* a clone of step.name fits beside the old data */        \
     X(SET_ASIDE, "move data aside")                                                                \
-    X(ARCHIVE_WAL, "archive pending WAL")        /* archived, or saved for a later attempt */      \
+    X(ARCHIVE_WAL, "archive pending WAL")  /* archived, or saved for a later attempt */            \
+    X(SEAL_WAL, "finish last WAL segment") /* marks that of a shutdown checkpoint as ready */      \
     X(BYPASS_ARCHIVE, "disable restore_command") /* from the next start, until it streams */       \
     X(RECOVER, "crash recovery") /* in single-user mode, as pg_rewind would run it */              \
     X(AWAIT_CHECKPOINT, "await leader's checkpoint") /* step.name's first since its promotion */   \

@@ -72,6 +72,11 @@ rule_fn rule_follow;
 rule_fn rule_restart;
 rule_fn rule_reload;
 
+/* A standby cluster (rules_remote.c). */
+rule_fn rule_demote_cluster;
+rule_fn rule_follow_remote;
+rule_fn rule_standby_leader;
+
 /* A running primary that holds the key (rules_primary.c). */
 rule_fn rule_finish_bootstrap;
 rule_fn rule_switchover;

@@ -4,6 +4,7 @@
 #include "sidecar/core/cascade.h"
 #include "sidecar/core/history.h"
 #include "sidecar/core/pause.h"
+#include "sidecar/core/remote.h"
 #include "sidecar/core/rules.h"
 #include "sidecar/core/vote.h"
 
@@ -33,8 +34,10 @@ static bool down_without_key(const struct view *view)
  * it, and gets a chance to come back. One: not where its start fails, or does not begin. */
 static bool restart_keeps_more(const struct view *view)
 {
-    return !sync_in_force(&view->store.sync) && view->policy.primary_start_timeout_ms > 0 &&
-           view->pg.start_failures == 0 && mono_diff(view->now, view->pg.state_since) < RESTART_MS;
+    bool preferred = !sync_in_force(&view->store.sync) && view->policy.primary_start_timeout_ms > 0;
+    /* R1: a demoted primary stays the leader. */
+    return (preferred || remote_demotes(view)) && view->pg.start_failures == 0 &&
+           mono_diff(view->now, view->pg.state_since) < RESTART_MS;
 }
 
 /* Part 6: "postmaster of the primary dies, a sync standby is ready: key released at once". */
@@ -100,7 +103,13 @@ bool rule_restart_in_place(const struct view *view, struct decision *decision)
 {
     if (!down_with_key(view) || view->pg.dir != DATA_DIR_VALID)
         return false;
-    if (!view->pg.was_primary && !view->pg.restoring)
+    if (view->policy.standby_cluster) {
+        text_into(decision->peer, REMOTE_NAME);
+        return say(decision, ACT_START_STANDBY,
+                   "PostgreSQL is down, and this member leads a standby cluster");
+    }
+    /* With standby.signal, the last WAL segment of a demoted primary may be in the archive already. */
+    if ((!view->pg.was_primary && !view->pg.restoring) || view->pg.in_recovery)
         return say(decision, ACT_START_STANDBY,
                    "this member holds the leader key but has not been promoted yet");
     const struct peer *other = view_ready_successor(view);
@@ -145,7 +154,7 @@ bool rule_claim(const struct view *view, struct decision *decision)
     /* Prepared as a standby: a copy of a running primary's disk looks like one (in production). */
     bool was_primary = down_without_key(view) && view->pg.was_primary && !view->pg.in_recovery;
     if (store->initialize != 0 || store->leader_exists || view->lease.owns_key || !usable ||
-        !(was_primary || view->orders.claim))
+        !(was_primary || view->orders.claim || view->policy.standby_cluster))
         return false;
     if (store->recording)
         return say(decision, ACT_WAIT,
@@ -162,6 +171,9 @@ bool rule_claim(const struct view *view, struct decision *decision)
                    "as primary; run \"pgvigilctl accept MEMBER\" for the member whose data should "
                    "be kept",
                    other);
+    if (view->policy.standby_cluster)
+        return say(decision, ACT_CLAIM,
+                   "the standby cluster is not initialized in etcd, and this member has data");
     return say(decision, ACT_CLAIM, "the cluster is not initialized in etcd, and %s",
                was_primary ? "this member last ran as primary"
                            : "an administrator ran pgvigilctl accept for this member");
@@ -220,8 +232,9 @@ bool rule_bootstrap(const struct view *view, struct decision *decision)
         return false;
     if (store->initialize_exists && store->initialize_lease != view->lease.id)
         return say(decision, ACT_WAIT, "another member is bootstrapping the cluster");
-    if (store->sync.exists || store->config_exists || view->lease.id == 0 ||
-        (!store->same_cluster && !view->accept_restored))
+    /* A standby cluster writes /config before /initialize. */
+    bool existed = store->sync.exists || (store->config_exists && !view->policy.standby_cluster);
+    if (existed || view->lease.id == 0 || (!store->same_cluster && !view->accept_restored))
         return false;
     if (!store->initialize_exists && somebody_has_data(view, decision))
         return true;
@@ -365,5 +378,5 @@ bool rule_start_standby(const struct view *view, struct decision *decision)
         return say(decision, ACT_START_STANDBY,
                    "PostgreSQL is down; recovering from the archive (nostream)");
     return say(decision, ACT_START_STANDBY, "PostgreSQL is down; %s%s",
-               view_other_leads(view) ? "following " : "there is no leader", decision->peer);
+               decision->peer[0] != '\0' ? "following " : "there is no leader", decision->peer);
 }

@@ -4,12 +4,19 @@
 #include "sidecar/core/checkpoint.h"
 #include "sidecar/core/history.h"
 #include "sidecar/core/quorum.h"
+#include "sidecar/core/remote.h"
 #include "sidecar/core/rules.h"
 #include "sidecar/core/sync.h"
 
 static bool leading(const struct view *view)
 {
     return view->pg.state == PG_UP && !view->pg.in_recovery && view_self_leads(view);
+}
+
+/* A standby leader hands over as a primary does. */
+static bool may_hand_over(const struct view *view)
+{
+    return leading(view) || remote_self_leads(view);
 }
 
 bool rule_finish_bootstrap(const struct view *view, struct decision *decision)
@@ -24,7 +31,7 @@ bool rule_finish_bootstrap(const struct view *view, struct decision *decision)
 bool rule_failover_request_done(const struct view *view, struct decision *decision)
 {
     const struct failover_request *request = &view->store.failover;
-    if (!leading(view) || !request->exists)
+    if (!may_hand_over(view) || !request->exists)
         return false;
     if (request->mod_revision < view->store.leader_create_revision)
         return say(decision, ACT_CLEAR_FAILOVER,
@@ -78,7 +85,7 @@ static const char *switchover_hindrance(const struct view *view, const struct pe
 bool rule_switchover(const struct view *view, struct decision *decision)
 {
     const struct failover_request *request = &view->store.failover;
-    if (!leading(view) || !view_failover_due(view))
+    if (!may_hand_over(view) || !view_failover_due(view))
         return false;
     if (request->candidate[0] == '\0') {
         const struct peer *successor = view_ready_successor(view);

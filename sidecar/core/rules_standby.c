@@ -16,7 +16,8 @@ static bool standby_up(const struct view *view)
 bool rule_promote(const struct view *view, struct decision *decision)
 {
     char why[LIMIT_REASON];
-    if (!standby_up(view) || !view_self_leads(view) || !candidate_fit(view, why))
+    if (!standby_up(view) || !view_self_leads(view) || view->policy.standby_cluster ||
+        !candidate_fit(view, why))
         return false;
     return say(decision, ACT_PROMOTE, "this member holds the leader key and is still a standby");
 }
@@ -24,7 +25,10 @@ bool rule_promote(const struct view *view, struct decision *decision)
 bool rule_not_fit_to_lead(const struct view *view, struct decision *decision)
 {
     char why[LIMIT_REASON];
-    if (!standby_up(view) || !view->lease.owns_key || candidate_fit(view, why))
+    /* A standby leader is measured only against what its cluster acknowledged before the demotion. */
+    bool exempt =
+        view->policy.standby_cluster && !view->store.sync.exists && !view->store.confirmed_exists;
+    if (!standby_up(view) || !view->lease.owns_key || exempt || candidate_fit(view, why))
         return false;
     return say(decision, ACT_RELEASE, "this member holds the leader key but cannot be promoted: %s",
                why);

@@ -3,6 +3,7 @@
 
 #include "sidecar/core/cascade.h"
 #include "sidecar/core/history.h"
+#include "sidecar/core/remote.h"
 #include "sidecar/core/rules.h"
 #include "sidecar/core/sync.h"
 #include "sidecar/core/vote.h"
@@ -136,7 +137,8 @@ bool rule_stopping(const struct view *view, struct decision *decision)
     if (!view->guard.tree_alive || view->pg.state != PG_STOPPING)
         return false;
     int64_t for_ms = mono_diff(view->now, view->pg.state_since);
-    if (for_ms > STOPPING_MAX_MS + view->policy.primary_stop_timeout_ms)
+    int64_t max_ms = remote_demotes(view) ? REMOTE_DEMOTION_MS : STOPPING_MAX_MS;
+    if (for_ms > max_ms + view->policy.primary_stop_timeout_ms)
         return say(decision, ACT_FENCE,
                    "PostgreSQL has been stopping for %d s and its processes have not exited",
                    (int)(for_ms / 1000));

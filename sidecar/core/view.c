@@ -124,7 +124,7 @@ bool view_leader_is_primary(const struct view *view)
 {
     const struct peer *leader = view_peer(view, view->store.leader);
     return view_other_leads(view) && leader != NULL && leader->has_key &&
-           leader->member.role == MEMBER_ROLE_PRIMARY && leader->member.state == MEMBER_RUNNING;
+           member_role_leads(leader->member.role) && leader->member.state == MEMBER_RUNNING;
 }
 
 bool view_pre_promote_failed(const struct view *view)
@@ -190,7 +190,7 @@ const struct peer *view_ready_successor(const struct view *view)
 
 bool view_restore_stalled(const struct view *view)
 {
-    if (view->lease.owns_key)
+    if (view->lease.owns_key && !view->policy.standby_cluster)
         return view->pg.restore_stalled_ms > view->policy.ttl_ms / 3;
     return view->pg.restore_stalled_ms > RESTORE_PATIENCE_MS && !view->policy.pause &&
            !view->tags.nostream;

@@ -47,8 +47,16 @@ struct policy {
     int64_t primary_stop_timeout_ms; /* 0: not set */
     bool pre_promote, before_stop;   /* these scripts are configured */
     int64_t pooler_pause_ms;         /* 0: this member accepts no poolers */
+    bool standby_cluster;            /* the leader stays in recovery (core/remote.h) */
+    bool remote_streams;             /* and has a host to stream from, not only an archive */
     bool may_bootstrap;        /* the configuration has a bootstrap section, or default initdb */
     bool clone_without_leader; /* a replica method has no_leader */
+};
+
+/* What the remote primary of a standby cluster has answered; zero: nothing. */
+struct remote_view {
+    uint64_t system_id;
+    struct timeline timeline;
 };
 
 struct poolers_view {
@@ -120,6 +128,7 @@ struct view {
     struct lease lease;
     struct store_view store;
     struct poolers_view poolers;
+    struct remote_view remote;
     struct policy policy;
     struct orders orders;
     struct memory memory;
@@ -143,7 +152,8 @@ bool view_failover_due(const struct view *view);
  * (L6), or the guard's deadline is lifted and the holder record is the one of that lift (L8). */
 bool view_may_retake(const struct view *view);
 const struct peer *view_peer(const struct view *view, const char *name); /* NULL when unknown */
-bool view_leader_is_primary(const struct view *view); /* another member leads and accepts writes */
+bool view_leader_is_primary(
+    const struct view *view); /* another member leads, as primary or standby leader */
 /* Whom a base backup is taken from: of the members with the tag `clonefrom` that stream from the leader, on
  * its timeline, our `replicatefrom` or the one that is furthest on; else the leader. */
 const char *view_clone_source(const struct view *view);

@@ -86,6 +86,8 @@ struct store_view {
 
     lsn_t optime; /* /status: the last flush position that the leader told */
 
+    struct timeline_entry history_end; /* the last entry of /history; tli 0: none */
+
     bool confirmed_exists; /* S7 */
     struct timeline confirmed;
     lsn_t confirmed_lsn;

@@ -176,6 +176,8 @@ static void read_member(struct etcd_entry *entry, const char *self, struct store
     if (!peer->member.has_receive_lsn && peer->member.replay_lsn == LSN_NONE &&
         peer->member.role == MEMBER_ROLE_REPLICA)
         peer->member.receive_lsn = peer->member.xlog_location;
+    if (peer->member.role == MEMBER_ROLE_STANDBY_LEADER && peer->member.timeline == 1)
+        peer->timeline.tli = 1; /* which has no history */
 }
 
 static void read_peers(struct etcd_table *table, const char *self, struct store_view *view)
@@ -205,14 +207,16 @@ static void read_status(const struct etcd_table *table, struct store_view *view)
 }
 
 /* The content of a peer's history, where /history tells it: it is on the timeline that this peer
- * itself began as leader. Numbers alone prove nothing (design part 6). */
+ * itself began as leader, or that a standby leader keeps there. Numbers alone prove nothing (design part 6). */
 static void give_history(const struct history *history, struct store_view *view)
 {
     const struct history_entry *last = &history->entries[history->n - 1];
+    view->history_end = (struct timeline_entry){ .tli = last->tli, .switch_at = last->lsn };
     for (size_t at = 0; at < view->n_peers; at++) {
         struct peer *peer = &view->peers[at];
-        if (strcmp(peer->member.name, last->leader) != 0 ||
-            peer->member.timeline != history_timeline(history))
+        bool author = strcmp(peer->member.name, last->leader) == 0 ||
+                      peer->member.role == MEMBER_ROLE_STANDBY_LEADER;
+        if (!author || peer->member.timeline != history_timeline(history))
             continue;
         peer->timeline = (struct timeline){ .tli = peer->member.timeline };
         for (size_t entry = 0; entry < history->n; entry++)

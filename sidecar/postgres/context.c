@@ -61,3 +61,13 @@ struct session *upkeep_session(struct postgres *postgres, const char *settings)
 {
     return upkeep_session_to(postgres, NULL, false, settings);
 }
+
+void postgres_conninfo(const struct postgres *postgres, const char *peer,
+                       const struct conf_target *target, struct text *ret_conninfo)
+{
+    struct conf_target adapted = *target;
+    struct config_login login;
+    if (postgres->parts.settings->standby.active)
+        conf_use_remote(&postgres->parts.config->postgresql, peer, &adapted, &login);
+    conf_conninfo(&postgres->place, &adapted, ret_conninfo);
+}

@@ -14,6 +14,7 @@
 #include "sidecar/postgres/probe/probe.h"
 #include "sidecar/postgres/probe/session.h"
 #include "sidecar/postgres/probe/upstream.h"
+#include "sidecar/postgres/remote/remote_watch.h"
 #include "sidecar/postgres/restore_watch.h"
 #include "sidecar/postgres/slots/slots.h"
 #include "sidecar/postgres/storage/retention.h"
@@ -61,6 +62,7 @@ struct postgres {
     struct look look;
     struct lives lives;
     struct upstream upstream;
+    struct remote_watch remote;
     struct restore_watch restore;
     struct unmanaged unmanaged;
     struct archiver *archiver;
@@ -134,6 +136,9 @@ void postgres_set_activity(struct postgres *postgres, enum member_state activity
 void postgres_set_progress(struct postgres *postgres, const char *line, int percent);
 void postgres_set_trouble(struct postgres *postgres, const char *text);
 void postgres_told_to_stop(struct postgres *postgres);
+/* conf_conninfo for a connection to member `peer`, or to the remote of a standby cluster. */
+void postgres_conninfo(const struct postgres *postgres, const char *peer,
+                       const struct conf_target *target, struct text *ret_conninfo);
 /* A standby that does not stream: has it a restore_command? */
 bool postgres_reads_archive(const struct postgres *postgres);
 

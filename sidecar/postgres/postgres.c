@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "sidecar/core/remote.h"
 #include "sidecar/postgres/context.h"
 
 enum {
@@ -45,6 +46,7 @@ struct postgres *postgres_new(const struct postgres_parts *parts)
     listen_name_resolve(postgres, false);
     postgres->probe =
         probe_new(parts->loop, &postgres->parts.config, &postgres->place, on_probed, postgres);
+    remote_watch_settings(postgres);
     fallback_begin(postgres);
     hba_begin(postgres);
     postgres->passwords = passwords_new(postgres);
@@ -66,6 +68,7 @@ struct postgres *postgres_free(struct postgres *postgres)
     look_end(postgres);
     listen_name_end(postgres);
     upstream_forget(postgres);
+    remote_watch_end(postgres);
     source_free(postgres->compare);
     fallback_end(postgres);
     hba_end(postgres);
@@ -104,6 +107,7 @@ void postgres_settings_changed(struct postgres *postgres, const struct settings 
 {
     postgres->parts.settings = settings;
     slot_upkeep_settings_changed(postgres->slot_upkeep);
+    remote_watch_settings(postgres);
     reconfigure(postgres);
 }
 
@@ -407,8 +411,8 @@ static bool slots_differ(struct postgres *postgres, const struct view *view)
     struct slot_plan plan;
     const struct settings *settings = postgres->parts.settings;
     const struct probe_state *probe = probe_state(postgres->probe);
-    if (!settings->use_slots || view->pg.state != PG_UP || view->pg.in_recovery ||
-        !probe->queryable)
+    if (!settings->use_slots || view->pg.state != PG_UP ||
+        (view->pg.in_recovery && !remote_self_leads(view)) || !probe->queryable)
         return false;
     slots_plan(postgres->slots, view->now, &probe->facts, settings->member_slots_ttl_s, &plan);
     return plan.n_create > 0 || plan.n_drop > 0;
@@ -458,6 +462,7 @@ void postgres_fill(struct postgres *postgres, struct view *view)
     pg.no_room = mono_before(view->now, postgres->no_room_until);
     view->pg = pg;
     unmanaged_update(postgres, view);
+    remote_watch_update(postgres, view);
     restore_watch_update(postgres, view);
     declared_see(postgres->declared, view);
     slots_see_members(postgres->slots, view, postgres->parts.settings->member_slots_ttl_s);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "sidecar/core/remote.h"
 #include "sidecar/postgres/processes.h"
 #include "sidecar/postgres/steps/op.h"
 
@@ -62,7 +63,8 @@ void restore_watch_update(struct postgres *postgres, struct view *view)
     bool streams = pg->streaming && probe->not_streaming_since.ms == MONO_NEVER.ms;
     bool healthy = pg->state == PG_UP && (!pg->in_recovery || streams);
     bool recovers = (pg->state == PG_UP || pg->state == PG_STARTING) && pg->in_recovery && !healthy;
-    int64_t pace_ms = view->lease.owns_key ? PROMOTING_MS : CALM_MS;
+    bool promoting = view->lease.owns_key && !view->policy.standby_cluster;
+    int64_t pace_ms = promoting ? PROMOTING_MS : CALM_MS;
     if (!recovers || replayed != watch->replayed) {
         watch->tool = tool_call_free(watch->tool);
         watch->pid = watch->stalled_ms = 0;
@@ -70,13 +72,14 @@ void restore_watch_update(struct postgres *postgres, struct view *view)
         watch->useless_at = mono_add(view->now, BYPASS_MS);
     }
     watch->replayed = replayed;
-    watch->promoting = view->lease.owns_key;
+    watch->promoting = promoting;
     watch->needed &= !healthy;
     watch->ask_at = mono_min(watch->ask_at, mono_add(view->now, pace_ms));
     use_repository(postgres, view, healthy);
     if (watch->bypassed)
         end_bypass(postgres, view, healthy);
-    if (watch->needed && !watch->promoting)
+    bool only_source = remote_is_source(view) && !view->policy.remote_streams;
+    if ((watch->needed && !watch->promoting) || only_source)
         return;
     view->pg.restore_stalled_ms = watch->stalled_ms;
     if (mono_before(view->now, watch->ask_at) || tools_busy(postgres->tools))

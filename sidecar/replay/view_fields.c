@@ -47,7 +47,8 @@ static const char *const member_states[] = { MEMBER_STATES(STATE_WORD)[MEMBER_ST
 static const char *const member_roles[] = { [MEMBER_ROLE_UNINITIALIZED] = "uninitialized",
                                             [MEMBER_ROLE_REPLICA] = "replica",
                                             [MEMBER_ROLE_PRIMARY] = "primary",
-                                            [MEMBER_ROLE_DEMOTED] = "demoted" };
+                                            [MEMBER_ROLE_DEMOTED] = "demoted",
+                                            [MEMBER_ROLE_STANDBY_LEADER] = "standby_leader" };
 
 static const struct field entry_fields[] = {
     AT(struct timeline_entry, FIELD_U32, tli),
@@ -251,6 +252,7 @@ static const struct field store_fields[] = {
     AT(struct store_view, FIELD_BOOL, self_paused),
     STRUCT_AT(struct store_view, failover, failover_fields),
     AT(struct store_view, FIELD_LSN, optime),
+    STRUCT_AT(struct store_view, history_end, entry_fields),
     AT(struct store_view, FIELD_BOOL, confirmed_exists),
     STRUCT_AT(struct store_view, confirmed, timeline_fields),
     AT(struct store_view, FIELD_LSN, confirmed_lsn),
@@ -297,6 +299,8 @@ static const struct field policy_fields[] = {
     AT(struct policy, FIELD_BOOL, pre_promote),
     AT(struct policy, FIELD_BOOL, before_stop),
     AT(struct policy, FIELD_I64, pooler_pause_ms),
+    AT(struct policy, FIELD_BOOL, standby_cluster),
+    AT(struct policy, FIELD_BOOL, remote_streams),
     AT(struct policy, FIELD_BOOL, may_bootstrap),
     AT(struct policy, FIELD_BOOL, clone_without_leader),
     END,
@@ -305,6 +309,12 @@ static const struct field policy_fields[] = {
 static const struct field poolers_fields[] = {
     AT(struct poolers_view, FIELD_UNSIGNED, registered),
     AT(struct poolers_view, FIELD_I64, paused),
+    END,
+};
+
+static const struct field remote_fields[] = {
+    AT(struct remote_view, FIELD_ID, system_id),
+    STRUCT_AT(struct remote_view, timeline, timeline_fields),
     END,
 };
 
@@ -369,6 +379,7 @@ const struct field view_fields[] = {
     STRUCT_AT(struct view, lease, lease_fields),
     STRUCT_AT(struct view, store, store_fields),
     STRUCT_AT(struct view, poolers, poolers_fields),
+    STRUCT_AT(struct view, remote, remote_fields),
     STRUCT_AT(struct view, policy, policy_fields),
     STRUCT_AT(struct view, orders, orders_fields),
     STRUCT_AT(struct view, memory, memory_fields),

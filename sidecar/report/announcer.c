@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "sidecar/core/alarm_conditions.h"
 #include "sidecar/core/alarm_news.h"
+#include "sidecar/core/remote.h"
 
 enum { REFUSED_MS = 2000 };
 
@@ -18,6 +19,7 @@ struct announcer {
     const struct backups *backups;
     const struct scripts *scripts;
     struct mono refuses_since; /* this member must not lead though nobody else does; 0: no */
+    bool standby_leader_said;
     bool primary_said, one_copy_said, refused_said; /* as the log has it */
     char former_leader[LIMIT_NAME]; /* the last other member seen to lead since we did; "": none */
     char collations_said[LIMIT_REASON];
@@ -90,6 +92,16 @@ static void say_role(struct announcer *announcer, bool leads)
     }
     log_info("role: primary on timeline %u, accepting writes", (unsigned)view->pg.timeline.tli);
     say_takeover(announcer);
+}
+
+static void say_standby_leader(struct announcer *announcer)
+{
+    bool leads = remote_self_leads(announcer->machine->view);
+    if (leads == announcer->standby_leader_said)
+        return;
+    announcer->standby_leader_said = leads;
+    announcer->former_leader[0] = '\0'; /* a promotion of the cluster is no failover */
+    log_info("role: %s", leads ? "standby leader" : "no longer standby leader");
 }
 
 /* S5: "'Acknowledging with one copy' is visible at once in REST, metrics and log." */
@@ -200,6 +212,7 @@ void announcer_update(struct announcer *announcer)
     bool leads = view_is_primary(view) && view->pg.state == PG_UP &&
                  (view_self_leads(view) || view_may_retake(view));
     say_role(announcer, leads);
+    say_standby_leader(announcer);
     say_one_copy(announcer, leads);
     say_refused(announcer);
     say_collations(announcer);

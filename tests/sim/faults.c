@@ -211,6 +211,7 @@ const struct fault_kind fault_kinds[] = {
       fault_store_accepted },
     { "synchronous mode off for a while", 1, 2000, 25000, fault_sync_off, fault_sync_on },
     { "synchronous settings changed", 5, 0, 0, fault_sync_settings, NULL },
+    { "cluster demoted for a while", 1, 2000, 25000, fault_demoted, fault_promoted },
     { "failsafe mode off for a while", 2, 1000, 25000, fault_failsafe_off, fault_failsafe_on },
     { "ttl changed for a while", 4, 500, 40000, fault_ttl_changed, fault_ttl_back },
     { "disk slow", 3, 500, 20000, fault_slow_disk, fault_disk_fast },

@@ -395,6 +395,22 @@ bool fault_sync_settings(struct sim *sim, struct fault *fault)
     return true;
 }
 
+/* A standby cluster whose remote sends nothing. */
+bool fault_demoted(struct sim *sim, struct fault *fault)
+{
+    (void)fault;
+    if (!turn(sim, SETTING_STANDBY_CLUSTER))
+        return false;
+    sim->tainted = true; /* its members fail over as asynchronous ones do */
+    return true;
+}
+
+void fault_promoted(struct sim *sim, const struct fault *fault)
+{
+    (void)fault;
+    turn_back(sim, SETTING_STANDBY_CLUSTER);
+}
+
 bool fault_failsafe_off(struct sim *sim, struct fault *fault)
 {
     (void)fault;

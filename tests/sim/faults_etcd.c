@@ -211,7 +211,8 @@ static void on_restored(struct sim *sim, const struct event *event)
     int64_t to = store->rev - event->arg[0];
     const struct kv *kv = to < 2 ? NULL : store_at(sim, to);
     if (kv == NULL || !kv->config.exists || kv->config.setting[SETTING_PAUSE] != 0 ||
-        kv->config.setting[SETTING_SYNC_OFF] != 0)
+        kv->config.setting[SETTING_SYNC_OFF] != 0 ||
+        kv->config.setting[SETTING_STANDBY_CLUSTER] != 0)
         to = store->rev;
     store->restoring = false;
     sim->restored_rev = to;

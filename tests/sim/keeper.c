@@ -1,4 +1,5 @@
 /* Runs the product's keeper (core/keeper.h) against the models, as act/lease_keeper.c does against etcd. */
+#include "sidecar/core/remote.h"
 #include "tests/sim/sim.h"
 
 static void on_timer(struct sim *sim, const struct event *event)
@@ -150,6 +151,7 @@ void keeper_before_cycle(struct sim *sim, int i)
 void keeper_after_cycle(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
+    keeper_set_standby(&node->keeper, remote_needs_no_deadline(&node->view));
     keeper_suspend(&node->keeper, node->machine.guard.suspended, node->view.now);
     keeper_alive(&node->keeper, node->view.now);
     keeper_run(sim, i);

@@ -2,6 +2,8 @@
  * last word, what peers answered. */
 #include <string.h>
 
+#include "base/text.h"
+#include "sidecar/core/remote.h"
 #include "sidecar/core/vote.h"
 #include "tests/sim/sim.h"
 
@@ -393,6 +395,8 @@ static void fill_pg(struct sim *sim, int i)
     view->start_failures = pg->start_failures;
     view->state_since = (struct mono){ node->view.now.ms - (sim->now_us - pg->since_us) / 1000 };
     put_name(view->upstream, pg->in_recovery ? pg->upstream : NODE_NONE);
+    if (pg->in_recovery && pg->follows_remote)
+        (void)text_copy(view->upstream, sizeof(view->upstream), REMOTE_NAME);
     view->streaming = pg->connected;
     view->follow_stuck = pg->refused_us != 0 && sim->now_us - pg->refused_us > SECONDS(1);
     view->restore_stalled_ms =
@@ -409,6 +413,8 @@ static void fill_pg(struct sim *sim, int i)
     note_progress(node);
     view->checkpointed = pg->checkpointed;
     view->pending_reload = node->pending_reload;
+    if (view->timeline.n > 0 && node->cache.history_mod > node->cache.leader.create)
+        node->view.store.history_end = view->timeline.entries[view->timeline.n - 1];
     view->slots_differ = node->slots_known != sim->n && up && !pg->in_recovery;
 }
 
@@ -483,6 +489,7 @@ struct machine_event observe_fill(struct sim *sim, int i)
     view->policy.ttl_ms = sim_ttl_ms(sim, &node->cache);
     view->policy.pause = node->cache.config.setting[SETTING_PAUSE];
     view->policy.sync_on = sim->sync_on && !node->cache.config.setting[SETTING_SYNC_OFF];
+    view->policy.standby_cluster = node->cache.config.setting[SETTING_STANDBY_CLUSTER];
     view->policy.failsafe = sim->failsafe && !node->cache.config.setting[SETTING_FAILSAFE_OFF];
     const int64_t *setting = node->cache.config.setting;
     view->policy.sync_strict = view->policy.sync_on && sim->strict != setting[SETTING_OTHER_STRICT];

@@ -85,6 +85,7 @@ struct pg {
 
     /* As standby. */
     int upstream;
+    bool follows_remote; /* of a standby cluster, in place of an upstream */
     bool connected;
     int connected_to;
     uint32_t conn;

@@ -1,6 +1,7 @@
 /* members/<name>: what the others read of this node. */
 #include <string.h>
 
+#include "sidecar/core/remote.h"
 #include "tests/sim/sim.h"
 
 static void fill_state(const struct node *node, struct kv_member *member)
@@ -8,6 +9,8 @@ static void fill_state(const struct node *node, struct kv_member *member)
     const struct pg *pg = &node->seen;
     member->role =
         pg->in_recovery || pg->state == PG_DOWN ? MEMBER_ROLE_REPLICA : MEMBER_ROLE_PRIMARY;
+    if (remote_self_leads(&node->view))
+        member->role = MEMBER_ROLE_STANDBY_LEADER;
     switch (pg->state) {
     case PG_DOWN:
         member->state = node->tool != 0 ? MEMBER_CREATING_REPLICA : MEMBER_STOPPED;

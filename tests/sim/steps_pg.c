@@ -2,6 +2,7 @@
  * after the time that it takes. A reply may be lost although it was done. */
 #include <string.h>
 
+#include "sidecar/core/remote.h"
 #include "tests/sim/sim.h"
 
 enum { FIRST_LSN = 10000000 }; /* leaves room for a lag of megabytes */
@@ -27,7 +28,8 @@ static enum outcome write_standby(struct sim *sim, int i, const struct step *ste
     if (!may_change(sim, i) || pg->torn || pg->dir != DATA_DIR_VALID)
         return REFUSED;
     pg->ssn_disk = (struct ssn){ .kind = SSN_EMPTY };
-    pg->upstream = node_index(step->name);
+    pg->follows_remote = remote_is_named(step->name);
+    pg->upstream = pg->follows_remote ? NODE_NONE : node_index(step->name);
     return DONE;
 }
 
@@ -324,7 +326,8 @@ static enum outcome stop_fast(struct sim *sim, int i, const struct step *step)
 static enum outcome follow(struct sim *sim, int i, const struct step *step)
 {
     struct pg *pg = &sim->pg[i];
-    pg->upstream = node_index(step->name);
+    pg->follows_remote = remote_is_named(step->name);
+    pg->upstream = pg->follows_remote ? NODE_NONE : node_index(step->name);
     pg->refused_us = 0;
     return pg->state == PG_UP || pg->state == PG_STARTING ? DONE : REFUSED;
 }
@@ -431,7 +434,7 @@ static enum outcome reload(struct sim *sim, int i, const struct step *step)
 static enum outcome slots(struct sim *sim, int i, const struct step *step)
 {
     sim->node[i].slots_known = sim->n;
-    return needs_primary(sim, i, step);
+    return sim->node[i].view.policy.standby_cluster ? DONE : needs_primary(sim, i, step);
 }
 
 static enum outcome nothing(struct sim *sim, int i, const struct step *step)
@@ -475,6 +478,7 @@ static const struct {
     [STEP_READ_WAL] = { read_wal, 20, 2000 },
     [STEP_SEEK_END] = { seek_end, 5, 100 },
     [STEP_RECOVER] = { recover, 100, 2000 },
+    [STEP_SEAL_WAL] = { nothing, 1, 20 },
     [STEP_FOLLOW] = { follow, 2, 20 },
     [STEP_END_BLOCKERS] = { end_blockers, 1, 10 },
     [STEP_PROMOTE] = { promote, 1, 5 },

@@ -39,6 +39,7 @@ enum setting {
     SETTING_OTHER_MODE, /* on instead of quorum, or the reverse */
     SETTING_OTHER_STRICT,
     SETTING_SYNC_COUNT,
+    SETTING_STANDBY_CLUSTER,
     SETTINGS
 };
 

@@ -31,6 +31,9 @@ postgresql:
     superuser: {username: postgres}
     replication: {username: replicator{{ include "pgvigil.tlsLogin" . }}}
     rewind: {username: rewinder{{ include "pgvigil.tlsLogin" . }}}
+    {{- with include "pgvigil.standbyLogins" . }}
+    {{- trim . | nindent 4 }}
+    {{- end }}
   {{- if .Values.storage.wal.size }}
   basebackup: [{waldir: /var/lib/postgresql/wal/pg_wal}]
   {{- end }}
@@ -130,6 +133,9 @@ spec:
         {{- include "pgvigil.tlsMount" . | nindent 8 }}
         {{- include "pgvigil.externalMount" . | nindent 8 }}
         {{- include "pgvigil.passwordMount" . | nindent 8 }}
+        {{- with include "pgvigil.standbyPasswordMount" . }}
+        {{- trim . | nindent 8 }}
+        {{- end }}
         {{- if include "pgvigil.pooler" . }}
         {{- include "pgvigil.poolerPasswordMount" . | nindent 8 }}
         {{- end }}
@@ -175,6 +181,9 @@ spec:
         {{- if include "pgvigil.backup" . }}
         {{- include "pgvigil.repositoryMounts" (dict "root" . "repo" .Values.backup "name" "backup") | nindent 8 }}
         {{- end }}
+        {{- with include "pgvigil.standbyCaMount" . }}
+        {{- trim . | nindent 8 }}
+        {{- end }}
         {{- with .Values.postgres.extraVolumeMounts }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -215,6 +224,9 @@ spec:
     {{- end }}
     {{- if include "pgvigil.backup" . }}
     {{- include "pgvigil.repositoryVolumes" (dict "root" . "repo" .Values.backup "name" "backup") | nindent 4 }}
+    {{- end }}
+    {{- with include "pgvigil.standbyVolumes" . }}
+    {{- trim . | nindent 4 }}
     {{- end }}
     {{- with .Values.extraVolumes }}
     {{- toYaml . | nindent 4 }}

@@ -101,6 +101,7 @@ service/{{ .Release.Namespace }}
 {{- if include "pgvigil.pooler" . -}}
 {{- $hba = concat $hba (list (printf "%s postgres pgvigil_pooler all scram-sha-256" $all) "host all pgvigil_pooler all reject") -}}
 {{- end -}}
+{{- $hba = concat $hba (include "pgvigil.standbyHba" (dict "root" . "type" $all) | fromJsonArray) -}}
 {{- $hba = concat $hba (include "pgvigil.clientHba" (dict "root" . "type" $all) | fromJsonArray) -}}
 {{- $parameters := deepCopy .Values.postgresql.parameters -}}
 {{- if include "pgvigil.tls" . -}}
@@ -111,6 +112,7 @@ service/{{ .Release.Namespace }}
 {{- $own := dict "ttl" (include "pgvigil.ttl" . | int) "synchronous_mode" $mode
     "postgresql" (dict "use_pg_rewind" true "use_slots" true "parameters" $parameters "pg_hba" $hba) -}}
 {{- if include "pgvigil.pooler" . }}{{ $_ := set $own "pooler_pause_timeout" (.Values.pooler.pauseTimeout | default 2 | int) }}{{ end -}}
+{{- if include "pgvigil.standby" . }}{{ $_ := set $own "standby_cluster" (include "pgvigil.standbySection" . | fromJson) }}{{ end -}}
 {{- $settings := mergeOverwrite $own (deepCopy .Values.settings) -}}
 {{- /* Other modes omit synchronous_mode_strict; the controller then removes it from /config if the chart had set it. */}}
 {{- if eq (toString .Values.synchronousMode) "strict" -}}

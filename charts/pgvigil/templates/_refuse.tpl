@@ -94,6 +94,7 @@
 {{- include "pgvigil.refuseRename" . }}
 {{- include "pgvigil.refuseStorage" . }}
 {{- include "pgvigil.refuseTls" . }}
+{{- include "pgvigil.refuseStandby" . }}
 {{- include "pgvigil.refuseMajorChange" . }}
 {{- end }}
 

@@ -60,13 +60,16 @@ spec:
     - ports:
         - {port: 5432}
       {{- with .Values.networkPolicy.clients }}
-      from: {{ toYaml . | nindent 8 }}
+      from: {{ toYaml (concat . (($.Values.standbyCluster).peers | default list)) | nindent 8 }}
       {{- end }}
     {{- include "pgvigil.monitoringRule" . | nindent 4 }}
     {{- with .Values.networkPolicy.ingress }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
   egress: {{ include "pgvigil.egress" . | nindent 4 }}
+    {{- with include "pgvigil.standbyEgress" . }}
+    {{- trim . | nindent 4 }}
+    {{- end }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

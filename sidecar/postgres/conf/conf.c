@@ -10,6 +10,7 @@
 #include "base/url.h"
 #include "cluster/member.h"
 #include "settings/password.h"
+#include "sidecar/core/remote.h"
 #include "sidecar/postgres/probe/session_settings.h"
 #include "json/json.h"
 
@@ -123,6 +124,22 @@ void conf_conninfo(const struct place *place, const struct conf_target *target,
         add_options(to, target->superuser ? SESSION_SUPERUSER : SESSION_TOOL, target->version);
 }
 
+void conf_use_remote(const struct config_postgresql *pg, const char *peer,
+                     struct conf_target *target, struct config_login *ret_login)
+{
+    const struct config_login *own = target->login, *remote = &pg->remote, *role = own;
+    if (remote->username != NULL && !target->superuser)
+        role = remote;
+    if (own != &pg->replication && pg->remote_rewind.username != NULL && !target->superuser)
+        role = &pg->remote_rewind;
+    bool has_tls =
+        remote->sslmode != NULL || remote->sslrootcert != NULL || remote->sslcert != NULL;
+    *ret_login = remote_is_named(peer) && has_tls ? *remote : *own;
+    ret_login->username = role->username;
+    target->login = ret_login;
+    target->primary |= strchr(target->host, ',') != NULL;
+}
+
 bool conf_parse_url(const char *url, char ret_host[LIMIT_URL], int *ret_port)
 {
     struct url parts;
@@ -222,7 +239,8 @@ static void add_standby(struct text *conf, const struct conf_input *input)
     const struct conf_role *role = input->role;
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     char slot[LIMIT_NAME] = "";
-    const struct conf_target upstream = {
+    struct config_login login;
+    struct conf_target upstream = {
         .login = &input->config->postgresql.replication,
         .host = role->upstream_host,
         .port = role->upstream_port,
@@ -232,11 +250,15 @@ static void add_standby(struct text *conf, const struct conf_input *input)
         .plain = true,
         .version = input->server_version,
     };
+    if (input->settings->standby.active || remote_is_named(role->upstream))
+        conf_use_remote(&input->config->postgresql, role->upstream, &upstream, &login);
     if (role->upstream_host[0] != '\0') {
         conf_conninfo(input->place, &upstream, &conninfo);
         add_streaming_options(&conninfo);
     }
-    if (role->upstream_host[0] != '\0' && input->settings->use_slots)
+    if (remote_is_named(role->upstream))
+        (void)text_copy(slot, sizeof(slot), input->remote_slot != NULL ? input->remote_slot : "");
+    else if (role->upstream_host[0] != '\0' && input->settings->use_slots)
         member_slot_name(input->config->name, slot);
     conf_add_setting(conf, "primary_conninfo", text_str(&conninfo));
     conf_add_setting(conf, "primary_slot_name", slot);
@@ -334,19 +356,24 @@ static void add_login(struct text *text, const struct config_login *login)
     text_add(text, "\n");
 }
 
-static char *render_pgpass(const struct config_postgresql *pg)
+static char *render_pgpass(const struct config_postgresql *pg, bool standby_cluster)
 {
     struct text text = text_new(LIMIT_FILE);
+    if (standby_cluster) { /* the first match wins */
+        add_login(&text, &pg->remote);
+        add_login(&text, &pg->remote_rewind);
+    }
     add_login(&text, &pg->replication);
     add_login(&text, &pg->rewind);
     add_login(&text, &pg->superuser);
     return text_take(&text);
 }
 
-void conf_render_pgpass(const struct config_postgresql *pg, struct conf_files *files)
+void conf_render_pgpass(const struct config_postgresql *pg, bool standby_cluster,
+                        struct conf_files *files)
 {
     password_free(files->pgpass);
-    files->pgpass = render_pgpass(pg);
+    files->pgpass = render_pgpass(pg, standby_cluster);
 }
 
 static char *render_dynamic(const struct settings *settings)
@@ -369,6 +396,6 @@ void conf_render(const struct conf_input *input, struct conf_files *ret_files)
     ret_files->conf = render_conf(input);
     ret_files->hba = own_hba ? render_lines(&input->settings->pg_hba, secured) : NULL;
     ret_files->ident = own_ident ? render_lines(&input->settings->pg_ident, NULL) : NULL;
-    ret_files->pgpass = render_pgpass(&input->config->postgresql);
+    ret_files->pgpass = render_pgpass(&input->config->postgresql, input->settings->standby.active);
     ret_files->dynamic = render_dynamic(input->settings);
 }

@@ -46,14 +46,16 @@ struct conf_input {
     const struct place *place;
     const struct parameters *parameters;
     const struct conf_role *role;
-    bool bypass_archive; /* a standby runs without restore_command */
-    bool slot_feedback;  /* a standby keeps logical slots, or relays for one that does */
-    bool slot_sync;      /* … through slot synchronization */
-    int server_version;  /* 170004; 0: 17 */
+    const char *remote_slot; /* standby_cluster.primary_slot_name; NULL: none */
+    bool bypass_archive;     /* a standby runs without restore_command */
+    bool slot_feedback;      /* a standby keeps logical slots, or relays for one that does */
+    bool slot_sync;          /* … through slot synchronization */
+    int server_version;      /* 170004; 0: 17 */
 };
 void conf_render(const struct conf_input *input, struct conf_files *ret_files);
 /* Replaces the password file in `files` with one for these logins. */
-void conf_render_pgpass(const struct config_postgresql *pg, struct conf_files *files);
+void conf_render_pgpass(const struct config_postgresql *pg, bool standby_cluster,
+                        struct conf_files *files);
 
 /* S2: a standby runs with an empty SSN, but for the name that nobody has: one that is about to be promoted in
  * strict mode acknowledges nothing alone. */
@@ -79,6 +81,12 @@ struct conf_target {
  * other place, and is left out where everybody could read it. */
 void conf_conninfo(const struct place *place, const struct conf_target *target,
                    struct text *ret_conninfo);
+
+/* A standby cluster's roles are the remote's, so its members use the remote's logins among themselves too.
+ * The remote's TLS options apply only if `peer` is the remote. Points target->login, one of the logins in
+ * `pg`, to `ret_login`, which borrows its strings. */
+void conf_use_remote(const struct config_postgresql *pg, const char *peer,
+                     struct conf_target *target, struct config_login *ret_login);
 
 /* Host and port of "postgres://host:port/database". False when it is no such text. */
 bool conf_parse_url(const char *url, char ret_host[LIMIT_URL], int *ret_port);

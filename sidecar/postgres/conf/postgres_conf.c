@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "sidecar/core/remote.h"
 #include "sidecar/postgres/conf/conf_saved.h"
 #include "sidecar/postgres/conf/conf_write.h"
 #include "sidecar/postgres/context.h"
@@ -64,6 +65,8 @@ void postgres_parameters(const struct postgres *postgres, bool primary,
         .primary = primary,
         .needs_archive = postgres->restore.from_repository,
         .server_version = postgres_version(postgres),
+        .remote =
+            !primary && remote_is_named(postgres->role.upstream) ? postgres->remote.recovery : NULL,
     };
     if (postgres->look.found.control_known)
         node.floors = (struct parameter_floors){
@@ -136,6 +139,8 @@ void postgres_render(const struct postgres *postgres, struct conf_files *ret_fil
         .place = &postgres->place,
         .parameters = &parameters,
         .role = &postgres->role,
+        .remote_slot =
+            json_string_value(json_object_get(postgres->remote.recovery, "primary_slot_name")),
         .bypass_archive = postgres->restore.bypassed,
         .slot_feedback = postgres->slot_feedback,
         .slot_sync = postgres->slot_sync,

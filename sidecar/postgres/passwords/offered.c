@@ -38,5 +38,5 @@ void passwords_apply(const struct passwords *passwords, struct conf_files *files
             if (text_equal(logins[i]->username, login->username))
                 logins[i]->password = (char *)(uintptr_t)previous;
     }
-    conf_render_pgpass(&pg, files);
+    conf_render_pgpass(&pg, passwords->pg->parts.settings->standby.active, files);
 }

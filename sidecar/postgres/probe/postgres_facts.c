@@ -44,6 +44,9 @@ static enum member_state state_of(const struct postgres *postgres)
 static enum member_role role_of(const struct postgres *postgres, const struct probe_state *probe)
 {
     const struct look *look = &postgres->look;
+    bool standby = postgres->state == PG_UP ? probe->view.in_recovery : postgres->role.standby;
+    if (postgres->state != PG_DOWN && standby && postgres->remote.leads)
+        return MEMBER_ROLE_STANDBY_LEADER;
     if (answers_queries(postgres))
         return probe->view.in_recovery ? MEMBER_ROLE_REPLICA : MEMBER_ROLE_PRIMARY;
     if (postgres->state != PG_DOWN)

@@ -78,7 +78,7 @@ static void ask(struct postgres *postgres)
         .application_name = "pgvigil_upstream",
         .version = postgres_version(postgres),
     };
-    conf_conninfo(&postgres->place, &target, &conninfo);
+    postgres_conninfo(postgres, postgres->role.upstream, &target, &conninfo);
     write_question(postgres->upstream.next, &sql);
     arguments_add_question(&arguments, text_str(&conninfo), text_str(&sql));
     const struct tool_spec spec = {

@@ -145,8 +145,7 @@ void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
         .managed = upkeep->managed,
         .ttl_s = settings->member_slots_ttl_s,
         .use_slots = settings->use_slots,
-        .standby_cluster =
-            json_object_size(json_object_get(settings->config, "standby_cluster")) > 0,
+        .standby_cluster = settings->standby.active,
         .wal_logical = upkeep->wal_logical,
         .config_known = view->store.loaded && view->store.config_exists && settings->config != NULL,
         .await_clones = mono_diff(view->now, view->pg.state_since) < AWAIT_CLONES_MS,

@@ -74,6 +74,8 @@ struct pg_op {
     /* of the view at the start */
     char host[LIMIT_URL]; /* of step.name; "" not known */
     int port;
+    bool remote;           /* step.name is a standby cluster's remote; without a host, an archive */
+    bool source_recovers;  /* it need not be a primary */
     lsn_t source_position; /* of step.name as it publishes it */
     bool nostream;         /* this member's tag */
     uint64_t system_id;    /* the cluster's; 0: not told */

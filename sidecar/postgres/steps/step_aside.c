@@ -43,7 +43,7 @@ void pg_check_room(struct pg_op *op)
         .application_name = "pgvigil_clone",
         .version = postgres_version(op->pg),
     };
-    conf_conninfo(&op->pg->place, &source, &conninfo);
+    postgres_conninfo(op->pg, op->step.name, &source, &conninfo);
     arguments_add_question(&arguments, text_str(&conninfo),
                            "SELECT pg_tablespace_size('pg_default')");
     op_tool(op, "psql", (const char *const *)arguments.item, NULL, NULL, after_size);

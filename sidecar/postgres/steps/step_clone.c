@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "settings/methods.h"
+#include "sidecar/postgres/conf/conf_inherited.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/datadir/fresh.h"
 #include "sidecar/postgres/steps/op.h"
@@ -31,7 +32,8 @@ static void ask_source_version(struct pg_op *op);
 
 static const struct text_list *method_names(const struct pg_op *op)
 {
-    return &op->pg->parts.config->postgresql.create_replica_methods;
+    return op->remote ? &op->pg->parts.settings->standby.create_replica_methods
+                      : &op->pg->parts.config->postgresql.create_replica_methods;
 }
 
 /* The one at op->index; past the end, its name is NULL. */
@@ -116,6 +118,8 @@ static enum err_code take_over(struct op_job *job, struct err *err)
     enum err_code code = file_remove(job->place.post_bootstrap, err);
     if (code == ERR_OK)
         code = file_remove(job->place.rewinding, err);
+    if (code == ERR_OK && job->text != NULL)
+        code = inherited_adopt(fill_result(&job->place), job->text, err);
     if (code == ERR_OK)
         code = fill_finish_clone(&job->place, err);
     return code == ERR_OK ? obstacles_restore(&job->place, err) : code;
@@ -156,7 +160,10 @@ static void after_method(struct pg_op *op, const struct tool_result *result)
     enum err_code code =
         basebackup ? tool_verdict(result, "clone", &err) : command_verdict(result, "clone", &err);
     if (code == ERR_OK) {
-        op_work(op, op_job_new(op), take_over, after_take_over);
+        struct op_job *job = op_job_new(op);
+        if (op->remote)
+            job->text = inherited_hba(&op->pg->parts.config->bootstrap.pg_hba);
+        op_work(op, job, take_over, after_take_over);
     } else if (basebackup && strstr(result->output, "is not empty") != NULL) {
         err_wrap(
             &err,
@@ -183,7 +190,17 @@ static void add_source(const struct pg_op *op, const struct config_login *login,
         .copies = true,
         .version = postgres_version(op->pg),
     };
-    conf_conninfo(&op->pg->place, &source, conninfo);
+    postgres_conninfo(op->pg, op->step.name, &source, conninfo);
+}
+
+/* A slot of this member's name on the remote would belong to a member of the remote's own cluster. */
+static void source_slot(const struct pg_op *op, char ret_slot[LIMIT_NAME])
+{
+    const char *slot = op->pg->parts.settings->standby.primary_slot_name;
+    if (op->remote)
+        (void)text_copy(ret_slot, LIMIT_NAME, slot != NULL ? slot : "");
+    else
+        member_slot_name(op->pg->parts.config->name, ret_slot);
 }
 
 static void run_base_backup(struct pg_op *op)
@@ -194,7 +211,7 @@ static void run_base_backup(struct pg_op *op)
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     bool small = op->source_position != LSN_NONE && op->source_position < small_cluster;
     add_source(op, &pg->replication, NULL, &conninfo);
-    member_slot_name(op->pg->parts.config->name, slot);
+    source_slot(op, slot);
     arguments_add(&arguments, "--pgdata=%s", op->pg->place.fresh_data);
     arguments_add(&arguments, "--dbname=%s", text_str(&conninfo));
     arguments_add(&arguments, "--wal-method=stream");
@@ -294,7 +311,7 @@ static void ask_source(struct pg_op *op)
     char slot[LIMIT_NAME];
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     auto_text struct text sql = text_new(1024);
-    member_slot_name(op->pg->parts.config->name, slot);
+    source_slot(op, slot);
     text_addf(&sql,
               "SELECT pg_tablespace_location(oid) FROM pg_tablespace UNION ALL"
               " SELECT '%s' FROM pg_replication_slots WHERE slot_name = '%s' AND NOT active"
@@ -380,7 +397,7 @@ static void ask_source_version(struct pg_op *op)
         .version = pg_source_version(op),
         .walsender = true,
     };
-    conf_conninfo(&op->pg->place, &source, &conninfo);
+    postgres_conninfo(op->pg, op->step.name, &source, &conninfo);
     arguments_add_question(&arguments, text_str(&conninfo), PG_SHOW_VERSION);
     op_tool(op, "psql", (const char *const *)arguments.item, NULL, NULL, after_source_version);
     arguments_done(&arguments);

@@ -186,7 +186,7 @@ void pg_follow(struct pg_op *op)
     struct conf_role *role = &op->pg->role;
     if (!may_write(op))
         return;
-    if (op->host[0] == '\0' && op->step.name[0] != '\0') {
+    if (op->host[0] == '\0' && op->step.name[0] != '\0' && !op->remote) {
         op_fail(op, ERR_NOT_FOUND, "the address of member %s is unknown", op->step.name);
         return;
     }

@@ -12,6 +12,7 @@ op_fn pg_follow, pg_end_blockers, pg_set_ssn, pg_write_conf, pg_reload, pg_slots
 op_fn pg_promote, pg_checkpoint, pg_probe_free, pg_probe_waits, pg_read_flush, pg_wake_waiters;
 op_fn pg_archive_wal, pg_check_room, pg_set_aside, pg_bypass_archive;
 op_fn pg_stop_unmanaged;
+op_fn pg_seal_wal;
 
 /* Called repeatedly while a STOP_FAST with `hurry` waits. */
 op_fn pg_hurry_stop;

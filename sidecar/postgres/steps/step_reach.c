@@ -42,9 +42,9 @@ static void ask(struct pg_op *op)
         .application_name = "pgvigil_reach",
         .version = pg_source_version(op),
         .walsender = true,
-        .primary = true,
+        .primary = !op->source_recovers,
     };
-    conf_conninfo(&op->pg->place, &leader, &conninfo);
+    postgres_conninfo(op->pg, op->step.name, &leader, &conninfo);
     arguments_add_question(&arguments, text_str(&conninfo), "IDENTIFY_SYSTEM");
     arguments_add(&arguments, "--command=" PG_SHOW_VERSION);
     op_tool(op, "psql", (const char *const *)arguments.item, NULL, NULL, after_answer);

@@ -4,6 +4,7 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "sidecar/postgres/conf/conf_inherited.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/steps/op.h"
 #include "sidecar/postgres/steps/options.h"
@@ -38,6 +39,8 @@ static enum err_code end_rewind(struct op_job *job, struct err *err)
     /* pg_rewind copies the source's .ready files, which the source archives. */
     if (code == ERR_OK)
         code = wal_mark_done(path_join(wal, job->place.data, "pg_wal"), NULL, err);
+    if (code == ERR_OK && job->text != NULL)
+        code = inherited_adopt(job->place.data, job->text, err);
     if (code == ERR_OK)
         code = dir_sync_system(job->place.data, err);
     return code == ERR_OK ? file_remove(job->place.rewinding, err) : code;
@@ -95,7 +98,10 @@ static void after_rewind(struct pg_op *op, const struct tool_result *result)
     }
     bool again = op->code != ERR_OK && (switch_to_superuser(op, result->output) ||
                                         fallback_after_recovery(op->pg, result->output));
-    op_work(op, op_job_new(op), end_rewind, again ? retry : after_end);
+    struct op_job *job = op_job_new(op);
+    if (op->remote && op->code == ERR_OK)
+        job->text = inherited_hba(&op->pg->parts.config->bootstrap.pg_hba);
+    op_work(op, job, end_rewind, again ? retry : after_end);
 }
 
 static void on_line(struct pg_op *op, const char *line)
@@ -134,7 +140,7 @@ static void run_rewind(struct pg_op *op)
         .copies = true,
         .version = postgres_version(op->pg),
     };
-    conf_conninfo(&op->pg->place, &source, &conninfo);
+    postgres_conninfo(op->pg, op->step.name, &source, &conninfo);
     postgres_parameters(op->pg, false, &parameters);
     arguments_add(&arguments, "--target-pgdata=%s", op->pg->place.data);
     arguments_add(&arguments, "--source-server=%s", text_str(&conninfo));

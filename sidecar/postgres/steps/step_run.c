@@ -139,7 +139,7 @@ void pg_start_standby(struct pg_op *op)
     role->ssn = SSN_EMPTY;
     role->ssn_names = (struct names){ .n = 0 };
     role->end_blockers = false;
-    if (op->host[0] != '\0') {
+    if (op->host[0] != '\0' || op->remote) {
         memcpy(role->upstream, op->step.name, sizeof(role->upstream));
         memcpy(role->upstream_host, op->host, sizeof(role->upstream_host));
         role->upstream_port = op->port;

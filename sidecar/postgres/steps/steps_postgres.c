@@ -1,8 +1,10 @@
 #include "sidecar/postgres/steps/steps_postgres.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/mem.h"
+#include "sidecar/core/remote.h"
 #include "sidecar/postgres/steps/op.h"
 #include "sidecar/postgres/steps/op_ticket.h"
 
@@ -125,6 +127,14 @@ static void take_view(struct pg_op *op, const struct view *view)
     else
         op->host[0] = '\0';
     op->nostream = view->tags.nostream;
+    op->remote = remote_is_named(op->step.name);
+    op->source_recovers = peer != NULL && peer->member.role == MEMBER_ROLE_STANDBY_LEADER;
+    if (op->remote) {
+        const struct standby_cluster *standby = &op->pg->parts.settings->standby;
+        memcpy(op->host, standby->host, sizeof(op->host));
+        op->port = (int)standby->port;
+        op->source_recovers = true; /* remote_watch has seen a primary before a rewind */
+    }
     op->system_id = view->store.initialize;
     op->confirmed = view->store.confirmed_lsn;
     op->reinit = view->orders.reinit;
@@ -158,6 +168,7 @@ static const struct {
     [STEP_SET_ASIDE] = { .begin = pg_set_aside, .writes = true },
     [STEP_ARCHIVE_WAL] = { .begin = pg_archive_wal, .writes = true },
     [STEP_BYPASS_ARCHIVE] = { .begin = pg_bypass_archive },
+    [STEP_SEAL_WAL] = { .begin = pg_seal_wal, .writes = true },
     [STEP_RECOVER] = { .begin = pg_recover, .writes = true },
     [STEP_REWIND] = { .begin = pg_rewind, .writes = true },
     [STEP_FOLLOW] = { .begin = pg_follow, .writes = true },

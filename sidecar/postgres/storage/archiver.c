@@ -6,6 +6,7 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "sidecar/core/remote.h"
 #include "sidecar/postgres/context.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/storage/archive_push.h"
@@ -44,6 +45,7 @@ struct archiver {
 
     struct archive_keys keys;
     bool keys_known, follows, leads;
+    bool stands_by;     /* leads a standby cluster, whose WAL is the remote's to archive */
     bool marked;        /* wal_mark_received has run since this standby began to stream */
     int64_t leader_key; /* create_revision of the key under which `ledger` is ours; 0: none */
     struct archive_ledger ledger; /* ours, or else a copy of keys.ledger */
@@ -346,9 +348,13 @@ void archiver_update(struct archiver *archiver, const struct view *view,
         return;
     archiver->keys = *keys;
     archiver->leads = up && view_is_primary(view) && view_self_leads(view);
-    archiver->follows = up && view->pg.in_recovery && view_other_leads(view);
+    archiver->stands_by = remote_self_leads(view);
+    archiver->follows =
+        (up && view->pg.in_recovery && view_other_leads(view)) || archiver->stands_by;
     if (archiver->leader_key == 0 || archiver->leader_key != view->store.leader_create_revision)
         archiver->ledger = keys->ledger;
+    if (archiver->stands_by)
+        archiver->ledger = (struct archive_ledger){ .tli = 0 };
     if (archiver->leads)
         lead(archiver, view);
     note_demotion(archiver, view);
@@ -368,7 +374,7 @@ void archiver_update(struct archiver *archiver, const struct view *view,
 const struct archive_ledger *archiver_ledger(const struct archiver *archiver)
 {
     bool in_use = archiver->ledger.tli != 0 || archiver->keys.ledger.tli != 0;
-    return archiver->leads && in_use ? &archiver->ledger : NULL;
+    return (archiver->leads || archiver->stands_by) && in_use ? &archiver->ledger : NULL;
 }
 
 const struct archive_report *archiver_report(const struct archiver *archiver)

@@ -31,9 +31,8 @@ def config_patched_without_leader(context):
     cluster = context.up()
     context.load()
     primary = cluster.wait_leader()
-    assert primary.rest("/config", "PATCH", {"standby_cluster": {"host": "localhost"}})[0] == 200
-    wait_for("no member to be eligible",
-             lambda: all(m.get("tags", {}).get("nofailover") for m in cluster.view()["members"]), 15)
+    assert primary.rest("/config", "PATCH", {"pause": True})[0] == 200
+    wait_for("the pause", lambda: all(node.rest("/patroni")[1].get("pause") for node in cluster.data), 15)
     primary.stop()
     primary.start()
     wait_for("the member to rejoin", lambda: len(cluster.voters_started()) == 3 and not cluster.key("leader"), 60)
@@ -41,5 +40,5 @@ def config_patched_without_leader(context):
         status, config = node.rest("/config", "PATCH", {"max_timelines_history": count}, timeout=10)
         assert status == 200 and config["max_timelines_history"] == count, (node, status, config)
     assert cluster.key("leader") is None
-    assert cluster.witness.rest("/config", "PATCH", {"standby_cluster": None}, timeout=10)[0] == 200
+    assert cluster.witness.rest("/config", "PATCH", {"pause": None}, timeout=10)[0] == 200
     context.settle()

@@ -82,12 +82,13 @@ def rollback_without_leader(context):
     """A setting that leaves no member eligible to lead is undone by helm rollback."""
     release, primary = context.up()
     began = context.load().now()
-    release.upgrade(**{"settings.standby_cluster": {"host": "localhost"}})
-    wait_for("the setting", lambda: "standby_cluster" in release.rest(primary, "/config")[1], 60, pause=1)
+    release.upgrade(**{"settings.pause": True})
+    pods = [pod["metadata"]["name"] for pod in release.pods("data")]
+    wait_for("the setting", lambda: all("pause" in release.rest(pod, "/patroni")[1] for pod in pods), 60, pause=1)
     release.kubectl("delete", "pod", primary, timeout=150)
     wait_for("a cluster without a leader",
              lambda: (release.cluster_view() or {}).get("members") and release.primary() is None, 90, pause=1)
-    roll_back(release, "settings.standby_cluster")
+    roll_back(release, "settings.pause")
     wait_rolled_out(release)
     return context.settle(began, bound=120, moves=None)
 

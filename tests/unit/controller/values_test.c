@@ -104,6 +104,19 @@ START_TEST(slots_are_removed_as_a_whole)
 }
 END_TEST
 
+START_TEST(a_promotion_is_not_undone)
+{
+    auto_json json_t *standby = json_pack("{s:{s:s}}", "standby_cluster", "host", "a");
+    auto_json json_t *primary = json_object();
+    auto_json json_t *patch = json_deep_copy(standby);
+    values_keep_promotion(patch, primary, primary); /* the values demote it */
+    values_keep_promotion(patch, standby, standby);
+    ck_assert(json_equal(patch, standby));
+    values_keep_promotion(patch, standby, primary);
+    ck_assert(json_equal(patch, primary));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("values");
@@ -112,6 +125,7 @@ int main(void)
     tcase_add_test(tcase, slots_are_removed_as_a_whole);
     tcase_add_test(tcase, what_is_remembered);
     tcase_add_test(tcase, whose_restart_it_is);
+    tcase_add_test(tcase, a_promotion_is_not_undone);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

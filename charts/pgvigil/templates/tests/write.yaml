@@ -39,6 +39,13 @@ spec:
         - |
           {{- include "pgvigil.findPrograms" . | nindent 10 }}
           PGPASSWORD=$(printf %s "$PGPASSWORD" | tr -d '\r\n')
+          {{- if include "pgvigil.standby" . }}
+          # A standby cluster accepts no writes, and may have the remote's passwords.
+          for service in primary replicas; do
+            until pg_isready -h {{ include "pgvigil.fullname" . }}-$service; do sleep 1; done
+          done
+          exit 0
+          {{- end }}
           {{- if $restricted }}
           # pg_hba.conf may refuse the superuser here, and this role cannot create a table: follow a commit instead.
           until mark=$(psql -X -A -t -h {{ include "pgvigil.fullname" . }}-primary -c "SELECT txid_current()"); do sleep 1; done

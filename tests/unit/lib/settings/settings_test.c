@@ -200,12 +200,12 @@ END_TEST
 START_TEST(unknown_settings)
 {
     struct settings *settings =
-        built("{\"tll\":5,\"standby_cluster\":{\"host\":\"x\"},\"name\":\"x\","
+        built("{\"tll\":5,\"standby_cluster\":{\"hots\":\"x\"},\"name\":\"x\","
               "\"postgresql\":{\"listen\":\"x\",\"paremeters\":{}}}",
               "{}");
     ck_assert_str_eq(text_str(&warnings),
                      "config: tll: unknown, ignored\n"
-                     "config: standby_cluster: ignored: not implemented\n"
+                     "config: standby_cluster.hots: unknown, ignored\n"
                      "config: name: ignored here: set it in the local file\n"
                      "config: postgresql.listen: ignored here: set it in the local file\n"
                      "config: postgresql.paremeters: unknown, ignored\n");

@@ -69,13 +69,15 @@ START_TEST(each_revision_is_applied_once)
 }
 END_TEST
 
-START_TEST(nothing_promotes_a_standby_cluster)
+START_TEST(the_role_of_the_cluster_follows_config)
 {
-    ck_assert(!live_settings_forbid_leading(live));
+    ck_assert(!live_settings_policy(live, &local).standby_cluster);
+    update("{\"ttl\": \"invalid\", \"standby_cluster\": {\"port\": 1}}", 6);
+    ck_assert(live_settings_policy(live, &local).standby_cluster);
     update("{\"standby_cluster\": {\"host\": \"elsewhere\"}}", 7);
-    ck_assert(live_settings_forbid_leading(live));
+    ck_assert(live_settings_policy(live, &local).standby_cluster);
     update("{\"standby_cluster\": null}", 8);
-    ck_assert(!live_settings_forbid_leading(live));
+    ck_assert(!live_settings_policy(live, &local).standby_cluster);
 }
 END_TEST
 
@@ -86,7 +88,7 @@ int main(void)
     TCase *tcase = tcase_create("settings");
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_test(tcase, each_revision_is_applied_once);
-    tcase_add_test(tcase, nothing_promotes_a_standby_cluster);
+    tcase_add_test(tcase, the_role_of_the_cluster_follows_config);
     tcase_add_test(tcase, a_pause_ends_with_its_store);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);

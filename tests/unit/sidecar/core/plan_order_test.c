@@ -50,6 +50,7 @@ static void every_plan(plan_fn *fn, void *arg)
         vary(&view, bits);
         for (int action = 0; action < ACT_MAX; action++) {
             decision.action = (enum action)action;
+            view.policy.standby_cluster = action == ACT_DEMOTE_CLUSTER;
             struct plan plan = plan_make(&view, &decision);
             fn(&view, &plan, arg);
             if (action != ACT_RECLONE)
@@ -112,6 +113,11 @@ START_TEST(every_step_is_used)
 {
     bool seen[STEP_MAX] = { false };
     every_plan(mark_kinds, seen);
+    static struct view demoted;
+    view_of_lost_postmaster(&demoted);
+    demoted.policy.standby_cluster = demoted.pg.clean_stop = true;
+    struct plan plan = plan_make(&demoted, &(struct decision){ .action = ACT_START_STANDBY });
+    mark_kinds(&demoted, &plan, seen);
     for (int kind = 0; kind < STEP_MAX; kind++)
         ck_assert_msg(seen[kind], "no plan has \"%s\"", step_name((enum step_kind)kind));
 }

@@ -1,0 +1,121 @@
+{{/* standbyCluster. Only the dynamic settings depend on `enabled`, so a change of role replaces no pod. The key is absent
+     when an upgrade reuses the values of an older release. */}}
+{{- define "pgvigil.standby" -}}
+{{ if (.Values.standbyCluster).enabled }}true{{ end }}
+{{- end }}
+
+{{/* The section standby_cluster of the dynamic settings, as JSON. */}}
+{{- define "pgvigil.standbySection" -}}
+{{- $values := .Values.standbyCluster }}
+{{- $section := dict }}
+{{- range $key, $name := dict "host" "host" "primarySlotName" "primary_slot_name" "restoreCommand" "restore_command"
+    "archiveCleanupCommand" "archive_cleanup_command" "recoveryMinApplyDelay" "recovery_min_apply_delay" }}
+{{- with get $values $key }}{{ $_ := set $section $name . }}{{ end }}
+{{- end }}
+{{- if $values.host }}{{ $_ := set $section "port" ($values.port | default 5432 | int) }}{{ end }}
+{{- toJson $section }}
+{{- end }}
+
+{{/* The members log in to each other with the remote's roles, whose passwords may be MD5 hashes. The method md5 uses SCRAM
+     where it can. .type is host or hostssl. A JSON list. */}}
+{{- define "pgvigil.standbyHba" -}}
+{{- $lines := list }}
+{{- $auth := (.root.Values.standbyCluster).auth | default dict }}
+{{- if and (include "pgvigil.standby" .root) $auth.secret }}
+{{- $user := $auth.username | default "replicator" }}
+{{- $lines = list (printf "%s replication \"%s\" all md5" .type $user)
+    (printf "%s postgres \"%s\" all md5" .type ($auth.rewindUsername | default $user)) }}
+{{- end }}
+{{- toJson $lines }}
+{{- end }}
+
+{{/* Further keys of postgresql.authentication. sslmode is always given, or the remote would be verified with this
+     release's CA. */}}
+{{- define "pgvigil.standbyLogins" -}}
+{{- $values := .Values.standbyCluster | default dict }}
+{{- $auth := $values.auth | default dict }}
+{{- $tls := $values.tls | default dict }}
+{{- if or $values.host $auth.secret $tls.caSecret $tls.sslmode }}
+{{- $remote := dict "sslmode" ($tls.sslmode | default (ternary "prefer" "verify-full" (empty $tls.caSecret))) }}
+{{- if $tls.caSecret }}{{ $_ := set $remote "sslrootcert" "/etc/pgvigil-remote/ca.crt" }}{{ end }}
+{{- if $auth.secret }}
+{{- $_ := set $remote "username" ($auth.username | default "replicator") }}
+{{- $_ := set $remote "password_file" "/etc/pgvigil-remote/replication-password" }}
+{{- end -}}
+remote: {{ toJson $remote }}
+{{- if and $auth.secret $auth.rewindUsername }}
+remote_rewind: {{ toJson (dict "username" $auth.rewindUsername "password_file" "/etc/pgvigil-remote/rewind-password") }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The sidecar reads the passwords, and PostgreSQL's programs the CA. */}}
+{{- define "pgvigil.standbyPasswordMount" -}}
+{{- if ((.Values.standbyCluster).auth).secret -}}
+- {name: pgvigil-remote-passwords, mountPath: /etc/pgvigil-remote, readOnly: true}
+{{- end }}
+{{- end }}
+
+{{- define "pgvigil.standbyCaMount" -}}
+{{- if ((.Values.standbyCluster).tls).caSecret -}}
+- {name: pgvigil-remote-ca, mountPath: /etc/pgvigil-remote, readOnly: true}
+{{- end }}
+{{- end }}
+
+{{- define "pgvigil.standbyVolumes" -}}
+{{- $auth := (.Values.standbyCluster).auth | default dict }}
+{{- $tls := (.Values.standbyCluster).tls | default dict }}
+{{- if $auth.secret }}
+- name: pgvigil-remote-passwords
+  secret:
+    secretName: {{ quote $auth.secret }}
+    defaultMode: 0444
+    items:
+      - {key: {{ $auth.passwordKey | default "replication-password" | quote }}, path: replication-password}
+      {{- if $auth.rewindUsername }}
+      - {key: {{ $auth.rewindPasswordKey | default "rewind-password" | quote }}, path: rewind-password}
+      {{- end }}
+{{- end }}
+{{- if $tls.caSecret }}
+- name: pgvigil-remote-ca
+  secret:
+    secretName: {{ quote $tls.caSecret }}
+    defaultMode: 0444
+    items: [{key: {{ $tls.caKey | default "ca.crt" | quote }}, path: ca.crt}]
+{{- end }}
+{{- end }}
+
+{{/* A NetworkPolicy sees the port behind a Service, which is 5432 for another release. */}}
+{{- define "pgvigil.standbyEgress" -}}
+{{- $values := .Values.standbyCluster | default dict }}
+{{- if $values.host -}}
+- ports:
+    {{- range list ($values.port | default 5432 | int) 5432 | uniq }}
+    - {port: {{ . }}}
+    {{- end }}
+  {{- with $values.peers }}
+  to: {{ toYaml . | nindent 4 }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "pgvigil.refuseStandby" -}}
+{{- $values := .Values.standbyCluster | default dict }}
+{{- if and ($values.auth).rewindUsername (not ($values.auth).secret) }}
+{{- fail "standbyCluster.auth.rewindUsername: set standbyCluster.auth.secret, which has the password" }}
+{{- end }}
+{{- if and (hasPrefix "verify-" (toString ($values.tls).sslmode)) (not ($values.tls).caSecret) }}
+{{- fail "standbyCluster.tls.sslmode: verification needs standbyCluster.tls.caSecret" }}
+{{- end }}
+{{- if $values.enabled }}
+{{- if not (or $values.host $values.restoreCommand) }}
+{{- fail "standbyCluster.enabled: set standbyCluster.host or standbyCluster.restoreCommand" }}
+{{- end }}
+{{- if .Values.settings.standby_cluster }}
+{{- fail "standbyCluster.enabled: remove settings.standby_cluster, which sets the same" }}
+{{- end }}
+{{- if and .Release.IsInstall (include "pgvigil.restore" .) }}
+{{- fail "standbyCluster.enabled: a standby cluster copies its data from the remote; set restore.enabled=false" }}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,129 @@
+/* demote-cluster and promote-cluster: set or remove standby_cluster, and wait for the leader's new role. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/clock.h"
+#include "cluster/rest.h"
+#include "ctl/ctl.h"
+
+enum { WAIT_S = 600, POLL_MS = 200 };
+
+struct change {
+    const char *verb, *noun;
+    const char *role; /* of the leader afterwards, as in GET /cluster */
+    json_t *section;  /* the new standby_cluster */
+};
+
+static const json_t *leader_of(const struct ctl_cluster *cluster)
+{
+    return cluster->leader != NULL ? ctl_cluster_member(cluster, cluster->leader) : NULL;
+}
+
+static bool is_up(const json_t *member)
+{
+    const char *state = ctl_text(member, "state");
+    return strcmp(state, "running") == 0 || strcmp(state, "streaming") == 0 ||
+           strcmp(state, "in archive recovery") == 0;
+}
+
+static bool has_role(const struct ctl_cluster *cluster, const struct change *change)
+{
+    return strcmp(ctl_text(leader_of(cluster), "role"), change->role) == 0;
+}
+
+static int wait_for_role(struct ctl *ctl, const struct change *change, int64_t wait_s)
+{
+    struct mono until = mono_add(clock_mono(), wait_s * 1000);
+    for (; mono_before(clock_mono(), until); ctl_pause(ctl, POLL_MS)) {
+        struct ctl_cluster cluster;
+        if (ctl_cluster_load(ctl, &cluster, NULL) != ERR_OK)
+            continue;
+        bool done = has_role(&cluster, change) && is_up(leader_of(&cluster));
+        if (done) {
+            char now[CTL_UTC_MAX];
+            printf("%s cluster is successfully %sd\n", ctl_utc(clock_wall().ms / 1000, now),
+                   change->verb);
+            ctl_cluster_print(ctl, &cluster);
+        }
+        ctl_cluster_done(&cluster);
+        if (done)
+            return CTL_OK;
+    }
+    return ctl_fail("the %s was requested but is not complete after %lld s; run pgvigilctl doctor",
+                    change->noun, (long long)wait_s);
+}
+
+static int request(struct ctl *ctl, const struct ctl_cluster *cluster, const struct change *change)
+{
+    auto_text struct text text = text_new(LIMIT_FILE);
+    auto_text struct text said = text_new(LIMIT_LOG_LINE);
+    bool demotes = !json_is_null(change->section);
+    const char *scope = ctl->scope != NULL ? ctl->scope : "the";
+    if (cluster->leader == NULL)
+        return ctl_fail("Cluster has no leader, %s is not possible", change->noun);
+    /* A demoted primary shows as the leader until it has restarted. */
+    if (has_role(cluster, change) && (demotes || is_up(leader_of(cluster))))
+        return ctl_fail("Cluster is already in the required state");
+    if (cluster->pause && demotes)
+        return ctl_fail("Cluster is paused, demotion is not possible; run pgvigilctl resume");
+    puts("Current cluster topology");
+    ctl_cluster_print(ctl, cluster);
+    text_addf(&text, "Are you sure you want to %s %s cluster?%s", change->verb, scope,
+              demotes ? "" : " The remote primary must be demoted or stopped.");
+    if (!ctl->args.force && !ctl_confirm(text_str(&text)))
+        return ctl_fail("Aborted cluster %s", change->noun);
+    auto_json json_t *patch = json_pack("{s:O}", "standby_cluster", change->section);
+    text_clear(&text);
+    json_write(&text, patch);
+    if (!ctl_rest_any(ctl, cluster, "PATCH", REST_CONFIG, text_str(&text), &said))
+        return ctl_fail("Failed to %s %s cluster: %s", change->verb, scope, text_str(&said));
+    return CTL_OK;
+}
+
+/* 0 if it is no positive number up to `max`. */
+static int64_t parse_positive(const char *text, int64_t max)
+{
+    char *end;
+    long long value = strtoll(text, &end, 10);
+    return *end == '\0' && value > 0 && value <= max ? value : 0;
+}
+
+static int change_role(struct ctl *ctl, const struct change *change)
+{
+    struct err err;
+    struct ctl_cluster cluster;
+    int64_t wait_s =
+        ctl->args.timeout != NULL ? parse_positive(ctl->args.timeout, INT32_MAX) : WAIT_S;
+    if (wait_s == 0)
+        return ctl_fail("--timeout: expected a positive number of seconds");
+    if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
+        return ctl_fail("%s", err.text);
+    int status = request(ctl, &cluster, change);
+    ctl_cluster_done(&cluster);
+    return status == CTL_OK ? wait_for_role(ctl, change, wait_s) : status;
+}
+
+/* An option that is not given is sent as null, which removes an earlier value. */
+int ctl_verb_demote_cluster(struct ctl *ctl)
+{
+    const struct ctl_args *args = &ctl->args;
+    int64_t port = args->port != NULL ? parse_positive(args->port, UINT16_MAX) : 0;
+    if (args->port != NULL && port == 0)
+        return ctl_fail("--port: expected a number from 1 to 65535");
+    if (port == 0 && (args->host == NULL || args->host[0] == '\0') &&
+        (args->restore_command == NULL || args->restore_command[0] == '\0'))
+        return ctl_fail("At least --host, --port or --restore-command should be specified");
+    auto_json json_t *section = json_pack(
+        "{s:s?,s:o?,s:s?,s:s?}", "host", args->host, "port", port != 0 ? json_integer(port) : NULL,
+        "restore_command", args->restore_command, "primary_slot_name", args->primary_slot_name);
+    if (section == NULL)
+        return ctl_fail("the options must be valid UTF-8");
+    return change_role(ctl, &(struct change){ "demote", "demotion", "standby_leader", section });
+}
+
+int ctl_verb_promote_cluster(struct ctl *ctl)
+{
+    return change_role(ctl, &(struct change){ "promote", "promotion", "leader", json_null() });
+}

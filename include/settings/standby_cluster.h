@@ -1,0 +1,25 @@
+#pragma once
+/* The section standby_cluster of the dynamic settings. */
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/err.h"
+#include "base/limits.h"
+#include "settings/option.h"
+
+struct standby_cluster {
+    struct text_list hosts;
+    int64_t port; /* 5432 once completed, if there is a host */
+    char *primary_slot_name;
+    char *restore_command, *archive_cleanup_command, *recovery_min_apply_delay;
+    struct text_list create_replica_methods;
+
+    bool active;
+    char host[LIMIT_URL]; /* for libpq, with commas; "": the source is only an archive */
+};
+
+/* Whether `config`, the parsed key, has a host, a port or a restore_command there. */
+bool standby_cluster_is_set(const json_t *config);
+/* Checks the fields that the option table has filled, and derives the rest. Errors: ERR_INVALID. */
+enum err_code standby_cluster_complete(struct standby_cluster *standby, struct err *err);

@@ -1,0 +1,78 @@
+#include "sidecar/core/remote.h"
+
+#include <string.h>
+
+bool remote_is_named(const char *name)
+{
+    return strcmp(name, REMOTE_NAME) == 0;
+}
+
+bool remote_is_source(const struct view *view)
+{
+    return view->policy.standby_cluster && !view_other_leads(view);
+}
+
+static bool is_standby_up(const struct view *view)
+{
+    return view->pg.state == PG_UP && view->pg.in_recovery;
+}
+
+bool remote_self_leads(const struct view *view)
+{
+    return view->policy.standby_cluster && is_standby_up(view) && view_self_leads(view);
+}
+
+/* A deadline that the guard has ends only with the server, so it must be kept moving. */
+bool remote_needs_no_deadline(const struct view *view)
+{
+    return view->policy.standby_cluster && !view->guard.has_deadline && !view->guard.lifted &&
+           !view_is_primary(view);
+}
+
+bool remote_is_unfenced(const struct view *view)
+{
+    return remote_needs_no_deadline(view) && view->guard.connected && is_standby_up(view);
+}
+
+bool remote_demotes(const struct view *view)
+{
+    return view->policy.standby_cluster && view->lease.owns_key && !view->pg.in_recovery;
+}
+
+bool remote_is_wanted(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    if (!remote_is_source(view) || !view->policy.remote_streams)
+        return false;
+    if (pg->state == PG_DOWN)
+        return pg->start_failures > 0;
+    return pg->follow_stuck && remote_is_named(pg->upstream);
+}
+
+bool remote_has_diverged(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    const struct remote_view *remote = &view->remote;
+    if (!remote_is_wanted(view) || remote->timeline.tli == 0 || pg->timeline.tli == 0 ||
+        remote->system_id != pg->system_id)
+        return false;
+    /* A stopped primary's last record begins at its position: it must lie before the fork. */
+    lsn_t end = pg->position + (pg->was_primary ? 1 : 0);
+    return !timeline_contains(&remote->timeline, &pg->timeline, end);
+}
+
+bool remote_history_is_due(const struct view *view)
+{
+    const struct timeline *own = &view->pg.timeline;
+    if (own->n == 0)
+        return false;
+    const struct timeline_entry *last = &own->entries[own->n - 1], *told = &view->store.history_end;
+    return last->tli != told->tli || last->switch_at != told->switch_at;
+}
+
+bool remote_founds_cluster(const struct view *view)
+{
+    const struct store_view *store = &view->store;
+    return view->policy.standby_cluster && store->reachable && !store->initialize_exists &&
+           !store->config_exists && view->pg.state == PG_DOWN && view->pg.dir == DATA_DIR_VALID;
+}

@@ -1,0 +1,164 @@
+/* A standby cluster: its demotion, and the member that follows the remote. */
+#include "sidecar/core/history.h"
+#include "sidecar/core/remote.h"
+#include "sidecar/core/rules.h"
+
+enum { STARTING_MS = 1000 }; /* until then the postmaster may not handle a reload */
+
+/* R1. Nothing is stopped in pause; the primary is looked after as usual until it ends. */
+bool rule_demote_cluster(const struct view *view, struct decision *decision)
+{
+    if (!view->policy.standby_cluster || view->policy.pause || view->pg.state != PG_UP ||
+        view->pg.in_recovery)
+        return false;
+    return say(decision, ACT_DEMOTE_CLUSTER, "standby_cluster is set");
+}
+
+/* --- rewinding and cloning --- */
+
+static bool lacks_wal(const struct view *view)
+{
+    return view->pg.wal_missing && remote_is_named(view->pg.upstream);
+}
+
+static bool mend_divergence(const struct view *view, struct decision *decision)
+{
+    const struct policy *policy = &view->policy;
+    bool failed = view->memory.rewind_failed || view->pg.rewinding;
+    if (!failed && policy->use_rewind)
+        return say(decision, ACT_REWIND,
+                   "the local timeline has diverged from that of the remote primary");
+    bool removes = failed ? policy->clone_on_rewind_failure : policy->clone_on_divergence;
+    if (!removes && !(failed && history_may_set_aside(view)))
+        return false;
+    decision->keeps_data = !removes;
+    return say(decision, ACT_RECLONE,
+               "the local timeline has diverged from that of the remote primary and cannot be "
+               "rewound; the configuration allows a clone");
+}
+
+static bool mend_missing_wal(const struct view *view, struct decision *decision)
+{
+    const struct policy *policy = &view->policy;
+    bool removes = (policy->clone_on_divergence || policy->clone_on_rewind_failure) &&
+                   !view->pg.archive && !view->memory.clone_unproven;
+    if (!removes && !history_may_set_aside(view))
+        return false;
+    decision->keeps_data = !removes;
+    return say(decision, ACT_RECLONE,
+               "the remote primary no longer has the WAL that this member needs, and the "
+               "configuration allows a clone");
+}
+
+/* A member that cannot start cannot become the standby leader either, so it does not wait for one. */
+static bool may_mend(const struct view *view)
+{
+    bool stranded = !view->store.leader_exists && view->pg.state != PG_UP;
+    return (stranded || view_self_leads(view)) && !view_is_primary(view) &&
+           !sync_names(&view->store.sync, view->self) && !view_distrusts_store(view);
+}
+
+static bool mend(const struct view *view, struct decision *decision)
+{
+    if (!may_mend(view))
+        return false;
+    if (view->orders.reinit)
+        return say(decision, ACT_RECLONE, "reinitialization was requested");
+    if (view->policy.pause || !view->policy.remote_streams)
+        return false;
+    if (view->pg.rewinding || remote_has_diverged(view))
+        return mend_divergence(view, decision);
+    return lacks_wal(view) && mend_missing_wal(view, decision);
+}
+
+static bool is_only_copy_lost(const struct view *view)
+{
+    const struct store_view *store = &view->store;
+    if (view->pg.dir != DATA_DIR_EMPTY || store->leader_exists || store->initialize == 0 ||
+        view->policy.pause || sync_in_force(&store->sync))
+        return false;
+    for (size_t i = 0; i < store->n_peers; i++)
+        if (store->peers[i].has_key && store->peers[i].member.role != MEMBER_ROLE_UNINITIALIZED)
+            return false;
+    return true;
+}
+
+/* --- following --- */
+
+/* Other members leave the remote, and its slot, to the winner of the race. One that is too far behind
+ * to race, or is not consistent yet, has no other way to catch up. */
+static bool needs_remote(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    if (pg->state == PG_STARTING)
+        return mono_diff(view->now, pg->state_since) > STARTING_MS;
+    if (view_self_leads(view))
+        return true;
+    return !sync_in_force(&view->store.sync) &&
+           pg->position + (lsn_t)view->policy.max_lag_on_failover < view->store.optime;
+}
+
+bool rule_follow_remote(const struct view *view, struct decision *decision)
+{
+    const struct pg_view *pg = &view->pg;
+    if (!remote_is_source(view))
+        return false;
+    bool runs = view->guard.tree_alive && pg->in_recovery;
+    bool applies = mend(view, decision);
+    if (!applies && is_only_copy_lost(view))
+        applies = say(decision, ACT_CLONE, "no member of the standby cluster has data");
+    if (!applies && runs && !remote_is_named(pg->upstream) && needs_remote(view))
+        applies = say(decision, ACT_FOLLOW, "%s",
+                      view_self_leads(view) ? "this member is the standby leader"
+                                            : "the standby cluster has no leader");
+    if (applies)
+        text_into(decision->peer, REMOTE_NAME);
+    return applies;
+}
+
+/* --- the standby leader --- */
+
+static const char *upkeep_due(const struct view *view)
+{
+    if (view->store.sync.exists || view->store.confirmed_exists)
+        return "a standby cluster has no synchronous replication";
+    if (!view->store.config_exists)
+        return "the /config key does not exist in etcd yet";
+    if (view->pg.slots_differ)
+        return "replication slots need updating";
+    return remote_history_is_due(view) ? "the timeline has changed" : NULL;
+}
+
+static bool say_stuck(const struct view *view, struct decision *decision, const char *what)
+{
+    decision->needs_reinit = true;
+    return say(decision, ACT_WAIT, "standby leader; %s%s; run \"pgvigilctl reinit %s\"", what,
+               history_room_note(view), view->self);
+}
+
+bool rule_standby_leader(const struct view *view, struct decision *decision)
+{
+    if (!remote_self_leads(view))
+        return false;
+    const char *due = upkeep_due(view);
+    if (due != NULL)
+        return say(decision, ACT_SETTLE, "%s", due);
+    if (view->pg.streaming)
+        return say(decision, ACT_WAIT, "standby leader; streaming from the remote primary");
+    if (remote_has_diverged(view))
+        return say_stuck(view, decision,
+                         "the local timeline has diverged from that of the remote primary and "
+                         "cannot be rewound");
+    if (lacks_wal(view))
+        return say_stuck(view, decision,
+                         "the remote primary no longer has the WAL that this member needs");
+    if (view->remote.system_id != 0 && view->remote.system_id != view->pg.system_id)
+        return say(decision, ACT_WAIT,
+                   "standby leader; the remote primary belongs to another cluster (system "
+                   "identifier %llu, expected %llu); correct standby_cluster.host",
+                   (unsigned long long)view->remote.system_id,
+                   (unsigned long long)view->pg.system_id);
+    return say(decision, ACT_WAIT, "standby leader; %s",
+               view->policy.remote_streams ? "not streaming from the remote primary"
+                                           : "recovering from the archive");
+}

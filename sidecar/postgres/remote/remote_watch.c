@@ -1,0 +1,152 @@
+#include "sidecar/postgres/remote/remote_watch.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "sidecar/core/remote.h"
+#include "sidecar/postgres/context.h"
+#include "sidecar/postgres/steps/options.h"
+
+enum { ASK_EVERY_MS = 5000, ASK_MS = 30000 }; /* libpq may try several hosts, 5 s each */
+
+/* Only a primary is asked: the history of a standby may yet change. */
+static void ask(struct postgres *postgres, const char *command, tool_done_fn *done)
+{
+    const struct standby_cluster *standby = &postgres->parts.settings->standby;
+    struct arguments arguments = { .n = 0 };
+    auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
+    const struct conf_target target = {
+        .login = &postgres->parts.config->postgresql.replication,
+        .host = standby->host,
+        .port = (int)standby->port,
+        .application_name = "pgvigil_reach",
+        .version = postgres_version(postgres),
+        .walsender = true,
+        .primary = true,
+    };
+    postgres_conninfo(postgres, REMOTE_NAME, &target, &conninfo);
+    arguments_add_question(&arguments, text_str(&conninfo), command);
+    const struct tool_spec spec = {
+        .program = "psql",
+        .args = (const char *const *)arguments.item,
+        .deadline = mono_add(loop_now(postgres->parts.loop), ASK_MS),
+        .done = done,
+        .arg = postgres,
+    };
+    postgres->remote.tool = tools_run(postgres->tools, &spec);
+    arguments_done(&arguments);
+}
+
+static void end_question(struct postgres *postgres, enum err_code code, const struct err *err)
+{
+    struct remote_watch *watch = &postgres->remote;
+    if (code != ERR_OK)
+        log_debug("could not read the remote primary's timeline history: %s", err->text);
+    watch->told = code == ERR_OK ? watch->coming : (struct remote_view){ 0 };
+    watch->tool = tool_call_free(watch->tool);
+    watch->asked_at = loop_now(postgres->parts.loop);
+    postgres_changed(postgres);
+}
+
+/* "<file name>|<content>" */
+static void on_history(void *arg, const struct tool_result *result)
+{
+    struct postgres *postgres = arg;
+    struct timeline *timeline = &postgres->remote.coming.timeline;
+    struct err err = { .code = ERR_OK };
+    const char *bar = strchr(result->output, '|');
+    enum err_code code = tool_verdict(result, "psql", &err);
+    if (code == ERR_OK)
+        code = bar != NULL ? timeline_parse(timeline->tli, bar + 1, timeline, &err)
+                           : err_set(&err, ERR_PROTOCOL, "unexpected reply to TIMELINE_HISTORY");
+    end_question(postgres, code, &err);
+}
+
+/* "<system identifier>|<timeline>|<position>|" */
+static void on_identified(void *arg, const struct tool_result *result)
+{
+    struct postgres *postgres = arg;
+    struct remote_view *coming = &postgres->remote.coming;
+    struct err err = { .code = ERR_OK };
+    char command[LIMIT_NAME], *rest;
+    *coming = (struct remote_view){ .system_id = strtoull(result->output, &rest, 10) };
+    if (*rest == '|')
+        coming->timeline.tli = (uint32_t)strtoul(rest + 1, NULL, 10);
+    enum err_code code = tool_verdict(result, "psql", &err);
+    if (code != ERR_OK || coming->timeline.tli <= 1) {
+        end_question(postgres, code, &err);
+        return;
+    }
+    tool_call_free(postgres->remote.tool);
+    (void)snprintf(command, sizeof(command), "TIMELINE_HISTORY %u", coming->timeline.tli);
+    ask(postgres, command, on_history);
+}
+
+static void forget(struct remote_watch *watch)
+{
+    watch->tool = tool_call_free(watch->tool);
+    watch->told.system_id = 0;
+    watch->told.timeline.tli = watch->told.timeline.n = 0;
+    watch->asked_at = (struct mono){ 0 };
+}
+
+static json_t *recovery_of(const struct standby_cluster *standby)
+{
+    return json_pack("{s:s*,s:s*,s:s*,s:s*}", "restore_command", standby->restore_command,
+                     "archive_cleanup_command", standby->archive_cleanup_command,
+                     "recovery_min_apply_delay", standby->recovery_min_apply_delay,
+                     "primary_slot_name", standby->primary_slot_name);
+}
+
+/* What a promotion rewrites must still have restore_command, or the rest of the archive is lost. */
+static void follow_settings(struct postgres *postgres)
+{
+    const struct standby_cluster *standby = &postgres->parts.settings->standby;
+    struct remote_watch *watch = &postgres->remote;
+    struct conf_role *role = &postgres->role;
+    if (!standby->active || postgres->writing)
+        return;
+    bool moved =
+        remote_is_named(role->upstream) &&
+        (strcmp(role->upstream_host, standby->host) != 0 || role->upstream_port != standby->port);
+    if (moved) {
+        memcpy(role->upstream_host, standby->host, sizeof(role->upstream_host));
+        role->upstream_port = (int)standby->port;
+        probe_restart_follow(postgres->probe);
+        upstream_forget(postgres);
+        forget(watch);
+        conf_compare(postgres);
+    }
+}
+
+void remote_watch_settings(struct postgres *postgres)
+{
+    const struct standby_cluster *standby = &postgres->parts.settings->standby;
+    if (!standby->active)
+        return;
+    json_decref(postgres->remote.recovery);
+    postgres->remote.recovery = recovery_of(standby);
+}
+
+void remote_watch_update(struct postgres *postgres, struct view *view)
+{
+    struct remote_watch *watch = &postgres->remote;
+    watch->leads = view_self_leads(view) && view->pg.in_recovery &&
+                   (view->policy.standby_cluster || watch->leads);
+    follow_settings(postgres);
+    if (!remote_is_wanted(view))
+        forget(watch);
+    else if (watch->tool == NULL && !tools_busy(postgres->tools) &&
+             (watch->asked_at.ms == 0 || mono_diff(view->now, watch->asked_at) >= ASK_EVERY_MS))
+        ask(postgres, "IDENTIFY_SYSTEM", on_identified);
+    view->remote = watch->told;
+}
+
+void remote_watch_end(struct postgres *postgres)
+{
+    forget(&postgres->remote);
+    json_decref(postgres->remote.recovery);
+}

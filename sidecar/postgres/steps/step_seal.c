@@ -1,0 +1,50 @@
+/* STEP_SEAL_WAL. PostgreSQL writes the shutdown checkpoint into a new segment, which it does not archive.
+ * A site that reads only the archive would fork before that record, and this member could not follow it. */
+#include <string.h>
+
+#include "base/text.h"
+#include "sidecar/postgres/datadir/files.h"
+#include "sidecar/postgres/steps/op.h"
+#include "sidecar/postgres/storage/spool.h"
+
+/* With standby.signal the data can only continue on a new timeline, so the segment is final. */
+static enum err_code seal(struct op_job *job, struct err *err)
+{
+    char path[LIMIT_PATH];
+    enum err_code code =
+        file_replace(path_join(path, job->place.data, "standby.signal"), "", 0, 0600, err);
+    return code == ERR_OK
+               ? wal_mark_ready(path_join(path, job->place.data, "pg_wal"), job->name, err)
+               : code;
+}
+
+static void after_seal(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    postgres_data_changed(op->pg);
+    op_finish(op, code, err);
+}
+
+static bool archives(const struct postgres *postgres)
+{
+    struct parameters parameters = { .n = 0 };
+    bool on = false;
+    postgres_parameters(postgres, true, &parameters);
+    const char *mode = parameters_get(&parameters, "archive_mode");
+    if (mode != NULL && !option_parse_bool(mode, &on))
+        on = true; /* "always" */
+    parameters_done(&parameters);
+    return on;
+}
+
+void pg_seal_wal(struct pg_op *op)
+{
+    const struct findings *found = &op->pg->look.found;
+    if (op_guard(op)->child != GUARD_CHILD_NONE || !found->control_known ||
+        found->control.state != CONTROL_SHUT_DOWN || !archives(op->pg)) {
+        op_done(op);
+        return;
+    }
+    struct op_job *job = op_job_new(op);
+    controldata_redo_file(&found->control, job->name);
+    op_work(op, job, seal, after_seal);
+}

@@ -1,0 +1,212 @@
+"""Standby clusters. Site A is n1, n2 and the witness; site B is n3 and n4, with another scope in A's etcd."""
+import signal
+from types import SimpleNamespace
+
+from lab.cluster import BIN, DATA, PASSWORDS, wait_for
+from lab.writer import Writer
+
+from . import case
+
+RESTORE = "cp /shared/%f %p"
+
+
+def hosts(site):
+    return ",".join(node.ip for node in site)
+
+
+def two_sites(context, **options):
+    def edit(node, config):
+        if node.name in ("n3", "n4"):
+            del config["pgvigil"]["etcd"]
+            config["scope"] = "other"
+            config["etcd3"] = {"hosts": [f"{voter.ip}:2379" for voter in node.cluster.voters]}
+            config["bootstrap"]["dcs"]["standby_cluster"] = {"host": hosts(node.cluster.data[:2]), "port": 5432}
+    cluster = context.make(data=4, ttl=5, edit=edit, **options)
+    cluster.start(cluster.voters)
+    cluster.wait_healthy()
+    a, b = cluster.data[:2], cluster.data[2:]
+    cluster.start(b)
+    wait_site(b)
+    return cluster, a, b
+
+
+def answers(node, path):
+    try:
+        return node.rest(path)[0] == 200
+    except OSError:
+        return False
+
+
+def standby_leader(site):
+    return wait_for("a standby leader", lambda: next((n for n in site if answers(n, "/standby-leader")), None), 60)
+
+
+def wait_site(site, state="streaming"):
+    """Returns the standby leader and the other member, once both receive WAL."""
+    leader = standby_leader(site)
+    other = next(node for node in site if node is not leader)
+    wait_for(f"{leader} to be {state}", lambda: leader.rest("/patroni")[1]["replication_state"] == state, 60)
+    query = "select 1 from pg_stat_replication where application_name = %s and state = 'streaming'"
+    wait_for(f"{other} to stream from {leader}", lambda: leader.sql(query, other.name), 60)
+    return leader, other
+
+
+def wait_rows(writer, site):
+    """Every row that has been acknowledged so far arrives at these members."""
+    so_far = SimpleNamespace(acks=list(writer.acks), table=writer.table)
+    for node in site:
+        wait_for(f"every acknowledged row on {node}", lambda n=node: not Writer.missing(so_far, n), 60, 0.3)
+
+
+def swap(context, demoted, promoted, *source):
+    assert "successfully demoted" in demoted[0].ctl("demote-cluster", "--force", *source)
+    assert context.cluster.leader() is None
+    assert "successfully promoted" in promoted[0].ctl("promote-cluster", "--force")
+    context.writer.wait_writes(30)
+    assert context.cluster.leader() in promoted
+
+
+def assert_not_rewound(nodes):
+    for node in nodes:
+        assert "pg_rewind" not in node.logs(), f"{node} was rewound"
+
+
+@case("standby-cluster-swap")
+def standby_cluster_swap(context):
+    """Two sites swap roles twice under load, with no lost row and no rewind."""
+    cluster, a, b = two_sites(context)
+    writer = context.load()
+    leader, other = wait_site(b)
+    statuses = [leader.rest(path)[0] for path in ("/leader", "/read-only", "/readiness", "/primary", "/replica")]
+    assert statuses == [200, 200, 200, 503, 503], statuses
+    assert leader.rest("/patroni")[1]["role"] == "standby_leader"
+    assert (leader.metric("patroni_standby_leader"), other.metric("patroni_standby_leader")) == (1, 0)
+    assert "Standby Leader" in other.ctl("list")
+    assert "no-primary" not in other.ctl("doctor", "-f", "json", ok=None)
+    assert "already in the required state" in other.ctl("demote-cluster", "--force", "--host", a[0].ip, ok=False)
+    assert "At least --host" in a[0].ctl("demote-cluster", "--force", ok=False)
+
+    swap(context, a, b, "--host", hosts(b))
+    wait_site(a)
+    wait_rows(writer, cluster.data)
+    assert cluster.key("sync") is None
+    wait_for("a synchronous standby in site B", lambda: any(answers(node, "/sync") for node in b), 30)
+    swap(context, b, a, "--host", hosts(a), "--port", "5432")
+    wait_site(b)
+    context.settle()
+    wait_rows(writer, b)
+    assert_not_rewound(cluster.data)
+
+
+@case("standby-cluster-failover")
+def standby_cluster_failover(context):
+    """A standby cluster switches over without a restart, fails over, and follows the remote's failover."""
+    cluster, a, b = two_sites(context)
+    writer = context.load()
+    first, second = wait_site(b)
+    postmasters = [node.postmaster() for node in b]
+    assert "Successfully switched over" in first.ctl("switchover", "--force")
+    assert wait_site(b) == (second, first)
+    assert [node.postmaster() for node in b] == postmasters
+
+    second.kill()
+    assert standby_leader(b) is first
+    primary = cluster.wait_leader()
+    assert primary in a and primary.signal(r"^\S*/?postgres .*(-D|data)", signal.SIGKILL)
+    cluster.wait_leader(other_than=primary)
+    second.start()
+    assert wait_site(b) == (first, second)
+    context.settle()
+    wait_rows(writer, b)
+
+    # Without etcd the standby leader loses its key, but keeps serving its readers.
+    postmaster = first.postmaster()
+    first.cut_ports(cluster.voters, [2379])
+    assert standby_leader([second]) is second
+    first.heal()
+    assert wait_site(b) == (second, first)
+    assert first.postmaster() == postmaster
+
+
+@case("standby-cluster-diverged")
+def standby_cluster_diverged(context):
+    """A site that was promoted for a drill is demoted again and rewound against the remote."""
+    cluster, a, b = two_sites(context)
+    site_a = SimpleNamespace(data=a, wait_leader=cluster.wait_leader, leader=cluster.leader)
+    context.writer = Writer(site_a).start()
+    context.writer.wait_writes(30)
+    drilled, other = wait_site(b)
+    assert drilled.rest("/config", "PATCH", {"standby_cluster": None})[0] == 200
+    wait_for("the promotion", lambda: answers(drilled, "/primary"), 30)
+    drilled.sql("create table drill as select 1", timeout=30)
+    wait_for(f"the table on {other}", lambda: other.sql("select * from drill"), 30)
+    assert drilled.rest("/config", "PATCH", {"standby_cluster": {"host": hosts(a)}})[0] == 200
+    context.settle()
+    wait_rows(context.writer, b)
+    wait_site(b)
+    for node in b:
+        assert node.sql("select to_regclass('drill')") == [(None,)]
+        assert "pg_rewind" in node.logs()
+
+
+@case("standby-cluster-archive")
+def standby_cluster_archive(context):
+    """Two sites that share only a WAL archive swap roles, and the former primary follows without a rewind."""
+    archiving = {"archive_mode": "on", "archive_command": "cp %p /shared/%f.tmp && mv /shared/%f.tmp /shared/%f"}
+    cluster, a, b = two_sites(context, shared=True, dcs={"postgresql": {"parameters": archiving}})
+    writer = context.load()
+    source = {"host": None, "port": None, "restore_command": RESTORE}
+    assert b[0].rest("/config", "PATCH", {"standby_cluster": source})[0] == 200
+    wait_site(b, "in archive recovery")
+    swap(context, a, b, "--restore-command", RESTORE)
+    writer.stop()
+    wait_rows(writer, b)
+    cluster.wait_leader().sql("select pg_switch_wal()")
+    wait_rows(writer, a)
+    assert_not_rewound(cluster.data)
+    assert not any(node.alarms() for node in cluster.data)
+
+
+SOURCE = f"""set -e
+cd /tmp; mkdir etc; echo {PASSWORDS["postgres"]} >password
+{BIN}/initdb -D old -U postgres --pwfile password -A scram-sha-256 --data-checksums >/dev/null
+mv old/postgresql.conf old/pg_hba.conf old/pg_ident.conf etc/
+printf '%s\\n' "data_directory = '/tmp/old'" "listen_addresses = '*'" "unix_socket_directories = '/tmp'" \\
+    >>etc/postgresql.conf
+echo "ssl_cert_file = '/tmp/etc/none.crt'" >>old/postgresql.auto.conf
+printf '%s\\n' 'host all all all scram-sha-256' 'host replication all all scram-sha-256' >>etc/pg_hba.conf
+{BIN}/pg_ctl -D etc -l old.log -w start
+"""
+
+
+@case("standby-cluster-from-postgresql")
+def standby_cluster_from_postgresql(context):
+    """An unmanaged server with other roles, and its configuration outside PGDATA, moves into a cluster."""
+    def edit(node, config):
+        config["bootstrap"]["dcs"]["standby_cluster"] = {"host": node.cluster.witness.ip, "primary_slot_name": "moving"}
+        if not node.witness:
+            del config["postgresql"]["pg_hba"]
+            logins = config["postgresql"]["authentication"]
+            logins["remote"] = {"username": "copier", "password": "another secret"}
+            for role in ("replication", "rewind"):
+                logins[role]["password_file"] = f"{DATA}/{logins[role]['username']}"
+    cluster = context.make(ttl=5, edit=edit)
+    for node in cluster.data:
+        node.on_volume("; ".join(f"echo {password} >{DATA}/{role}" for role, password in PASSWORDS.items()))
+    cluster.start()
+    source = cluster.witness
+    source.exec("sh", "-c", SOURCE)
+    source.sql("select pg_create_physical_replication_slot('moving', true)")
+    source.sql("create role copier login replication password 'another secret'")
+    source.sql("create table moved as select generate_series(1, 1000)")
+    wait_site(cluster.data)
+    assert source.sql("select active from pg_replication_slots where slot_name = 'moving'") == [(True,)]
+    source.sql("insert into moved values (0)")
+    source.exec(f"{BIN}/pg_ctl", "-D", "/tmp/old", "-m", "fast", "-w", "stop")
+    cluster.data[0].ctl("promote-cluster", answers="y\n")
+    primary = cluster.wait_healthy()
+    context.load()
+    primary.stop()
+    cluster.wait_leader(other_than=primary)
+    primary.start()
+    assert context.settle().sql("select count(*) from moved") == [(1001,)]
