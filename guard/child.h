@@ -26,6 +26,11 @@ struct child {
 
 void child_init(struct child *child);
 
+static inline bool child_can_run(const struct child *child)
+{
+    return child->state != PROTO_CHILD_NONE && !child->exiting;
+}
+
 /* G3: the lock is taken once and kept until the guard ends; child and tools inherit the open file,
  * so that it is held for as long as anything of them lives. The file says who has it, for the text
  * of the other's refusal. PROTO_REFUSED if somebody else has it. */

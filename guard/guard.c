@@ -43,6 +43,7 @@ struct proto_status guard_status_now(const struct guard *guard)
                      (child->exiting ? PROTO_EXITING : 0U) |
                      (guard->stop.requested ? PROTO_STOP_REQUESTED : 0U) |
                      (child->lock_fd >= 0 ? PROTO_LOCK_HELD : 0U) |
+                     (guard->watchdog.armed ? PROTO_WATCHDOG_ARMED : 0U) |
                      (guard->options->no_deadline ? PROTO_NO_DEADLINE : 0U);
     return (struct proto_status){ .deadline_ms = deadline->has ? deadline->at.ms : 0,
                                   .lease_id = deadline->cookie.lease_id,
@@ -166,6 +167,7 @@ void guard_enforce(struct guard *guard)
     tool_check(&guard->tool, now);
     guard_end_tool_tree(guard, now);
     guard_enforce_stop(guard, now);
+    watchdog_follow(&guard->watchdog, &guard->deadline, child_can_run(&guard->child), os_now());
 }
 
 static struct mono guard_next(const struct guard *guard)
@@ -175,6 +177,7 @@ static struct mono guard_next(const struct guard *guard)
     struct mono next = deadline_next(&guard->deadline);
     next = mono_min(next, stop_next(&guard->stop, &facts));
     next = mono_min(next, tool_next(&guard->tool));
+    next = mono_min(next, watchdog_next(&guard->watchdog));
     if (guard->child.state == PROTO_CHILD_DYING)
         next = mono_min(next, guard->child.sweep_at);
     if (guard->child.state == PROTO_CHILD_RUNNING)
@@ -290,6 +293,7 @@ static void guard_end_tool(struct guard *guard)
 static void guard_sidecar_changed(struct guard *guard)
 {
     deadline_new_sidecar(&guard->deadline);
+    guard->watchdog.named = false;
     guard->child.start_id = 0;
     guard->tool.id = 0;
     tool_kill(&guard->tool, PROTO_END_CANCELLED, os_now());

@@ -1,7 +1,7 @@
 #pragma once
 /* The guard: owns one child and everything that it forks, and kills it at the deadline with no help
  * from anyone (L3). One poll loop; on every wake-up the clock is compared before any message
- * is read. No policy but G1, G2 and G3. Allocates nothing. */
+ * is read. No policy but G1 to G4. Allocates nothing. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -11,6 +11,7 @@
 #include "guard/server.h"
 #include "guard/stop.h"
 #include "guard/tool.h"
+#include "guard/watchdog.h"
 
 struct guard_options {
     const char *socket_path;
@@ -28,6 +29,7 @@ struct guard {
     struct tool tool;
     struct server server;
     struct log_relay relay;
+    struct watchdog watchdog;
     int signal_fd;
     int timer_fd;
     bool fast_stop_sent; /* G2, to the child of now */

@@ -28,6 +28,45 @@ static void answer_verdict(struct answer *answer, enum deadline_verdict verdict)
         answer_set(answer, PROTO_REFUSED, deadline_verdict_text(verdict));
 }
 
+static void tend_watchdog(struct guard *guard)
+{
+    bool was_armed = guard->watchdog.armed;
+    watchdog_follow(&guard->watchdog, &guard->deadline, child_can_run(&guard->child), os_now());
+    if (was_armed)
+        watchdog_feed(&guard->watchdog, &guard->deadline, os_now());
+}
+
+static void request_watchdog(struct guard *guard, struct frame *request, struct answer *answer)
+{
+    struct proto_watchdog settings;
+    if (!frame_take(request, &settings, sizeof(settings)) ||
+        settings.mode > PROTO_WATCHDOG_REQUIRED || settings.device[PROTO_DEVICE_MAX - 1] != 0 ||
+        (settings.mode != PROTO_WATCHDOG_OFF &&
+         (settings.timeout_s < 1 || settings.slack_ms < 0))) {
+        answer_set(answer, PROTO_INVALID, "invalid watchdog request");
+        return;
+    }
+    watchdog_configure(&guard->watchdog, &settings);
+    guard->watchdog.named = true;
+    tend_watchdog(guard);
+    const char *trouble = watchdog_trouble(&guard->watchdog, os_now());
+    if (trouble != NULL)
+        answer_set(answer, PROTO_SYSTEM, trouble);
+}
+
+/* G4: before the server exists. False: it is required, and the start is refused. */
+static bool arm_for_start(struct guard *guard, struct answer *answer)
+{
+    struct watchdog *watchdog = &guard->watchdog;
+    watchdog_follow(watchdog, &guard->deadline, true, os_now());
+    if (watchdog->armed || !guard->deadline.has ||
+        watchdog->settings.mode != PROTO_WATCHDOG_REQUIRED)
+        return true;
+    deadline_child_gone(&guard->deadline);
+    answer_set(answer, PROTO_REFUSED, "the required watchdog could not be armed");
+    return false;
+}
+
 static void request_deadline(struct guard *guard, struct frame *request, struct answer *answer)
 {
     struct proto_deadline offer;
@@ -42,6 +81,10 @@ static void request_deadline(struct guard *guard, struct frame *request, struct 
     struct guard_cookie cookie = { offer.lease_id, offer.create_revision };
     answer_verdict(
         answer, deadline_offer(&guard->deadline, os_now(), (struct mono){ offer.at_ms }, cookie));
+    /* A sidecar that is older, or has the watchdog off, would never ping it. */
+    if (!guard->watchdog.named)
+        guard->watchdog.settings.mode = PROTO_WATCHDOG_OFF;
+    tend_watchdog(guard);
 }
 
 static void request_lift(struct guard *guard, struct frame *request, struct answer *answer)
@@ -121,7 +164,7 @@ static void request_start(struct guard *guard, struct frame *request, struct ans
     if (!request_may_start(guard, answer))
         return;
     answer_verdict(answer, deadline_start(&guard->deadline, os_now(), start.primary != 0, cookie));
-    if (answer->code != PROTO_OK)
+    if (answer->code != PROTO_OK || !arm_for_start(guard, answer))
         return;
     const struct child_program program = { words.argv, words.merged.item, words.cwd };
     guard->fast_stop_sent = false;
@@ -229,6 +272,7 @@ void guard_request(struct guard *guard, struct frame *request)
         [PROTO_RUN] = request_run,
         [PROTO_RUN_CANCEL] = request_run_cancel,
         [PROTO_LOCK] = request_lock,
+        [PROTO_WATCHDOG] = request_watchdog,
     };
     struct answer answer = { .code = PROTO_OK };
     unsigned type = request->header.type;
@@ -237,7 +281,7 @@ void guard_request(struct guard *guard, struct frame *request)
         handler(guard, request, &answer);
     else
         answer_set(&answer, PROTO_INVALID, "unknown request type");
-    if (answer.code != PROTO_OK && answer.text[0] != 0)
+    if (answer.code != PROTO_OK && answer.text[0] != 0 && type != PROTO_WATCHDOG)
         os_say("refused request %u: %s", type, answer.text);
     if (!answer.later)
         server_reply(&guard->server, request->header.id, answer.code, answer.text);

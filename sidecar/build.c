@@ -264,6 +264,8 @@ static void build_hooks(struct sidecar *sidecar)
         .arg = sidecar,
     });
     announcer_set_scripts(sidecar->announcer, &sidecar->scripts);
+    sidecar->watchdog = watchdog_link_new(sidecar->loop, sidecar->guard, sidecar_urgent, sidecar);
+    announcer_set_watchdog(sidecar->announcer, watchdog_link_trouble(sidecar->watchdog));
 }
 
 static void build_failsafe(struct sidecar *sidecar)
@@ -386,6 +388,7 @@ struct sidecar *sidecar_free(struct sidecar *sidecar)
     failsafe_round_free(sidecar->failsafe);
     pooler_role_free(sidecar->pooler_role);
     postgres_free(sidecar->postgres);
+    watchdog_link_free(sidecar->watchdog);
     supervisor_free(sidecar->supervisor);
     publish_free(sidecar->publish);
     lease_keeper_free(sidecar->keeper);

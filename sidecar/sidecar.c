@@ -80,6 +80,7 @@ static void observe(struct sidecar *sidecar)
     view->store.failsafe_committed = publish_failsafe_committed(sidecar->publish);
     peers_fill(sidecar->peers, view->now, &view->store);
     supervisor_observe(sidecar->supervisor, &view->guard);
+    watchdog_link_observe(sidecar->watchdog, &sidecar->config->watchdog, view);
     view->guard.stop_requested |= sidecar->stopping;
     /* L8: before the lease is looked at, since it holds while the deadline is lifted. */
     lease_keeper_set_lift(sidecar->keeper, view->guard.lifted,

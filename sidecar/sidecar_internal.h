@@ -18,6 +18,7 @@
 #include "sidecar/core/machine.h"
 #include "sidecar/etcd_member/etcd_member.h"
 #include "sidecar/guard_client/supervisor.h"
+#include "sidecar/guard_client/watchdog_link.h"
 #include "sidecar/hooks/callbacks.h"
 #include "sidecar/observe/cluster.h"
 #include "sidecar/observe/etcd_health.h"
@@ -75,6 +76,7 @@ struct sidecar {
     struct runner *runner;
     struct scripts scripts;
     struct callbacks *callbacks;
+    struct watchdog_link *watchdog;
     struct peers *peers;
     struct failsafe_round *failsafe;
     struct confirmed_key *confirmed;

@@ -18,6 +18,8 @@ static const struct known_alarm {
     { "tls-refused", "alarms", LEVEL_WARNING, "Replace the certificate or the CA file" },
     { "plaintext", "alarms", LEVEL_WARNING, "Turn TLS on for all members" },
     { "probe-failing", "alarms", LEVEL_CRITICAL, "Correct the cause in the PostgreSQL log" },
+    { "watchdog-failed", "alarms", LEVEL_CRITICAL,
+      "Make the watchdog device usable, or change watchdog.mode" },
     { "bootstrap-failed", "alarms", LEVEL_WARNING, "Correct the post_bootstrap script" },
     { "password-failed", "alarms", LEVEL_WARNING,
       "Correct the cause, or restore the previous password" },

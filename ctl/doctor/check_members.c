@@ -113,6 +113,7 @@ static bool may_fail_over_to(const json_t *member)
 {
     const json_t *priority = value_at(member, "status.tags.failover_priority");
     return !true_at(member, "witness") && !true_at(member, "status.tags.nofailover") &&
+           !true_at(member, "status.watchdog_failed") &&
            !(json_is_integer(priority) && json_integer_value(priority) <= 0);
 }
 

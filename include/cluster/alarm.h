@@ -12,6 +12,7 @@
     X(HBA_REJECTED, "hba-rejected")                                                                \
     X(TLS_REFUSED, "tls-refused")                                                                  \
     X(PROBE_FAILING, "probe-failing")                                                              \
+    X(WATCHDOG_FAILED, "watchdog-failed")                                                          \
     X(BOOTSTRAP_FAILED, "bootstrap-failed")                                                        \
     X(OPERATION_FAILED, "operation-failed")                                                        \
     X(REINIT_REQUIRED, "reinit-required")                                                          \

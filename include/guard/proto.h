@@ -20,6 +20,7 @@ enum {
     PROTO_ENV_MAX = 256,
     PROTO_TEXT_MAX = 256, /* bytes of a reply's text with terminator */
     PROTO_FAILURE_MAX = 384,
+    PROTO_DEVICE_MAX = 512,
     PROTO_CHUNK_MAX = 8192, /* bytes of a tool's output in one frame */
 };
 
@@ -45,6 +46,8 @@ enum proto_type {
     PROTO_FENCED,      /* G: another sidecar has taken over; the last frame (L7) */
     PROTO_LOCK,        /* S: since version 2: G3, without starting anything */
     PROTO_FAILURE,     /* G: proto_failure, after the status; older sidecars ignore it */
+    PROTO_WATCHDOG, /* S: proto_watchdog, repeated as the ping (G4). PROTO_SYSTEM: the device does not
+                          work. Older guards reply PROTO_INVALID */
     PROTO_TYPE_MAX,
 };
 
@@ -67,6 +70,7 @@ enum proto_flag {
     PROTO_LOCK_HELD = 16,
     PROTO_NO_DEADLINE = 32, /* the guard of etcd */
     PROTO_EXITING = 64,     /* DYING, and no process of the tree can run code any more (G1) */
+    PROTO_WATCHDOG_ARMED = 128,
 };
 
 struct proto_header {
@@ -122,6 +126,17 @@ struct proto_run {
     uint32_t envc;
 };
 _Static_assert(sizeof(struct proto_run) == 16, "fixed layout");
+
+enum proto_watchdog_mode { PROTO_WATCHDOG_OFF, PROTO_WATCHDOG_AUTOMATIC, PROTO_WATCHDOG_REQUIRED };
+
+struct proto_watchdog {
+    uint32_t mode;    /* enum proto_watchdog_mode */
+    uint32_t testing; /* the device is a FIFO */
+    int32_t timeout_s;
+    int32_t slack_ms; /* the device may expire this long after the deadline */
+    char device[PROTO_DEVICE_MAX];
+};
+_Static_assert(sizeof(struct proto_watchdog) == 528, "fixed layout");
 
 struct proto_signal {
     int32_t signum;

@@ -128,6 +128,21 @@ struct config_scripts {
     char *pre_promote, *before_stop;
 };
 
+enum config_watchdog_mode {
+    CONFIG_WATCHDOG_OFF,
+    CONFIG_WATCHDOG_AUTOMATIC,
+    CONFIG_WATCHDOG_REQUIRED
+};
+enum config_watchdog_driver { CONFIG_WATCHDOG_DEFAULT, CONFIG_WATCHDOG_TESTING };
+enum { CONFIG_WATCHDOG_DEVICE_MAX = 512 };
+
+struct config_watchdog {
+    int mode;     /* enum config_watchdog_mode */
+    int driver;   /* enum config_watchdog_driver */
+    char *device; /* absolute unless the mode is off */
+    int64_t safety_margin_s;
+};
+
 struct config_bootstrap {
     json_t *dcs;             /* the first `config`; NULL: settings_default_config() */
     json_t *initdb;          /* array or object, or NULL */
@@ -165,6 +180,7 @@ struct config {
     struct config_bootstrap bootstrap;
     struct config_backup backup;
     struct config_scripts scripts;
+    struct config_watchdog watchdog;
     char *pooler_password; /* NULL: poolers cannot register */
     char *pooler_password_file;
     json_t *tags;          /* object, or NULL; cluster/tags_json.h reads it */

@@ -10,6 +10,7 @@
 #include "config_complete.h"
 #include "config_paths.h"
 #include "config_read.h"
+#include "config_watchdog.h"
 #include "settings/backup.h"
 #include "settings/password.h"
 #include "json/json.h"
@@ -24,6 +25,7 @@ static enum err_code read_tree(const char *path, bool unset, json_t **ret_tree,
         code = config_read_environment(tree, unset, err);
     if (code == ERR_OK) {
         config_rename_aliases(tree);
+        config_spell_watchdog_mode(tree);
         *ret_tree = take(tree);
     }
     return code;

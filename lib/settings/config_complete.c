@@ -14,6 +14,7 @@
 #include "config_methods.h"
 #include "config_passwords.h"
 #include "config_scripts.h"
+#include "config_watchdog.h"
 #include "settings/backup.h"
 #include "json/json.h"
 
@@ -374,6 +375,8 @@ enum err_code config_complete(struct config *config, bool witness, struct text *
         code = complete_postgresql(config, err);
     if (code == ERR_OK && !witness)
         code = config_complete_backup(config, err);
+    if (code == ERR_OK && !witness)
+        code = config_complete_watchdog(&config->watchdog, err);
     if (code == ERR_OK && witness && config->managed.name == NULL)
         code = err_set(err, ERR_INVALID,
                        "pgvigil.etcd: a witness runs an etcd member; add it to "

@@ -123,6 +123,8 @@ static void add_markers(json_t *body, const struct api_state *state)
         json_object_set_new(body, "pause", json_true());
     if (api_cluster_unlocked(state))
         json_object_set_new(body, "cluster_unlocked", json_true());
+    if (state->view != NULL && state->view->guard.watchdog_failed)
+        json_object_set_new(body, "watchdog_failed", json_true());
     if (state->failsafe_active)
         json_object_set_new(body, "failsafe_mode_is_active", json_true());
     json_object_set_new(body, "dcs_last_seen", json_integer(state->store.last_seen_us / 1000000));

@@ -19,6 +19,8 @@ static enum await guard_deadline(const struct view *view)
     const struct guard_view *guard = &view->guard;
     if (!view->lease.owns_key)
         return AWAIT_FAILED;
+    if (guard->watchdog_unarmed && guard->tree_alive && view->pg.in_recovery) /* G4 */
+        return guard->watchdog_failed ? AWAIT_FAILED : AWAIT_NOT_YET;
     return when(view_holds_lease(view) && guard->connected && guard->has_deadline &&
                 guard->lease_id == view->lease.id &&
                 guard->create_revision == view->lease.create_revision &&

@@ -56,6 +56,8 @@ bool candidate_fit(const struct view *view, char ret_why[LIMIT_REASON])
     bool asked_for = store->failover.exists && strcmp(store->failover.candidate, view->self) == 0;
     if (view->tags.nofailover && !asked_for)
         return not_fit(ret_why, "this member is tagged nofailover");
+    if (view->guard.watchdog_failed)
+        return not_fit(ret_why, "the required watchdog does not work");
     if (view_pre_promote_failed(view))
         return not_fit(ret_why, "pre_promote failed; this member tries again after one ttl");
     if (store->recording)

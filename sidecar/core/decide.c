@@ -38,6 +38,7 @@ static const struct {
     { "lift-over", rule_lift_over },
     { "pause", rule_pause },
     { "data-unknown", rule_data_unknown },
+    { "watchdog-failed", rule_watchdog_failed },
     { "read-wal", rule_read_wal },
     { "release-without-data", rule_release_without_data },
     { "restart-in-place", rule_restart_in_place },

@@ -106,7 +106,7 @@ void machine_show(const struct machine *machine, struct member *member)
     if (view_distrusts_store(view) ||
         (view->store.recording && record_is_failing(&machine->record)))
         tags_forbid_failover(&member->tags);
-    if (view_pre_promote_failed(view))
+    if (view_pre_promote_failed(view) || view->guard.watchdog_failed)
         tags_forbid_failover(&member->tags);
     member->pause = view->policy.pause;
     member->votes = view->policy.sync_quorum;

@@ -62,6 +62,9 @@ rule_fn rule_rewind_stopped;
 rule_fn rule_successor_comes;
 rule_fn rule_start_standby;
 
+/* A required watchdog does not work (watchdog.c). */
+rule_fn rule_watchdog_failed;
+
 /* A running standby (rules_standby.c). */
 rule_fn rule_restore_stalled;
 rule_fn rule_promote;

@@ -24,7 +24,9 @@ struct guard_view {
     bool lifted;      /* L8: the child runs without a deadline until one is offered */
     int64_t lease_id; /* cookie (L7); 0: none */
     int64_t create_revision;
-    bool stop_requested; /* G2, or SIGTERM with guards of our own */
+    bool stop_requested;   /* G2, or SIGTERM with guards of our own */
+    bool watchdog_failed;  /* G4: it is required, and does not work */
+    bool watchdog_unarmed; /* G4: it is required, and not armed now */
 };
 
 /* What the settings say, as far as a decision needs it. */

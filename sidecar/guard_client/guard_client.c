@@ -195,6 +195,7 @@ static bool take_status(struct guard_client *client, struct frame *frame)
     status->stop_by = (struct mono){ told.stop_by_ms };
     status->lock_held = (told.flags & PROTO_LOCK_HELD) != 0;
     status->lifted = (told.flags & PROTO_LIFTED) != 0;
+    status->watchdog_armed = (told.flags & PROTO_WATCHDOG_ARMED) != 0;
     client_changed(client);
     client_arm_timeout(client);
     return true;

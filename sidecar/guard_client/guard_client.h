@@ -41,6 +41,7 @@ struct guard_status {
     struct mono stop_by;     /* when the guard stops the child by itself */
     bool lock_held;          /* G3: the lock beside PGDATA is the guard's */
     bool lifted;             /* L8: the child runs without a deadline until one is offered */
+    bool watchdog_armed;     /* G4 */
     struct mono guard_since; /* when this guard began: another value is another guard */
     int guard_pid;           /* 0: it is in another pid namespace, hence PID 1 of a container */
     unsigned losses;         /* how often the connection was lost */

@@ -1,6 +1,6 @@
 #pragma once
 /* What guard_client.c (the connection) and guard_client_request.c (what is asked over it) share;
- * nobody else includes it. */
+ * nothing outside this folder includes it. */
 #include "base/limits.h"
 #include "guard/frame.h"
 #include "sidecar/guard_client/guard_client.h"
@@ -67,6 +67,9 @@ bool requests_time_out(struct requests *requests, struct mono now);
 void requests_call(const struct request *ended);
 void request_end(struct request *request, enum err_code code, const char *text);
 enum err_code request_code(int32_t proto_code);
+/* For watchdog_link.c. ERR_SYSTEM: the device does not work. ERR_INVALID: the guard is too old. */
+void request_watchdog_of_guard(struct guard_client *client, const struct proto_watchdog *settings,
+                               guard_done_fn *done, void *arg);
 
 void client_changed(struct guard_client *client);
 void client_arm_timeout(struct guard_client *client);

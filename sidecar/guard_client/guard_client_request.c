@@ -173,6 +173,12 @@ void guard_lift_deadline(struct guard_client *client, struct guard_cookie cookie
     request_plain(client, PROTO_LIFT, &lift, sizeof(lift), done, arg);
 }
 
+void request_watchdog_of_guard(struct guard_client *client, const struct proto_watchdog *settings,
+                               guard_done_fn *done, void *arg)
+{
+    request_plain(client, PROTO_WATCHDOG, settings, sizeof(*settings), done, arg);
+}
+
 static void put_strings(struct frame_out *frame, const char *const *strings, uint32_t count)
 {
     for (uint32_t index = 0; index < count; index++)

@@ -135,6 +135,8 @@ static const struct field guard_fields[] = {
     AT(struct guard_view, FIELD_I64, lease_id),
     AT(struct guard_view, FIELD_I64, create_revision),
     AT(struct guard_view, FIELD_BOOL, stop_requested),
+    AT(struct guard_view, FIELD_BOOL, watchdog_failed),
+    AT(struct guard_view, FIELD_BOOL, watchdog_unarmed),
     END,
 };
 

@@ -18,6 +18,7 @@ struct announcer {
     struct publish *publish;
     const struct backups *backups;
     const struct scripts *scripts;
+    const char *watchdog_trouble;
     struct mono refuses_since; /* this member must not lead though nobody else does; 0: no */
     bool standby_leader_said;
     bool primary_said, one_copy_said, refused_said; /* as the log has it */
@@ -49,6 +50,11 @@ struct announcer *announcer_free(struct announcer *announcer)
 void announcer_set_scripts(struct announcer *announcer, const struct scripts *scripts)
 {
     announcer->scripts = scripts;
+}
+
+void announcer_set_watchdog(struct announcer *announcer, const char *trouble)
+{
+    announcer->watchdog_trouble = trouble;
 }
 
 void announcer_set_tls(struct announcer *announcer, const struct tls_state *state,
@@ -180,6 +186,11 @@ static void collect_alarms(struct announcer *announcer)
     alarm_raise(&announcer->alarms, ALARM_OPERATION_FAILED, "%s", trouble);
     backups_add_alarms(announcer->backups, &announcer->alarms);
     scripts_add_alarm(announcer->scripts, &announcer->alarms);
+    if (announcer->machine->view->guard.watchdog_failed)
+        alarm_raise(&announcer->alarms, ALARM_WATCHDOG_FAILED,
+                    "%s. This member cannot become leader; make the device usable, or change "
+                    "watchdog.mode",
+                    announcer->watchdog_trouble);
     if (announcer->tls_state != NULL)
         tls_alarms(announcer->tls_state, announcer->tls_view, &announcer->alarms);
     alarms_from_view(&announcer->alarms, announcer->machine->view, &announcer->machine->decision);

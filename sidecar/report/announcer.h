@@ -24,6 +24,8 @@ void announcer_plan_began(struct announcer *announcer);
 const struct alarms *announcer_alarms(const struct announcer *announcer);
 /* The source of the alarm script-failed; borrowed. */
 void announcer_set_scripts(struct announcer *announcer, const struct scripts *scripts);
+/* Where the cause for the alarm watchdog-failed is kept; borrowed. */
+void announcer_set_watchdog(struct announcer *announcer, const char *trouble);
 /* The source of the TLS alarms; borrowed. */
 void announcer_set_tls(struct announcer *announcer, const struct tls_state *state,
                        const struct tls_view *view);

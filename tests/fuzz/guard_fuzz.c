@@ -95,6 +95,37 @@ void tool_kill(struct tool *tool, enum proto_end why, struct mono now)
     tool->active = false;
 }
 
+/* No path of an input is opened. */
+bool watchdog_device_check(const char *path, bool testing)
+{
+    FUZZ_HOLDS(strlen(path) < PROTO_DEVICE_MAX);
+    return testing;
+}
+
+bool watchdog_device_open(struct watchdog_device *device, const char *path, bool testing)
+{
+    device->open = watchdog_device_check(path, testing);
+    return device->open;
+}
+
+int watchdog_device_set_timeout(const struct watchdog_device *device, int timeout_s)
+{
+    FUZZ_HOLDS(device->open && timeout_s > 0);
+    return timeout_s;
+}
+
+bool watchdog_device_ping(const struct watchdog_device *device)
+{
+    FUZZ_HOLDS(device->open);
+    return true;
+}
+
+bool watchdog_device_close(struct watchdog_device *device)
+{
+    device->open = false;
+    return true;
+}
+
 /* ---- one input -------------------------------------------------------------------------------- */
 
 static void send_frame(int fd, uint8_t type, const uint8_t *bytes, size_t len)

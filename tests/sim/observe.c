@@ -509,6 +509,8 @@ struct machine_event observe_fill(struct sim *sim, int i)
     fill_store(sim, i);
     fill_pg(sim, i);
     view->policy.pre_promote = view->policy.before_stop = !sim->quiet && sim->seed % 8 == 3;
+    view->guard.watchdog_failed =
+        sim->healed_us == 0 && sim->seed % 16 == 5 && (sim->now_us / SECONDS(9) + i) % 4 == 3;
     pooler_fill(sim, i);
     const struct guard_facts guard = { .ours = !sim->guard[i].apart,
                                        .dying = node->guard_seen_dying };

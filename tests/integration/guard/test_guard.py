@@ -1,4 +1,4 @@
-"""Runs the real pgvigil-guard against invariants L3, L7, L8 and G1 to G3, and as a supervisor."""
+"""Runs the real pgvigil-guard against invariants L3, L7, L8 and G1 to G4, and as a supervisor."""
 import os
 import subprocess
 import tempfile
@@ -10,8 +10,10 @@ import cases_instance
 import cases_life
 import cases_log
 import cases_postgres
+import cases_watchdog
 
-CASES = [case for module in (cases, cases_instance, cases_life, cases_log, cases_postgres) for case in module.CASES]
+CASES = [case for module in (cases, cases_instance, cases_life, cases_log, cases_postgres, cases_watchdog)
+         for case in module.CASES]
 
 
 def describe(case):

@@ -8,12 +8,12 @@ import time
 
 MAGIC, VERSION = 0x70766764, 2
 (NONE, HELLO, OBSERVE, WELCOME, STATUS, REPLY, DEADLINE, LIFT, START, SIGNAL, KILL, HANDED_OVER, STOP,
- RUN, RUN_CANCEL, OUTPUT, EXIT, FENCED, LOCK, FAILURE) = range(20)
+ RUN, RUN_CANCEL, OUTPUT, EXIT, FENCED, LOCK, FAILURE, WATCHDOG) = range(21)
 OK, REFUSED, INVALID, SYSTEM, OTHER_DATA, OTHER_SCOPE = range(6)
 CHILD_NONE, CHILD_RUNNING, CHILD_DYING = range(3)
 END_EXITED, END_DEADLINE, END_CANCELLED = range(3)
 FLAGS = dict(has_deadline=1, lifted=2, killed_by_deadline=4, stop_requested=8, lock_held=16,
-             no_deadline=32)
+             no_deadline=32, watchdog_armed=128)
 
 
 def now_ms():

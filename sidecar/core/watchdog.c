@@ -1,0 +1,43 @@
+#include "sidecar/core/watchdog.h"
+
+#include "sidecar/core/rules.h"
+
+enum { TIMEOUT_MIN_S = 2, RESET_MS = 50 };
+
+int watchdog_timeout_s(const struct policy *policy, int64_t safety_margin_s)
+{
+    int64_t ttl_s = policy->ttl_ms / 1000;
+    bool halves = safety_margin_s < 0 || ttl_s - safety_margin_s < TIMEOUT_MIN_S;
+    return (int)(halves ? ttl_s / 2 : ttl_s - safety_margin_s);
+}
+
+int watchdog_slack_ms(const struct policy *policy)
+{
+    return (int)lease_margin_ms(policy->ttl_ms, policy->cpu_limited) - RESET_MS;
+}
+
+/* A primary that nobody can replace stays: the guard still fences it (L3). candidate_fit covers a standby. */
+static bool hand_over(const struct view *view, struct decision *decision)
+{
+    const struct peer *successor = view_ready_successor(view);
+    if (view->policy.pause || successor == NULL)
+        return false;
+    return say(decision, ACT_HANDOVER, "the required watchdog does not work, and %s is ready",
+               successor->member.name);
+}
+
+bool rule_watchdog_failed(const struct view *view, struct decision *decision)
+{
+    if (!view->guard.watchdog_failed)
+        return false;
+    if (view->guard.tree_alive)
+        return view_is_primary(view) && hand_over(view, decision);
+    if (view->lease.owns_key)
+        return say(decision, ACT_RELEASE,
+                   "PostgreSQL is down and the required watchdog does not work");
+    if (view->pg.dir == DATA_DIR_VALID || view->store.initialize != 0)
+        return false;
+    return say(
+        decision, ACT_WAIT,
+        "the required watchdog does not work, so this member does not bootstrap the cluster");
+}
