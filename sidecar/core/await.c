@@ -185,6 +185,49 @@ static enum await directory_made(const struct view *view, const struct step *ste
     return when(view->pg.dir == DATA_DIR_VALID);
 }
 
+/* Their operation's success is the step's. Named, so that the compiler reports a kind that is forgotten. */
+#define STEPS_WITHOUT_CONDITION(X)                                                                 \
+    X(CREATE_INITIALIZE)                                                                           \
+    X(WRITE_INITIALIZE)                                                                            \
+    X(CLAIM)                                                                                       \
+    X(WRITE_CONFIG)                                                                                \
+    X(TAKE_KEY)                                                                                    \
+    X(ADOPT_KEY)                                                                                   \
+    X(MARK_LIFTED)                                                                                 \
+    X(CLEAR_LIFTED)                                                                                \
+    X(RELEASE_KEY)                                                                                 \
+    X(REVOKE_LEASE)                                                                                \
+    X(WRITE_SYNC)                                                                                  \
+    X(NARROW_SYNC)                                                                                 \
+    X(DELETE_SYNC)                                                                                 \
+    X(DROP_CONFIRMED)                                                                              \
+    X(CLEAR_FAILOVER)                                                                              \
+    X(WRITE_DATA_ID)                                                                               \
+    X(ASK_OUT)                                                                                     \
+    X(WRITE_HISTORY)                                                                               \
+    X(STOP_UNMANAGED)                                                                              \
+    X(HANDED_OVER)                                                                                 \
+    X(START_STANDBY)                                                                               \
+    X(START_PRIMARY)                                                                               \
+    X(CREATE_ROLES)                                                                                \
+    X(POST_BOOTSTRAP)                                                                              \
+    X(REMOVE_DATA)                                                                                 \
+    X(SET_ASIDE)                                                                                   \
+    X(BYPASS_ARCHIVE)                                                                              \
+    X(SEAL_WAL)                                                                                    \
+    X(REWIND)                                                                                      \
+    X(FOLLOW)                                                                                      \
+    X(END_BLOCKERS)                                                                                \
+    X(PROMOTE)                                                                                     \
+    X(CHECKPOINT)                                                                                  \
+    X(PROBE_FREE)                                                                                  \
+    X(SET_SSN)                                                                                     \
+    X(PROBE_WAITS)                                                                                 \
+    X(READ_FLUSH)                                                                                  \
+    X(WRITE_CONF)                                                                                  \
+    X(RELOAD)
+#define STEP_CASE(name) case STEP_##name:
+
 enum await step_await(const struct view *view, const struct step *step,
                       const struct plan_memory *memory)
 {
@@ -230,45 +273,7 @@ enum await step_await(const struct view *view, const struct step *step,
     case STEP_PRE_PROMOTE:
     case STEP_BEFORE_STOP:
         return script_await(view, step->kind);
-    case STEP_CREATE_INITIALIZE:
-    case STEP_WRITE_INITIALIZE:
-    case STEP_CLAIM:
-    case STEP_WRITE_CONFIG:
-    case STEP_TAKE_KEY:
-    case STEP_ADOPT_KEY:
-    case STEP_MARK_LIFTED:
-    case STEP_CLEAR_LIFTED:
-    case STEP_RELEASE_KEY:
-    case STEP_REVOKE_LEASE:
-    case STEP_WRITE_SYNC:
-    case STEP_NARROW_SYNC:
-    case STEP_DELETE_SYNC:
-    case STEP_DROP_CONFIRMED:
-    case STEP_CLEAR_FAILOVER:
-    case STEP_WRITE_DATA_ID:
-    case STEP_ASK_OUT:
-    case STEP_WRITE_HISTORY:
-    case STEP_STOP_UNMANAGED:
-    case STEP_HANDED_OVER:
-    case STEP_START_STANDBY:
-    case STEP_START_PRIMARY:
-    case STEP_CREATE_ROLES:
-    case STEP_POST_BOOTSTRAP:
-    case STEP_REMOVE_DATA:
-    case STEP_SET_ASIDE:
-    case STEP_BYPASS_ARCHIVE:
-    case STEP_SEAL_WAL:
-    case STEP_REWIND:
-    case STEP_FOLLOW:
-    case STEP_END_BLOCKERS:
-    case STEP_PROMOTE:
-    case STEP_CHECKPOINT:
-    case STEP_PROBE_FREE:
-    case STEP_SET_SSN:
-    case STEP_PROBE_WAITS:
-    case STEP_READ_FLUSH:
-    case STEP_WRITE_CONF:
-    case STEP_RELOAD:
+        STEPS_WITHOUT_CONDITION(STEP_CASE)
     case STEP_MAX:
         return AWAIT_YES;
     }
