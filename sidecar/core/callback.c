@@ -53,14 +53,22 @@ static bool primary_is_deposed(const struct callback_state *state, const struct 
     return state->role == MEMBER_ROLE_PRIMARY && is_deposed(view, facts);
 }
 
+/* An administrator who stops the server in pause may start it by hand, too, and no callback would follow that. */
+static bool is_maintained(const struct view *view, const struct callback_facts *facts)
+{
+    return view->policy.pause && !view->guard.stop_requested &&
+           (facts->running == ACT_WAIT || facts->running == ACT_UNLIFT);
+}
+
 static bool has_ended(const struct callback_state *state, const struct view *view,
                       const struct callback_facts *facts)
 {
     if (facts->server.guard_since_ms == 0)
         return false;
-    return facts->server.guard_since_ms != state->server.guard_since_ms ||
-           facts->server.child != state->server.child || !view->guard.tree_alive ||
-           view_is_inert(view);
+    if (facts->server.guard_since_ms != state->server.guard_since_ms ||
+        facts->server.child != state->server.child)
+        return true;
+    return (!view->guard.tree_alive || view_is_inert(view)) && !is_maintained(view, facts);
 }
 
 /* The published role is not settled before a restarted sidecar has read and adopted the key. */

@@ -57,7 +57,7 @@ def wait_armed(device, armed=True):
 
 @case("watchdog")
 def watchdog(context):
-    """Only a member with a device leads. Pause, restarts and a partition reset nothing; a frozen guard does, in time."""
+    """Only a member with a device leads. Pause, restarts and a partition reset nothing; a frozen guard does."""
     cluster = context.make(ttl=5, edit=with_watchdog)
     cluster.start()
     a, b = cluster.data

@@ -135,6 +135,25 @@ START_TEST(fenced_with_lingering_processes)
 }
 END_TEST
 
+START_TEST(a_stop_by_hand_in_pause_waits)
+{
+    view.policy.pause = true;
+    go_down();
+    DUE("");
+    facts.running = ACT_UNLIFT;
+    DUE("");
+    if (_i == 0)
+        view.policy.pause = false;
+    if (_i == 1)
+        view.guard.stop_requested = true;
+    if (_i == 2)
+        facts.running = ACT_START_PRIMARY;
+    if (_i == 3)
+        lose_key();
+    DUE(_i == 3 ? "on_stop primary; on_role_change demoted" : "on_stop primary");
+}
+END_TEST
+
 START_TEST(restart)
 {
     facts.running = ACT_RESTART;
@@ -267,6 +286,7 @@ int main(void)
     tcase_add_loop_test(tests, a_former_primary_that_stays_down_is_demoted, 0, 2);
     tcase_add_test(tests, crash);
     tcase_add_test(tests, fenced_with_lingering_processes);
+    tcase_add_loop_test(tests, a_stop_by_hand_in_pause_waits, 0, 4);
     tcase_add_loop_test(tests, restart, 0, 3);
     tcase_add_test(tests, the_node_stops_and_starts);
     tcase_add_loop_test(tests, a_new_sidecar_repeats_nothing, 0, 2);
