@@ -54,12 +54,16 @@ static bool is_behind(const struct view *view, const char *name)
            sender->flush + (lsn_t)view->policy.max_lag_on_failover < view->pg.position;
 }
 
-/* A cascading candidate connects to the leader when it sees the request (core/cascade.h). */
+/* A standby needs a moment to stream after a promotion, and a cascading candidate connects to the leader
+ * only when it sees the request (core/cascade.h). */
 static bool awaits_candidate(const struct view *view, const struct peer *peer)
 {
     enum { CONNECT_MS = 8000 };
-    return peer != NULL && peer->member.tags.replicatefrom[0] != '\0' &&
-           !sync_in_force(&view->store.sync) && is_behind(view, peer->member.name) &&
+    if (peer == NULL || peer->member.state != MEMBER_RUNNING || peer->member.tags.nostream ||
+        sync_in_force(&view->store.sync))
+        return false;
+    const struct walsender *sender = view_walsender(view, peer->member.name);
+    return (sender == NULL || !sender->streaming || sender->flush == LSN_NONE) &&
            view->store.failover.age_ms < CONNECT_MS;
 }
 

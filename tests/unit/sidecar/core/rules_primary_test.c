@@ -154,11 +154,19 @@ START_TEST(switches_over_without_sync)
     sender->flush--;
     struct decision decision = DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
     SAYS(decision, "b is not streaming or lags");
+    /* One that is still connecting is waited for, briefly. */
     sender->flush = LSN_NONE;
-    DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
+    DECIDES(&view, "idle", ACT_WAIT);
     sender->streaming = false;
+    DECIDES(&view, "idle", ACT_WAIT);
+    view.store.failover.age_ms = 8000;
+    DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
+    sender->streaming = true;
     DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
     view.pg.n_walsenders = 0;
+    DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
+    view.store.failover.age_ms = 0;
+    view_edit_peer(&view, "b")->member.tags.nostream = true;
     DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
 }
 END_TEST
