@@ -15,7 +15,7 @@ def set_tags(cluster, node, **tags):
 
 def wait_source(node, source):
     """Until `node` streams from `source`, with its own slot there."""
-    query = ("select from pg_stat_replication join pg_replication_slots on active_pid = pid"
+    query = ("select pid from pg_stat_replication join pg_replication_slots on active_pid = pid"
              " where application_name = %s and slot_name = %s and state = 'streaming'")
     wait_for(f"{node} streams from {source}", lambda: source.sql(query, node.name, node.name), 40, 0.2)
 
@@ -34,7 +34,7 @@ def cascade_failover(context):
     wait_source(leaf, relay)
     cluster.wait_sync(30, standby=relay)
     assert streaming(primary) == [relay.name]
-    words = within("write gap while the tag took effect", writer.gap(began, now()), 1.0)
+    gap = writer.gap(began, now())
 
     relay.stop()
     wait_source(leaf, primary)
@@ -54,7 +54,7 @@ def cascade_failover(context):
     context.settle()
     wait_rows(writer, leaf)
     assert leaf.postmaster() == postmaster, "the cascading standby was restarted"
-    return words
+    return within("write gap while the tag took effect", gap, 1.0)
 
 
 @case("cascade-switchover")
