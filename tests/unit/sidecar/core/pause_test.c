@@ -115,6 +115,7 @@ START_TEST(unmanaged_standby)
     struct decision decision = DECIDES(&view, "pause", ACT_WAIT);
     SAYS(decision, "started by hand");
     view.pg.unmanaged_primary = true;
+    view.memory.pause.unchecked = false; /* started again after a check */
     DECIDES(&view, "stop-unmanaged", ACT_STOP_UNMANAGED);
     view.pg.unmanaged_primary = false;
     view_ask_failover(&view, "b", "a");
