@@ -34,12 +34,14 @@ static enum err_code read_sql(const struct ctl_args *args, struct text *sql, str
     return code;
 }
 
-/* A member's file lends its superuser, unless the caller names another role. */
+/* A member's file lends its superuser, unless the caller names another role or cluster. */
 static const struct config_login *configured_login(const struct ctl *ctl)
 {
     const char *user = ctl->args.username != NULL ? ctl->args.username : getenv("PGUSER");
     if (ctl->config == NULL ||
         option_get(ctl->config->tree, "postgresql.authentication.superuser") == NULL)
+        return NULL;
+    if (ctl->config->scope != NULL && !text_equal(ctl->config->scope, ctl->scope))
         return NULL;
     const struct config_login *superuser = &ctl->config->postgresql.superuser;
     return user == NULL || text_equal(user, superuser->username) ? superuser : NULL;

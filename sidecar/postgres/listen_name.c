@@ -27,7 +27,7 @@ static void on_address(void *arg, const char *address, const struct err *err)
     text_copy(listen->address, sizeof(listen->address), address);
     /* A server that has been running stays where it is, whatever DNS says by now. */
     bool unknown = strcmp(postgres->place.local_host, listen->name) == 0;
-    bool moved = listen->starting && !postgres->lives.answered &&
+    bool moved = listen->starting && !probe_state(postgres->probe)->queryable &&
                  strcmp(postgres->place.local_host, address) != 0;
     if (!unknown && !moved)
         return;
@@ -52,14 +52,6 @@ void listen_name_resolve(struct postgres *postgres, bool starting)
     set_local_host(postgres, listen->address[0] != '\0' ? listen->address : name);
     listen->starting = starting;
     listen->lookup = own_address_start(postgres->parts.loop, name, on_address, postgres);
-}
-
-void listen_name_adopt(struct postgres *postgres, const char *recorded)
-{
-    const struct listen_name *listen = &postgres->listen_name;
-    const char *address = text_is_address(recorded) ? recorded : listen->address;
-    if (address[0] != '\0' && strcmp(postgres->place.local_host, listen->name) == 0)
-        set_local_host(postgres, address);
 }
 
 const char *listen_name_host(const struct postgres *postgres)

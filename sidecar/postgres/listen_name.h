@@ -19,8 +19,6 @@ struct listen_name {
 
 /* After place_take_address. `starting`: a server is about to start, and resolves the name itself. */
 void listen_name_resolve(struct postgres *postgres, bool starting);
-/* `recorded` is the host in postgresql.conf, which stands in while the name is not resolved. */
-void listen_name_adopt(struct postgres *postgres, const char *recorded);
 /* The host for a program that connects to the local server, and may check its certificate. */
 const char *listen_name_host(const struct postgres *postgres);
 void listen_name_end(struct postgres *postgres);

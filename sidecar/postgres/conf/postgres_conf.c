@@ -230,6 +230,16 @@ static void adopt_address(struct postgres *postgres, const struct conf_state *co
     place->port = conf->local_port;
 }
 
+/* While the name in postgresql.listen is not resolved, the recorded address stands in for it. */
+static void adopt_resolved_name(struct postgres *postgres, const char *recorded)
+{
+    const struct listen_name *listen = &postgres->listen_name;
+    struct place *place = &postgres->place;
+    const char *address = text_is_address(recorded) ? recorded : listen->address;
+    if (address[0] != '\0' && strcmp(place->local_host, listen->name) == 0)
+        text_copy(place->local_host, sizeof(place->local_host), address);
+}
+
 /* After a restart of the sidecar the file tells what we have done; afterwards we know. A value that
  * is not ours stays foreign until a step writes (S2). */
 void conf_adopt_disk(struct postgres *postgres)
@@ -246,7 +256,7 @@ void conf_adopt_disk(struct postgres *postgres)
         return;
     }
     adopt_address(postgres, &dir->conf);
-    listen_name_adopt(postgres, dir->conf.local_host);
+    adopt_resolved_name(postgres, dir->conf.local_host);
     *role = (struct conf_role){ .standby = dir->standby_signal,
                                 .ssn = dir->conf.ssn_kind,
                                 .ssn_names = dir->conf.ssn_names,
