@@ -258,8 +258,10 @@ static bool clone_without_leader(const struct view *view, struct decision *decis
                                                : view->policy.may_bootstrap;
     if (!view->policy.clone_without_leader || !empty(view) || view->policy.pause || bootstraps)
         return false;
-    if (wait_for_sync_to_drop_us(view, decision))
-        return true;
+    if (sync_names(&store->sync, view->self)) /* S2 */
+        return say(decision, ACT_WAIT,
+                   "/sync names this member, so a backup must not take its place; start another "
+                   "member of /sync or, if all are lost, restore under a new member name");
     return say(decision, ACT_CLONE,
                "the data directory is empty and there is no leader; using a replica method "
                "with no_leader");

@@ -41,8 +41,12 @@ static void end_bypass(struct postgres *postgres, struct view *view, bool health
 static void use_repository(struct postgres *postgres, struct view *view, bool healthy)
 {
     struct restore_watch *watch = &postgres->restore;
+    /* A backup that was restored without a leader has no other way to become consistent. */
+    bool restored = view->policy.clone_without_leader && !view->store.leader_exists &&
+                    view->pg.state != PG_UP && postgres->look.found.dir.backup_label;
     bool wanted =
-        (watch->from_repository || view->pg.wal_missing || view->tags.nostream) && !healthy;
+        (watch->from_repository || view->pg.wal_missing || view->tags.nostream || restored) &&
+        !healthy;
     if (!postgres->parts.config->backup.enabled || wanted == watch->from_repository)
         return;
     watch->from_repository = wanted;

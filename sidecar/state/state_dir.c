@@ -121,13 +121,6 @@ static enum err_code claim_state(const struct config *config, struct err *err)
 
 static enum err_code claim_configured(const struct config *config, struct err *err)
 {
-    const char *data_dir = config->postgresql.data_dir;
-    if (data_dir != NULL && data_dir_is_fixed(data_dir) &&
-        state_is_inside(config->state_dir, data_dir))
-        return err_set(err, ERR_INVALID,
-                       "pgvigil.state_dir: %s is inside the data directory, which a clone "
-                       "replaces; choose a directory outside it",
-                       config->state_dir);
     auto_close int lock = lock_directory(config->state_dir);
     (void)lock;
     if (state_owner_read(config->state_dir, config) == STATE_OWNER_OTHER)
@@ -205,9 +198,30 @@ static void claim_mark_dir(struct config *config)
     set_path(&config->managed.mark_dir, shared ? dirs.shared : dirs.own);
 }
 
+/* With a volume as the data directory, it is tempting to put the rest there too. */
+static enum err_code check_outside(const struct config *config, struct err *err)
+{
+    const char *data_dir = config->postgresql.data_dir;
+    const struct {
+        const char *key, *path;
+    } rows[] = { { "pgvigil.state_dir", config->state_dir },
+                 { "pgvigil.etcd.data_dir", config->managed.data_dir } };
+    if (data_dir == NULL || !data_dir_is_fixed(data_dir))
+        return ERR_OK;
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+        if (is_configured(config, rows[i].key) && state_is_inside(rows[i].path, data_dir))
+            return err_set(err, ERR_INVALID,
+                           "%s: %s is inside the data directory, which a clone replaces; choose "
+                           "a directory outside it",
+                           rows[i].key, rows[i].path);
+    return ERR_OK;
+}
+
 enum err_code state_dir_claim(struct config *config, struct err *err)
 {
-    enum err_code code = check_guard(config, config->postgres_socket, false, err);
+    enum err_code code = check_outside(config, err);
+    if (code == ERR_OK)
+        code = check_guard(config, config->postgres_socket, false, err);
     if (code == ERR_OK)
         code = check_guard(config, config->etcd_socket, true, err);
     if (code == ERR_OK)

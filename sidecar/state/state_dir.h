@@ -8,7 +8,8 @@
 #include "settings/config.h"
 
 /* Chooses the directories, records their owner and updates `config`. Blocks: call it before the
- * loop runs. ERR_CONFLICT: a directory or guard belongs to another instance. */
+ * loop runs. ERR_CONFLICT: a directory or guard belongs to another instance. ERR_INVALID: there is no
+ * suitable directory. */
 enum err_code state_dir_claim(struct config *config, struct err *err);
 /* On reload: applies the choices made for `running` to a newly loaded configuration. */
 void state_dir_keep(const struct config *running, struct config *config);

@@ -377,6 +377,18 @@ def two_guards_one_lock(world):
     check(other.start(['/bin/sleep', '9'])[0] == OK, 'nothing is left')
 
 
+def two_guards_one_directory(world):
+    """G3 for guards that share the data directory but not the lock file."""
+    data = os.path.join(world.folder, 'volume')
+    os.mkdir(data)
+    first, other = (world.guard('--lock', f'{world.folder}/{name}.lock', '--lock-dir', data,
+                                lock=False, name=name).sidecar() for name in ('s', 'other'))
+    check(first.ask(wire.LOCK)[0] == OK, 'first')
+    code, text = other.start(['/bin/sleep', '9'])
+    check(code == REFUSED and data in text and not other.status.lock_held, text)
+    check(other.ask(wire.LOCK)[0] == REFUSED, 'nor the lock alone')
+
+
 def lock_without_a_child(world):
     """G3: who is about to change PGDATA has the lock, with no child and no tool; it goes with the guard."""
     first = world.guard()
@@ -426,4 +438,5 @@ CASES = [deadline_kills_the_whole_tree, deadline_needs_no_sidecar, deadline_move
          kill_request_kills_a_stopped_child, fork_storm_ends, primary_needs_a_live_deadline,
          standby_becomes_primary_under_a_deadline, second_connection_fences_the_first,
          new_sidecar_must_name_the_cookie, observer_fences_nobody, wrong_frames_end_the_connection,
-         two_guards_one_lock, lock_without_a_child, lift_takes_the_deadline_away, other_users_are_refused]
+         two_guards_one_lock, two_guards_one_directory, lock_without_a_child,
+         lift_takes_the_deadline_away, other_users_are_refused]

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/clean.h"
 #include "sidecar/postgres/datadir/files.h"
@@ -136,6 +137,46 @@ START_TEST(configured_directory_is_not_shared)
 }
 END_TEST
 
+/* Root may write anywhere, so this runs as another user. */
+START_TEST(an_unwritable_parent_sends_the_state_elsewhere)
+{
+    char path[LIMIT_PATH], parent[LIMIT_PATH], first[LIMIT_PATH];
+    const uid_t stranger = 54321;
+    if (geteuid() == 0) {
+        ck_assert_int_eq(chown(root, stranger, stranger), 0);
+        ck_assert_int_eq(setuid(stranger), 0);
+    }
+    ck_assert_int_eq(setenv("HOME", path_join(path, root, "home"), 1), 0);
+    ck_assert_int_eq(dir_make_all(path_join(path, root, "mnt/data"), 0700, NULL), ERR_OK);
+    ck_assert_int_eq(chmod(path_join(parent, root, "mnt"), 0500), 0);
+    struct config *config = load("a", "mnt/data", "");
+    ck_assert_int_eq(state_dir_claim(config, NULL), ERR_OK);
+    ck_assert(!text_starts_with(config->state_dir, parent));
+    ck_assert(file_exists(path_join(path, config->state_dir, "owner.json")));
+    (void)text_copy(first, sizeof(first), config->state_dir);
+    config_free(config);
+    ck_assert_int_eq(chmod(parent, 0700), 0);
+    config = load("a", "mnt/data", "");
+    ck_assert_int_eq(state_dir_claim(config, NULL), ERR_OK);
+    ck_assert_str_eq(config->state_dir, first);
+    config_free(config);
+    ck_assert_int_eq(dir_remove(first, NULL), ERR_OK);
+}
+END_TEST
+
+START_TEST(state_is_refused_inside_a_fixed_directory)
+{
+    char more[LIMIT_PATH], link[LIMIT_PATH];
+    put("volume", "PG_VERSION", "17\n");
+    ck_assert_int_eq(symlink("volume", path_join(link, root, "data")), 0);
+    (void)snprintf(more, sizeof(more), "state_dir: %s/volume/state,", root);
+    struct config *config = load("a", "data", more);
+    ck_assert_int_eq(state_dir_claim(config, NULL), ERR_INVALID);
+    ck_assert(!file_exists(config->state_dir));
+    config_free(config);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("state_dir");
@@ -147,6 +188,8 @@ int main(void)
     tcase_add_test(tcase, state_follows_a_move_but_not_a_copy);
     tcase_add_test(tcase, external_guard_keeps_its_lock_path);
     tcase_add_test(tcase, configured_directory_is_not_shared);
+    tcase_add_test(tcase, an_unwritable_parent_sends_the_state_elsewhere);
+    tcase_add_test(tcase, state_is_refused_inside_a_fixed_directory);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
