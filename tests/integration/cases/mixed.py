@@ -89,7 +89,7 @@ class Host(Node):
         if self.manager:
             assert self.signal(MAIN_PROCESS[self.manager], signal.SIGTERM), f"{self.manager} does not run on {self}"
             wait_for(f"{self.manager} and PostgreSQL have exited on {self}",
-                     lambda: not self.pids(rf"{PATRONI}|^\S*(pgvigil-|postgres)"), 60, 0.1)
+                     lambda: not self.pids(rf"{PATRONI}|^\S*(pgvigil-|postgres)|/callback "), 60, 0.1)
         self.manager = manager
         self.exec("rm", "-f", f"{HOME}/callbacks")
         docker("exec", "-d", "-u", "postgres", self.container, "sh", "-c",
@@ -226,6 +226,14 @@ def check_archive(primary):
     wait_for("an archive without gaps", complete, 30, 0.3)
 
 
+def wait_no_alarms(cluster):
+    def none():
+        if active := {node: alarms for node in cluster.data if (alarms := node.alarms())}:
+            raise ValueError(active)
+        return True
+    wait_for("no alarms", none, 20, 0.3)
+
+
 def wait_records_deleted(cluster, standby):
     wait_for("no records of a pgvigil leader",
              lambda: all(cluster.key(f"pgvigil/{name}") is None for name in LEADER_RECORDS), 20, 0.3)
@@ -248,7 +256,7 @@ def migrate_from_patroni(context):
     n1.manage("pgvigil")
     wait_ready(cluster, n2, n1)
     assert n2.rest("/patroni")[1]["timeline"] == 2, "the primary changed more than once"
-    assert not n1.alarms() and not n2.alarms(), (n1.alarms(), n2.alarms())
+    wait_no_alarms(cluster)
     check_archive(n2)
     called = {node: node.callbacks() for node in cluster.nodes}
 
