@@ -28,8 +28,10 @@ MANUAL = "/usr/share/doc/pgvigil"
 
 LONG_OPTION = re.compile(r"(?<![\w-])--[a-z][a-z-]*")
 # An option with the name of its argument: "--socket S", "--stanza=NAME", "-c, --config-file FILE".
-WITH_ARGUMENT = re.compile(r"(?<![\w-])(?:(-[a-z]), )?(--?[a-z][a-z-]*)[ =]([A-Z][\w.=]*|[a-z]+(?:\|[a-z]+)+)")
-PATHS = {"FILE", "DIR", "PATH", "F", "VIEW.json"}
+WITH_ARGUMENT = re.compile(r"(?<![\w-])(?:(-[a-z]), )?(--[a-z][a-z-]*|-[a-zA-Z])[ =]([A-Z][\w.=]*|[a-z]+(?:\|[a-z]+)+)")
+# The same, described by its values: "-f, --format FORMAT   pretty, tsv".
+WITH_WORDS = re.compile(r"(-[a-z]), (--[a-z-]+) [A-Z]+ +((?:[a-z]+, )+[a-z]+)$", re.MULTILINE)
+PATHS = {"FILE", "DIR", "PATH", "D", "F", "VIEW.json"}
 
 
 @dataclass
@@ -131,36 +133,42 @@ def manual_page(program: Program, version: str) -> str:
 
 # ---- completion ----
 
-def argument_kinds(program: Program) -> tuple[list[str], list[str], dict[str, str]]:
-    """The options that take a path, those that take other text, and those that take one of some words."""
-    paths, texts, choices = set(), set(), {}
-    for short, option, argument in WITH_ARGUMENT.findall(program.help):
-        for name in [short, option] if short else [option]:
-            if argument in PATHS or option == "--socket":
-                paths.add(name)
-            elif "|" in argument:
-                choices[name] = argument.replace("|", " ")
-            else:
-                texts.add(name)
-    for short, option, words in re.findall(r"(-[a-z]), (--[a-z-]+) [A-Z]+ +((?:[a-z]+, )+[a-z]+)$", program.help,
-                                           re.MULTILINE):
-        choices[short] = choices[option] = words.replace(",", "")
-    return sorted(paths), sorted(texts - paths - choices.keys()), choices
+def argument_actions(text: str) -> dict[str, str]:
+    """For each option in the text that takes an argument, the shell code that completes the argument."""
+    found = WITH_ARGUMENT.findall(text)
+    found += [(short, option, words.replace(", ", "|")) for short, option, words in WITH_WORDS.findall(text)]
+    actions = {}
+    for short, option, argument in found:
+        if argument in PATHS or option == "--socket":
+            action = "files=1"
+        else:
+            action = f"offers={shlex.quote(argument.replace('|', ' '))}" if "|" in argument else ":"
+        actions[option] = actions[short or option] = action
+    return actions
+
+
+def argument_cases(program: Program) -> list[str]:
+    """Branches for "$subcommand:$previous". A subcommand's own entry comes first: it may redefine an option."""
+    general = program.help
+    lines: list[str] = []
+    for name in program.subcommands:
+        entry = re.search(rf"^  {name} .*\n(?:   .*\n)*", general, re.MULTILINE)
+        if entry:
+            general = general.replace(entry[0], "")
+            own = argument_actions(entry[0].replace("-f FORMAT", "").replace("--format FORMAT", ""))
+            lines += [f"{name}:{option}) {action} ;;" for option, action in own.items()]
+    return lines + [f"*:{option}) {action} ;;" for option, action in argument_actions(general).items()]
 
 
 def chooser(program: Program) -> str:
     """Shell code for bash and zsh. From $previous, $current and the array $before, it sets $offers to the words to
     offer, or $files to 1."""
-    paths, texts, choices = argument_kinds(program)
     lines = ["local offers='' files='' subcommand='' word"]
     if program.subcommands:
         lines += ['for word in "${before[@]}"; do',
                   f"\tcase $word in {' | '.join(program.subcommands)}) subcommand=$word && break ;; esac",
                   "done"]
-    lines.append("case $previous in")
-    lines += [f"{' | '.join(paths)}) files=1 ;;"] if paths else []
-    lines += [f"{' | '.join(texts)}) ;;"] if texts else []
-    lines += [f"{option}) offers={shlex.quote(words)} ;;" for option, words in sorted(choices.items())]
+    lines += ["case $subcommand:$previous in", *argument_cases(program)]
     lines += ["*)", "\tcase $subcommand:$current in"]
     lines += [f"\t{name}:-*) offers={shlex.quote(' '.join(options))} ;;"
               for name, options in program.subcommands.items()]

@@ -84,8 +84,8 @@ def bash_offers(node, *words):
 
 
 def zsh_offers(node, *words):
-    return node.exec("zsh", "-c", 'compadd() { shift; print -- "$@" }; words=("$@") CURRENT=$# PREFIX=${@[-1]};'
-                     'autoload "_$1"; "_$1"', "zsh", *words).split()
+    return node.exec("zsh", "-c", 'compadd() { shift; print -- "$@" }; _files() { };'
+                     'words=("$@") CURRENT=$# PREFIX=${@[-1]}; autoload "_$1"; "_$1"', "zsh", *words).split()
 
 
 def check_help(node):
@@ -99,6 +99,7 @@ def check_help(node):
         assert "--candidate" in offers(node, "pgvigilctl", "failover", "--")
         assert "--candidate" not in offers(node, "pgvigilctl", "list", "--")
         assert "json" in offers(node, "pgvigilctl", "list", "-f", "")
+        assert "json" not in offers(node, "pgvigilctl", "query", "-f", "")
         assert "--check-config" in offers(node, "pgvigil-sidecar", "--")
         assert offers(node, "pgvigil-restore", "") == ["verify", "restore"]
 
