@@ -187,10 +187,6 @@ static const struct focus focuses[] = {
       .faults = { "postmaster killed", "disk slow", "node partitioned from other Postgres only",
                   "switchover asked for" },
       .quorum = true },
-    /* A former primary goes on for a moment after a voter has replaced it. */
-    { .name = "quorum-thaw",
-      .faults = { "node frozen and thawed", "node partitioned from etcd only" },
-      .quorum = true },
 };
 
 const struct focus *focus_named(const char *name)

@@ -109,6 +109,8 @@ static void fill_memory(struct memory *memory)
     memory->n_late = LIMIT_MEMBERS;
     for (size_t i = 0; i < LIMIT_MEMBERS; i++)
         memory->late[i] = (struct late){ "b", 3, 0x3000060, MONO_NEVER };
+    memcpy(memory->failed, memory->late, sizeof(memory->failed));
+    memory->n_failed = LIMIT_MEMBERS;
 }
 
 static struct view *full_view(void)
