@@ -163,11 +163,22 @@ static int successor_priority(const struct peer *peer)
     return peer->member.streaming ? peer->member.tags.failover_priority : 1;
 }
 
+/* With quorum commit a voter can be far behind, and writes would stop until it has caught up. */
+static bool is_lagging_voter(const struct view *view, const struct peer *peer)
+{
+    const struct walsender *sender = view_walsender(view, peer->member.name);
+    return view->store.sync.quorum > 0 &&
+           (sender == NULL ||
+            sender->flush + (lsn_t)view->policy.max_lag_on_failover < view->pg.position);
+}
+
 /* A cascading standby receives the last WAL of a handover later than its upstream does. */
 static bool succeeds_before(const struct view *view, const struct peer *a, const struct peer *b)
 {
     bool a_cascades = view_peer(view, a->member.tags.replicatefrom) != NULL;
     bool b_cascades = view_peer(view, b->member.tags.replicatefrom) != NULL;
+    if (is_lagging_voter(view, a) != is_lagging_voter(view, b))
+        return is_lagging_voter(view, b);
     if (a_cascades != b_cascades)
         return b_cascades;
     if (successor_priority(a) != successor_priority(b))

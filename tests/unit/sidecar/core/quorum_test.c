@@ -307,6 +307,20 @@ START_TEST(switchover_narrows_sync)
 }
 END_TEST
 
+START_TEST(successor_is_not_a_lagging_voter)
+{
+    leads("bc", "bc", 1);
+    struct peer *c = view_edit_peer(&view, "c");
+    c->member.streaming = true;
+    c->member.tags.failover_priority = 9;
+    ck_assert_str_eq(view_ready_successor(&view)->member.name, "c");
+    view_edit_walsender(&view, "c")->flush = VIEW_LSN - (2 << 20);
+    ck_assert_str_eq(view_ready_successor(&view)->member.name, "b");
+    disconnect_last();
+    ck_assert_str_eq(view_ready_successor(&view)->member.name, "b");
+}
+END_TEST
+
 START_TEST(crash_with_too_few_voters_restarts_in_place)
 {
     view_of_lost_postmaster(&view);
@@ -348,6 +362,7 @@ int main(void)
     tcase_add_test(tests, confirmed_position);
     tcase_add_test(tests, one_stuck_voter_holds_up_nothing);
     tcase_add_test(tests, switchover_narrows_sync);
+    tcase_add_test(tests, successor_is_not_a_lagging_voter);
     tcase_add_loop_test(tests, crash_with_too_few_voters_restarts_in_place, 0, 2);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
