@@ -67,7 +67,8 @@ static struct note *note_of(struct slot_runner *runner, const struct slot_task *
     const char *name = task->slot.name;
     bool advances = task->act == SLOT_ADVANCE;
     for (size_t i = 0; i < runner->n_notes; i++)
-        if (strcmp(runner->notes[i].name, name) == 0 && (runner->notes[i].act == SLOT_ADVANCE) == advances)
+        if (strcmp(runner->notes[i].name, name) == 0 &&
+            (runner->notes[i].act == SLOT_ADVANCE) == advances)
             return &runner->notes[i];
     if (runner->n_notes == LIMIT_SLOTS)
         return NULL;
