@@ -9,6 +9,7 @@ from lab.docker import docker
 
 from . import case
 from .archive import roles, write_segments
+from .failsafe import freeze_etcd, thaw_etcd, wait_failsafe
 
 LOGICAL = {"postgresql": {"parameters": {"wal_level": "logical", "max_connections": 60}}}
 CDC = {"type": "logical", "database": "postgres", "plugin": "test_decoding"}
@@ -210,3 +211,24 @@ def physical(context):
     for node, others in ((new, {old.name, "by_hand"}), (old, {new.name})):
         wait_for(f"the slots on {node}", lambda n=node, o=others: set(slots_of(n)) == o | {"kept"}, 30, 0.2)
     context.settle()
+
+
+@case("slots-failsafe")
+def without_etcd(context):
+    """Slots that a new cluster declares reach its standby, and keep up while etcd is unreachable."""
+    cluster = context.up(ttl=5, dcs={**LOGICAL, "failsafe_mode": True, "slots": {"cdc": CDC, "wal": None}})
+    primary, standby = roles(cluster)
+    wait_slot(primary, "cdc")
+    context.load(pause=0.01)
+    wait_synchronized(standby, "cdc")
+    wait_slot(standby, "wal")
+    wait_failsafe(cluster)
+    freeze_etcd(cluster)
+    wait_for("failsafe mode", lambda: primary.metric("patroni_failsafe_mode_is_active"), 20, 0.2)
+    received = consume(primary)
+    primary.sql("select pg_replication_slot_advance('wal', pg_current_wal_flush_lsn())")
+    for name in ("cdc", "wal"):
+        wait_slot(standby, name, slots_of(primary)[name])
+    thaw_etcd(cluster)
+    leader = context.settle()
+    return check_stream(context, leader, received | consume(leader))
