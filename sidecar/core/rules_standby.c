@@ -86,7 +86,7 @@ bool rule_follow(const struct view *view, struct decision *decision)
 bool rule_restart(const struct view *view, struct decision *decision)
 {
     bool held = standby_up(view) && view->pg.replay_held && !view->policy.pause;
-    bool slots = view->pg.slot_files_due && view_leader_is_primary(view) && !view->policy.pause;
+    bool slots = view->pg.slot_files_due && view_other_leads(view) && !view->policy.pause;
     if (!(view->orders.restart || held || slots) || view->pg.state != PG_UP)
         return false;
     text_into(decision->peer, cascade_own_upstream(view));

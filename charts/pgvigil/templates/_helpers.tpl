@@ -94,7 +94,7 @@ service/{{ .Release.Namespace }}
 {{- $all := ternary "hostssl" "host" (ne (include "pgvigil.tls" .) "") -}}
 {{- $hba := list "local all postgres peer" "local all all scram-sha-256"
     (printf "%s replication replicator all scram-sha-256" $all) (printf "%s all rewinder all scram-sha-256" $all) -}}
-{{- if .Values.settings.slots -}}
+{{- if (.Values.settings).slots -}}
 {{- /* Slot synchronization uses an ordinary connection. */ -}}
 {{- $hba = append $hba (printf "%s postgres replicator all scram-sha-256" $all) -}}
 {{- end -}}

@@ -510,7 +510,8 @@ END_TEST
 /* The old key optime/leader is a bare number; what is no slot is left out. */
 START_TEST(status_odd)
 {
-    static const char json[] = "{\"slots\":{\"a\":-1,\"b\":\"x\",\"c\":1},\"retain_slots\":[1]}";
+    static const char json[] = "{\"slots\":{\"a\":-1,\"b\":\"x\",\"c\":1},\"retain_slots\":[1],"
+                               "\"pgvigil_slot_sync\":1}";
     struct status status;
     ck_assert_int_eq(status_from_json("123", 3, &status, &err), ERR_OK);
     ck_assert_uint_eq(status.optime, 123);
