@@ -71,15 +71,11 @@ static bool has_ended(const struct callback_state *state, const struct view *vie
     return (!view->guard.tree_alive || view_is_inert(view)) && !is_maintained(view, facts);
 }
 
-/* The published role is not settled before a restarted sidecar has read and adopted the key. */
 static bool serves(const struct view *view, const struct callback_facts *facts)
 {
     if (view->pg.state != PG_UP || view->guard.stop_requested || !view->store.loaded)
         return false;
-    if (facts->role == MEMBER_ROLE_PRIMARY)
-        return view_holds_lease(view);
-    bool named = view->store.leader_exists && !view_other_leads(view);
-    return view->lease.owns_key || !(named || guard_vouches(view));
+    return !leads(facts->role) || view_holds_lease(view);
 }
 
 static enum callback_kind stop(struct callback_state *state, const struct view *view,
@@ -111,6 +107,14 @@ static enum callback_kind start(struct callback_state *state, const struct callb
     return restarted ? CALLBACK_RESTART : CALLBACK_START;
 }
 
+/* Its server keeps running without the key. Not while the key is merely free: after a sidecar restart, this
+ * member may take it again. */
+static bool standby_leader_is_replaced(const struct view *view)
+{
+    return !view_holds_lease(view) && view->store.loaded &&
+           (view_other_leads(view) || !view->store.reachable);
+}
+
 static enum callback_kind while_running(struct callback_state *state, const struct view *view,
                                         const struct callback_facts *facts)
 {
@@ -121,6 +125,14 @@ static enum callback_kind while_running(struct callback_state *state, const stru
             return stop(state, view, facts);
         state->phase = CALLBACK_RESTARTING;
         return CALLBACK_NONE;
+    }
+    if (state->role == MEMBER_ROLE_STANDBY_LEADER) {
+        if (standby_leader_is_replaced(view)) {
+            state->role = MEMBER_ROLE_REPLICA;
+            return CALLBACK_ROLE_CHANGE;
+        }
+        if (facts->role == MEMBER_ROLE_REPLICA) /* also during the promotion of the cluster */
+            return CALLBACK_NONE;
     }
     if (!serves(view, facts))
         return CALLBACK_NONE;

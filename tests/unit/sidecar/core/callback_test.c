@@ -205,10 +205,6 @@ START_TEST(a_new_sidecar_repeats_nothing)
     DUE("");
     view.store.loaded = true;
     DUE("");
-    facts.role = MEMBER_ROLE_REPLICA; /* as a standby leader is published before the adoption */
-    DUE("");
-    view.store.leader_exists = false;
-    DUE("");
     be_primary();
     DUE("");
 }
@@ -259,6 +255,46 @@ START_TEST(a_standby_that_has_just_taken_the_key)
 }
 END_TEST
 
+static void be_standby_leader(void)
+{
+    be_primary();
+    view.pg.in_recovery = true;
+    view.guard.has_deadline = false;
+    facts.role = MEMBER_ROLE_STANDBY_LEADER;
+}
+
+START_TEST(a_standby_leader)
+{
+    state = (struct callback_state){ .phase = CALLBACK_SHUT_DOWN };
+    be_standby_leader();
+    DUE("on_start replica; on_role_change standby_leader");
+
+    lose_key(); /* a new sidecar */
+    facts.role = MEMBER_ROLE_REPLICA;
+    view.store.loaded = false;
+    DUE("");
+    view.store.loaded = true;
+    view.store.leader_exists = false;
+    DUE("");
+    be_standby_leader();
+    DUE("");
+
+    if (_i == 0) {
+        be_standby();
+        DUE("on_role_change replica");
+    } else if (_i == 1) {
+        view.now = mono_add(view.now, VIEW_TTL_MS);
+        view.store.reachable = false;
+        DUE("on_role_change replica");
+    } else {
+        facts.role = MEMBER_ROLE_REPLICA;
+        DUE("");
+        be_primary();
+        DUE("on_role_change primary");
+    }
+}
+END_TEST
+
 START_TEST(reloads_that_users_cause)
 {
     struct callback_reload reload = { .wanted = false };
@@ -294,6 +330,7 @@ int main(void)
     tcase_add_loop_test(tests, a_server_that_was_replaced_unseen, 0, 2);
     tcase_add_test(tests, an_unfinished_callback_is_repeated_while_it_is_true);
     tcase_add_test(tests, a_standby_that_has_just_taken_the_key);
+    tcase_add_loop_test(tests, a_standby_leader, 0, 3);
     tcase_add_loop_test(tests, reloads_that_users_cause, 0, 2);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
