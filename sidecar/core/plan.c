@@ -625,9 +625,8 @@ static void plan_one_step(struct plan *plan, const struct decision *decision)
     add_named(plan, steps[decision->action], deadline_ms, decision->peer);
 }
 
-static struct plan plan_usual(const struct view *view, const struct decision *decision)
+static void plan_usual(struct plan *plan, const struct view *view, const struct decision *decision)
 {
-    struct plan plan = { .action = decision->action };
     switch (decision->action) {
     case ACT_WAIT:
     case ACT_DEMOTE_CLUSTER:
@@ -641,80 +640,79 @@ static struct plan plan_usual(const struct view *view, const struct decision *de
     case ACT_STOPPED:
     case ACT_FOLLOW:
     case ACT_CLEAR_FAILOVER:
-        plan_one_step(&plan, decision);
+        plan_one_step(plan, decision);
         break;
     case ACT_DEMOTE:
-        plan_demote(&plan, view);
+        plan_demote(plan, view);
         break;
     case ACT_ABANDON:
-        plan_abandon(&plan);
+        plan_abandon(plan);
         break;
     case ACT_BOOTSTRAP:
-        plan_bootstrap(&plan, view);
+        plan_bootstrap(plan, view);
         break;
     case ACT_FINISH_BOOTSTRAP:
-        plan_finish_bootstrap(&plan, view);
+        plan_finish_bootstrap(plan, view);
         break;
     case ACT_CLONE:
-        plan_clone(&plan, view, decision);
+        plan_clone(plan, view, decision);
         break;
     case ACT_READ_WAL:
-        plan_read_wal(&plan, view);
+        plan_read_wal(plan, view);
         break;
     case ACT_START_PRIMARY:
-        plan_start_primary(&plan, view);
+        plan_start_primary(plan, view);
         break;
     case ACT_RELEASE:
-        plan_release(&plan, view, decision);
+        plan_release(plan, view, decision);
         break;
     case ACT_TAKE:
-        plan_take(&plan, view);
+        plan_take(plan, view);
         break;
     case ACT_RETAKE:
     case ACT_LIFT:
     case ACT_UNLIFT:
-        plan_round_the_lease(&plan, view);
+        plan_round_the_lease(plan, view);
         break;
     case ACT_PROMOTE:
-        add_promotion(&plan, view);
+        add_promotion(plan, view);
         break;
     case ACT_HANDOVER:
-        plan_handover(&plan, view, decision);
+        plan_handover(plan, view, decision);
         break;
     case ACT_LEAVE:
-        plan_leave(&plan, view);
+        plan_leave(plan, view);
         break;
     case ACT_REWIND:
-        plan_rewind(&plan, view, decision);
+        plan_rewind(plan, view, decision);
         break;
     case ACT_RECLONE:
-        plan_reclone(&plan, view, decision);
+        plan_reclone(plan, view, decision);
         break;
     case ACT_SYNC_SHRINK:
     case ACT_SYNC_GROW:
     case ACT_SYNC_WAKE:
     case ACT_SYNC_OFF:
-        plan_sync(&plan, view, decision);
+        plan_sync(plan, view, decision);
         break;
     case ACT_RESTART:
     case ACT_BYPASS_ARCHIVE:
-        plan_restart(&plan, view, decision);
+        plan_restart(plan, view, decision);
         break;
     case ACT_RELOAD:
-        plan_reload(&plan);
+        plan_reload(plan);
         break;
     case ACT_SETTLE:
-        plan_settle(&plan, view);
+        plan_settle(plan, view);
         break;
     }
-    return plan;
 }
 
 struct plan plan_make(const struct view *view, const struct decision *decision)
 {
     struct plan plan = { .action = decision->action };
     if (!view->policy.standby_cluster || !plan_standby_cluster(&plan, view, decision))
-        plan = plan_usual(view, decision);
+        plan_usual(&plan, view, decision);
     plan_add_scripts(&plan, view);
     return plan;
 }
