@@ -209,10 +209,28 @@ static const char *refusal(const struct view *view)
     return NULL;
 }
 
+/* One that has voted, with more WAL than this member; NULL: none. */
+static const struct peer *voter_ahead(const struct view *view)
+{
+    for (size_t i = 0; i < view->store.n_peers; i++) {
+        const struct peer *peer = &view->store.peers[i];
+        if (peer->answered && peer->vote.position > view->pg.position)
+            return peer;
+    }
+    return NULL;
+}
+
+/* A voter that is ahead normally wins the race, but not in pause or if it may not lead. */
 static bool wait_for_votes(const struct view *view, struct decision *decision)
 {
+    const struct peer *ahead = voter_ahead(view);
     decision->ask_peers = true;
-    decision->refuses = vote_is_out_of_reach(view);
+    decision->refuses = ahead != NULL || vote_is_out_of_reach(view);
+    if (ahead != NULL)
+        return say(decision, ACT_WAIT,
+                   "no leader: %s has more WAL, so this member may lack acknowledged commits; if "
+                   "it does not take over, run \"pgvigilctl failover --candidate %s\"",
+                   ahead->member.name, ahead->member.name);
     if (!decision->refuses)
         return say(decision, ACT_WAIT,
                    "no leader: waiting for other voters in /sync to report that they have no more "

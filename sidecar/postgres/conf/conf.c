@@ -268,7 +268,7 @@ static void add_standby(struct text *conf, const struct conf_input *input)
         conf_add_setting(conf, "sync_replication_slots", "on");
     /* S9: the probe sees the end of WAL in the wait between two attempts to get more. PostgreSQL omits that
      * wait if restore_command alone takes longer than the interval. A reload or promotion ends it. */
-    if (role->upstream_host[0] == '\0' && input->settings->synchronous_mode == SYNC_QUORUM)
+    if (role->upstream[0] == '\0' && input->settings->synchronous_mode == SYNC_QUORUM)
         conf_add_setting(conf, "wal_retrieve_retry_interval", "5s");
     if (input->bypass_archive)
         conf_add_setting(conf, "restore_command", "");

@@ -66,8 +66,9 @@ START_TEST(vote_that_does_not_count)
         view_ask_failover(&view, "b", "a");
     }
     struct decision decision = DECIDES(&view, "race", ACT_WAIT);
-    SAYS(decision, "waiting for other voters");
-    ck_assert(!decision.refuses && decision.ask_peers);
+    bool ahead = _i >= 3;
+    SAYS(decision, ahead ? "failover --candidate c" : "waiting for other voters");
+    ck_assert(decision.refuses == ahead && decision.ask_peers);
 }
 END_TEST
 
