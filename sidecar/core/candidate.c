@@ -7,6 +7,8 @@
 #include "sidecar/core/rules.h"
 #include "sidecar/core/vote.h"
 
+enum { VOTES_PATIENCE_MS = 2000 };
+
 static int compare(uint64_t a, uint64_t b)
 {
     return a < b ? -1 : a > b;
@@ -209,15 +211,30 @@ static const char *refusal(const struct view *view)
     return NULL;
 }
 
-/* One that has voted, with more WAL than this member; NULL: none. */
+/* A member of /sync that has reported more WAL than this one has; NULL: none. */
 static const struct peer *voter_ahead(const struct view *view)
 {
     for (size_t i = 0; i < view->store.n_peers; i++) {
         const struct peer *peer = &view->store.peers[i];
-        if (peer->answered && peer->vote.position > view->pg.position)
+        lsn_t position = peer->vote.position != LSN_NONE ? peer->vote.position : peer->position;
+        if (peer->answered && sync_names(&view->store.sync, peer->member.name) &&
+            position > view->pg.position)
             return peer;
     }
     return NULL;
+}
+
+/* A manual failover to a voter accepts only a loss that cannot be avoided: the others have had time to
+ * vote, and none is known to have more. */
+static bool goes_without_votes(const struct view *view)
+{
+    int64_t age_ms = view->store.failover.age_ms;
+    if (!loss_accepted(view) || (age_ms < VOTES_PATIENCE_MS && age_ms < view->policy.ttl_ms / 2))
+        return false;
+    for (size_t i = 0; i < view->store.n_peers; i++)
+        if (!view->store.peers[i].asked)
+            return false;
+    return voter_ahead(view) == NULL;
 }
 
 /* A voter that is ahead normally wins the race, but not in pause or if it may not lead. */
@@ -270,7 +287,7 @@ bool candidate_decide(const struct view *view, struct decision *decision)
     if (!named && !reclaims && race_against(view, decision))
         return true;
     bool unproven = vote_missing(view) > 0;
-    if (unproven && !loss_accepted(view))
+    if (unproven && !goes_without_votes(view))
         return wait_for_votes(view, decision);
     decision->accepts_loss = named && (outside_sync(view) || !view_has_confirmed(view) || unproven);
     if (decision->accepts_loss)

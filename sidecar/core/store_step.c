@@ -269,7 +269,9 @@ static enum err_code write_sync(const struct build *b)
 static enum err_code narrow_sync(const struct build *b)
 {
     struct names complete = await_complete_standbys(b->view);
-    if (complete.n == 0)
+    /* In pause no other member would take the key, so the candidate has to stay a voter. */
+    if (complete.n == 0 ||
+        (b->view->policy.pause && !names_has(&complete, b->store->failover.candidate)))
         return ERR_OK;
     expect_leadership(b);
     put_sync(b, &complete);

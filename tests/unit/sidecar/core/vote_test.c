@@ -109,7 +109,17 @@ START_TEST(manual_failover_accepts_the_loss)
 {
     race();
     view_ask_failover(&view, "", "a");
+    view.policy.ttl_ms = _i == 0 ? 3000 : VIEW_TTL_MS;
+    view.store.failover.age_ms = _i == 0 ? 1499 : 1999;
+    DECIDES(&view, "race", ACT_WAIT); /* the votes may still come */
+    view.store.failover.age_ms++;
+    view_add_peer(&view, "d");
+    DECIDES(&view, "race", ACT_WAIT);
+    votes("d", VIEW_LSN + 1); /* not a voter */
     ck_assert(DECIDES(&view, "race", ACT_TAKE).accepts_loss);
+    votes("c", VIEW_LSN + 1);
+    struct decision decision = DECIDES(&view, "race", ACT_WAIT);
+    SAYS(decision, "failover --candidate c");
     votes("c", VIEW_LSN);
     ck_assert(!DECIDES(&view, "race", ACT_TAKE).accepts_loss);
 }
@@ -185,6 +195,11 @@ START_TEST(handover_names_who_has_the_shutdown_record)
     ck_assert_uint_eq(narrowed().n_writes, 0);
     view.pg.shutdown_at = VIEW_LSN;
     ck_assert_uint_eq(narrowed().n_writes, 1);
+    view.policy.pause = true;
+    view_ask_failover(&view, "a", "c");
+    ck_assert_uint_eq(narrowed().n_writes, 0);
+    view_ask_failover(&view, "a", "b");
+    ck_assert_uint_eq(narrowed().n_writes, 1);
     view_edit_peer(&view, "b")->timeline.tli++;
     ck_assert_uint_eq(narrowed().n_writes, 0);
 }
@@ -198,7 +213,7 @@ int main(void)
     tcase_add_loop_test(tests, vote_that_does_not_count, 0, 5);
     tcase_add_test(tests, only_voters_count);
     tcase_add_test(tests, last_leader_has_everything);
-    tcase_add_test(tests, manual_failover_accepts_the_loss);
+    tcase_add_loop_test(tests, manual_failover_accepts_the_loss, 0, 2);
     tcase_add_test(tests, stops_streaming_to_vote);
     tcase_add_loop_test(tests, keeps_streaming_while_the_leader_may_serve, 0, 2);
     tcase_add_loop_test(tests, has_no_vote, 0, 4);
