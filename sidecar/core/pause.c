@@ -4,6 +4,7 @@
 
 #include "sidecar/core/history.h"
 #include "sidecar/core/rules.h"
+#include "sidecar/core/vote.h"
 
 /* An unmanaged primary gets this long to shut down and start under the guard, before another member leads. */
 enum { RESTART_IN_PLACE_MS = 30000 };
@@ -116,6 +117,9 @@ bool pause_answer_failover(const struct view *view, struct decision *decision)
         return say(decision, ACT_CLEAR_FAILOVER,
                    "failover is not possible: the candidate is not running, is tagged nofailover "
                    "or is not a synchronous standby");
+    if (!vote_can_elect(view)) /* S9 */
+        return say(decision, ACT_CLEAR_FAILOVER,
+                   "failover is not possible: too few voters in /sync are running");
     text_into(decision->peer, request->candidate);
     return say(decision, ACT_RELEASE, "PostgreSQL is down and a failover to %s was requested",
                request->candidate);

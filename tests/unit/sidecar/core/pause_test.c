@@ -151,6 +151,9 @@ START_TEST(failover_from_a_stopped_leader)
     view_ask_failover(&view, "", "b");
     pass_check(&view);
     PLANS(&view, ACT_RELEASE, "kill, release key:b");
+    names_add(&view.store.sync.standbys, "lost");
+    view.store.sync.quorum = 1;
+    DECIDES(&view, "release-to-successor", ACT_CLEAR_FAILOVER); /* S9 */
     view.store.failover.mod_revision = VIEW_KEY_REVISION - 1;
     DECIDES(&view, "release-to-successor", ACT_CLEAR_FAILOVER);
     view_ask_failover(&view, "c", "b");
