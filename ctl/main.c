@@ -18,10 +18,10 @@ static const struct {
     { "list", ctl_verb_list, "[-e] [-t] [-f FORMAT] [-W | -w SECONDS]",
       "Show members, roles, replication lag and alarms" },
     { "topology", ctl_verb_list, "[-W | -w SECONDS]", "Show the members as a replication tree" },
-    { "dsn", ctl_verb_dsn, "[-r leader|primary|replica|standby|any | -m MEMBER]",
+    { "dsn", ctl_verb_dsn, "[-r ROLE | -m MEMBER]",
       "Print the host and port of a member, by default the leader" },
     { "query", ctl_verb_query,
-      "-c SQL | -f FILE [-r leader|primary|replica|standby|any | -m MEMBER] [-d DATABASE]\n"
+      "-c SQL | -f FILE [-r ROLE | -m MEMBER] [-d DATABASE]\n"
       "                  [-U USER] [--password] [--format FORMAT] [--delimiter TEXT] [-W | -w SECONDS]",
       "Run SQL on a member; give the connection options before \"query\"" },
     { "doctor", ctl_verb_doctor, "[-f FORMAT] [--timeout S]",

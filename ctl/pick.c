@@ -148,7 +148,8 @@ bool ctl_check_one(const struct ctl_args *args)
     if (args->member != NULL && args->role != NULL)
         ctl_fail("--role and --member are mutually exclusive options");
     else if (!is_role(args->role))
-        ctl_fail("unknown role: %s; see pgvigilctl %s --help", args->role, args->verb);
+        ctl_fail("unknown role: %s (leader, primary, standby-leader, replica, standby, any)",
+                 args->role);
     else
         return true;
     return false;

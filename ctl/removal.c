@@ -81,7 +81,7 @@ enum removal_verdict removal_judge(const struct removal *removal, int64_t quiet_
     if (holder->released)
         return REMOVAL_SAFE;
     /* Patroni leaves no holder record, and its paused primary outlives it. */
-    bool unfenced = holder->exists ? holder->lifted || removal->failsafe : removal->pause;
+    bool unfenced = removal->failsafe || (holder->exists ? holder->lifted : removal->pause);
     if (unfenced && !is_declared_dead(removal, args))
         return REMOVAL_UNFENCED;
     /* L7: etcd can end a lease before its holder stops counting on it. */
