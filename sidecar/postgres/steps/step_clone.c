@@ -358,6 +358,16 @@ static void next_method(struct pg_op *op)
         op_fail(op, ERR_CANCELLED, "create_replica_methods has changed during the clone");
         return;
     }
+    /* The name comes from /config, whose editors must not choose what a member's shell runs. */
+    if (op->remote && !method.basebackup && method.section == NULL) {
+        struct err err;
+        (void)err_set(&err, ERR_INVALID,
+                      "standby_cluster.create_replica_methods: this member's file has no section "
+                      "postgresql.%s; add it",
+                      method.name);
+        try_another(op, &err);
+        return;
+    }
     if (op->host[0] != '\0')
         log_info("clone: %s from %s (%s:%d)", method.name, op->step.name, op->host, op->port);
     else
