@@ -22,7 +22,7 @@ FLOORS = {"sidecar/core": 100, "lib/cluster": 100, "backup/core": 90, "backup": 
 COUNTED_WITH = {"sidecar/guard_client": "guard", "sidecar/core/membership": "sidecar/etcd_member",
                 **{f"sidecar/{part}": "sidecar" for part in ("backup", "config", "replay", "report", "state")},
                 **{f"sidecar/postgres/{part}": "sidecar/postgres"
-                   for part in ("conf", "datadir", "declared", "probe", "slots", "steps")}}
+                   for part in ("conf", "datadir", "declared", "probe", "remote", "slots", "steps")}}
 EXCUSE = "/* coverage:"
 
 build = pathlib.Path(sys.argv[1])

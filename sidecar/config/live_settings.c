@@ -24,6 +24,7 @@ struct live_settings {
     struct settings *settings;
     int64_t revision;     /* mod_revision of the /config that they were made from; 0: defaults */
     bool standby_cluster; /* as the settings say; see use_config for the exception */
+    bool role_unknown; /* /config is no JSON, and the settings are still those of bootstrap.dcs */
 };
 
 enum err_code live_settings_new(const struct live_settings_spec *spec, const struct config *local,
@@ -67,6 +68,7 @@ static void use_settings(struct live_settings *live, struct settings *settings)
     struct settings *former = live->settings;
     live->settings = settings;
     live->standby_cluster = settings->standby.active;
+    live->role_unknown = false;
     live->spec.changed(live->spec.arg, settings);
     settings_free(former);
 }
@@ -115,6 +117,17 @@ static void use_config(struct live_settings *live, const struct config *local, j
     use_settings(live, settings);
 }
 
+/* R3: the data directory's copy is newer than bootstrap.dcs. */
+static void take_kept_role(struct live_settings *live, const char *kept)
+{
+    if (!live->role_unknown || kept == NULL)
+        return;
+    auto_json json_t *config = parse_config(kept, DATADIR_DYNAMIC);
+    live->role_unknown = false;
+    if (config != NULL)
+        live->standby_cluster = standby_cluster_is_set(config);
+}
+
 /* etcd was made anew under a running process. */
 static bool store_is_lost(const struct live_settings *live, const struct store_view *store)
 {
@@ -131,11 +144,14 @@ void live_settings_update(struct live_settings *live, const struct config *local
     const char *kept = sources->kept;
     const char *what = KEY_CONFIG;
     auto_json json_t *config = NULL;
+    take_kept_role(live, kept);
     if (key != NULL) {
         if (key->mod_revision == live->revision)
             return;
         live->revision = key->mod_revision;
         config = parse_config(key->value, what);
+        live->role_unknown = config == NULL && live->settings->config == NULL;
+        take_kept_role(live, kept);
     } else if (kept != NULL && live->revision == 0) {
         live->revision = SETTINGS_KEPT;
         what = DATADIR_DYNAMIC;

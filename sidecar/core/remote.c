@@ -64,8 +64,8 @@ bool remote_has_diverged(const struct view *view)
 bool remote_history_is_due(const struct view *view)
 {
     const struct timeline *own = &view->pg.timeline;
-    if (own->n == 0)
-        return false;
+    if (own->n == 0) /* a rewind can lead back to the first timeline */
+        return view->store.history_end.tli != 0;
     const struct timeline_entry *last = &own->entries[own->n - 1], *told = &view->store.history_end;
     return last->tli != told->tli || last->switch_at != told->switch_at;
 }

@@ -8,8 +8,7 @@ enum { STARTING_MS = 1000 }; /* until then the postmaster may not handle a reloa
 /* R1. Nothing is stopped in pause; the primary is looked after as usual until it ends. */
 bool rule_demote_cluster(const struct view *view, struct decision *decision)
 {
-    if (!view->policy.standby_cluster || view->policy.pause || view->pg.state != PG_UP ||
-        view->pg.in_recovery)
+    if (!view->policy.standby_cluster || view->policy.pause || !view_is_primary(view))
         return false;
     return say(decision, ACT_DEMOTE_CLUSTER, "standby_cluster is set");
 }

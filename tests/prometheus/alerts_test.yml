@@ -132,6 +132,39 @@ tests:
           - {labels: '{alertname="PgvigilNotStreaming", name="n2"}', value: 1}
           - {labels: '{alertname="PgvigilReplicationLag", name="n2"}', value: 1}
 
+  - name: standby clusters that stream, read an archive, or receive nothing
+    interval: 1m
+    input_series:
+      - series: 'patroni_primary{scope="a", name="a1"}'
+        values: '0x10'
+      - series: 'patroni_standby_leader{scope="a", name="a1"}'
+        values: '1x10'
+      - series: 'patroni_postgres_streaming{scope="a", name="a1"}'
+        values: '1x10'
+      - series: 'patroni_postgres_in_archive_recovery{scope="a", name="a1"}'
+        values: '0x10'
+      - series: 'patroni_primary{scope="b", name="b1"}'
+        values: '0x10'
+      - series: 'patroni_standby_leader{scope="b", name="b1"}'
+        values: '1x10'
+      - series: 'patroni_postgres_streaming{scope="b", name="b1"}'
+        values: '0x10'
+      - series: 'patroni_postgres_in_archive_recovery{scope="b", name="b1"}'
+        values: '1x10'
+      - series: 'patroni_primary{scope="c", name="c1"}'
+        values: '0x10'
+      - series: 'patroni_standby_leader{scope="c", name="c1"}'
+        values: '1x10'
+      - series: 'patroni_postgres_streaming{scope="c", name="c1"}'
+        values: '0x10'
+      - series: 'patroni_postgres_in_archive_recovery{scope="c", name="c1"}'
+        values: '0x10'
+    promql_expr_test:
+      - expr: count by (alertname, name) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples:
+          - {labels: '{alertname="PgvigilNotStreaming", name="c1"}', value: 1}
+
   - name: what a node says of itself
     interval: 1m
     input_series:

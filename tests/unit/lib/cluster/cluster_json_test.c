@@ -93,6 +93,17 @@ START_TEST(schedule)
 }
 END_TEST
 
+/* check_patroni wants a standby leader's replication state. */
+START_TEST(standby_leader)
+{
+    auto_json json_t *member =
+        json_pack("{s:s,s:s}", "role", "standby_leader", "replication_state", "streaming");
+    auto_json json_t *entry =
+        cluster_member_json(&(struct cluster_facts){ .leader = "a" }, "a", member);
+    check_written(entry, "{\"name\":\"a\",\"role\":\"standby_leader\",\"state\":\"streaming\"}");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cluster as JSON");
@@ -102,6 +113,7 @@ int main(void)
     tcase_add_test(tc, sync_standby_while_in_force);
     tcase_add_test(tc, witness_has_a_name_at_least);
     tcase_add_loop_test(tc, schedule, 0, sizeof(schedules) / sizeof(schedules[0]));
+    tcase_add_test(tc, standby_leader);
     suite_add_tcase(suite, tc);
     return suite_run(suite);
 }

@@ -81,6 +81,17 @@ START_TEST(the_role_of_the_cluster_follows_config)
 }
 END_TEST
 
+START_TEST(without_a_readable_config_the_role_is_the_kept_one)
+{
+    const struct cluster_key key = { .value = "{", .mod_revision = 7 };
+    struct settings_sources sources = { .key = &key, .store = &store };
+    live_settings_update(live, &local, &sources);
+    sources.kept = "{\"standby_cluster\": {\"host\": \"elsewhere\"}}";
+    live_settings_update(live, &local, &sources);
+    ck_assert(live_settings_policy(live, &local).standby_cluster);
+}
+END_TEST
+
 int main(void)
 {
     json_setup();
@@ -90,6 +101,7 @@ int main(void)
     tcase_add_test(tcase, each_revision_is_applied_once);
     tcase_add_test(tcase, the_role_of_the_cluster_follows_config);
     tcase_add_test(tcase, a_pause_ends_with_its_store);
+    tcase_add_test(tcase, without_a_readable_config_the_role_is_the_kept_one);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

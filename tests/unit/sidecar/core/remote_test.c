@@ -222,6 +222,8 @@ START_TEST(upkeep)
     PLANS(&view, ACT_SETTLE, "write history");
     view.store.history_end = forked.entries[0];
     waits(&view, "streaming from the remote", false);
+    view.pg.timeline = (struct timeline){ .tli = 1 };
+    PLANS(&view, ACT_SETTLE, "write history");
     view.orders.restart = true;
     PLANS(&view, ACT_RESTART, "fast stop?, kill, " START_REMOTE);
 }

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/text.h"
+#include "sidecar/core/remote.h"
 #include "sidecar/postgres/conf/conf_state.h"
 #include "tests/unit/support/suite.h"
 
@@ -247,6 +248,26 @@ START_TEST(test_place)
 }
 END_TEST
 
+START_TEST(test_remote_logins)
+{
+    static char own[] = "own", copier[] = "copier", admin[] = "admin", verify[] = "verify-full";
+    struct config_postgresql pg = { .replication = { .username = own, .sslmode = own },
+                                    .rewind = { .username = own },
+                                    .remote = { .username = copier, .sslmode = verify } };
+    struct config_login login;
+    struct conf_target target = { .login = &pg.replication, .host = "a" };
+    conf_use_remote(&pg, "n2", &target, &login);
+    ck_assert(target.login->username == copier && login.sslmode == own && !target.primary);
+    target = (struct conf_target){ .login = &pg.rewind, .host = "a,b" };
+    conf_use_remote(&pg, REMOTE_NAME, &target, &login);
+    ck_assert(login.username == copier && login.sslmode == verify && target.primary);
+    pg.remote_rewind.username = admin;
+    target.login = &pg.rewind;
+    conf_use_remote(&pg, REMOTE_NAME, &target, &login);
+    ck_assert(login.username == admin && login.sslmode == verify);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("conf");
@@ -261,6 +282,7 @@ int main(void)
     tcase_add_test(tcase, test_kept_config);
     tcase_add_test(tcase, test_url);
     tcase_add_test(tcase, test_place);
+    tcase_add_test(tcase, test_remote_logins);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
