@@ -78,10 +78,10 @@ enum removal_verdict removal_judge(const struct removal *removal, int64_t quiet_
     const struct lease_holder *holder = &removal->holder;
     if (removal->leased[0] != '\0')
         return REMOVAL_WAIT_KEYS;
-    if (holder->released)
+    /* In pause, a primary may have been started by hand, or by Patroni, since the release. */
+    if (holder->released && !removal->pause)
         return REMOVAL_SAFE;
-    /* Patroni leaves no holder record, and its paused primary outlives it. */
-    bool unfenced = removal->failsafe || (holder->exists ? holder->lifted : removal->pause);
+    bool unfenced = removal->pause || removal->failsafe || holder->lifted;
     if (unfenced && !is_declared_dead(removal, args))
         return REMOVAL_UNFENCED;
     /* L7: etcd can end a lease before its holder stops counting on it. */

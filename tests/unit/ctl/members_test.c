@@ -71,6 +71,7 @@ static const struct {
     { "garbage", "sync", "{}", 0, 29000, NULL, REMOVAL_WAIT_LEASE },
     { HELD, "failsafe", "{\"a\":\"u\"}", 0, 99000, NULL, REMOVAL_UNFENCED },
     { NULL, "failsafe", "{\"a\":\"u\"}", 0, 99000, NULL, REMOVAL_UNFENCED },
+    { RELEASED, "config", "{\"pause\":true}", 0, 99000, NULL, REMOVAL_UNFENCED },
     { LIFTED, "config", "{}", 0, 99000, "b", REMOVAL_UNFENCED },
     { LIFTED, "config", "{}", 0, 99000, "a", REMOVAL_SAFE },
 };
