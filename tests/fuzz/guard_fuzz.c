@@ -46,6 +46,11 @@ enum proto_code child_lock(struct child *child, const char *path, char *text, si
     return PROTO_OK;
 }
 
+enum proto_code child_lock_directory(struct child *child, const char *path, char *text, size_t size)
+{
+    return child_lock(child, path, text, size);
+}
+
 /* Words that lie in the frame and end there; AddressSanitizer sees it if not. */
 static void look_at(const struct child_program *program)
 {
