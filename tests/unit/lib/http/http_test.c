@@ -385,6 +385,8 @@ START_TEST(free_in_line)
 {
     struct seen seen = { .free_on_line = true };
     start(&seen, (struct http_request){ .url = url_of("/stream"), .line = on_line });
+    for (int waited_ms = 0; seen.lines == 0 && waited_ms < 3000; waited_ms += 10)
+        run_for(10);
     run_for(60);
     ck_assert_int_eq(seen.lines, 1);
     ck_assert_int_eq(seen.done, 0);
