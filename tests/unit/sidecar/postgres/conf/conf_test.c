@@ -152,8 +152,11 @@ START_TEST(test_foreign_file)
     conf_state_parse("synchronous_standby_names = 'x'\n", &state);
     ck_assert(!state.ours);
     ck_assert_int_eq(state.ssn_kind, SSN_EMPTY);
-    conf_state_parse(CONF_MARK "\nsynchronous_standby_names = 'ANY 1 (x)'\n", &state);
+    conf_state_parse(CONF_MARK "\nsynchronous_standby_names = 'FIRST 1 (x,y)'\n", &state);
     ck_assert_int_eq(state.ssn_kind, SSN_FOREIGN);
+    conf_state_parse(CONF_MARK "\nsynchronous_standby_names = 'ANY 1 (x)'\n", &state);
+    ck_assert_int_eq(state.ssn_kind, SSN_NAMES);
+    ck_assert_int_eq(state.ssn_any, 1);
 }
 END_TEST
 
