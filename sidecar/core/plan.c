@@ -1,6 +1,5 @@
 #include "sidecar/core/plan.h"
 
-#include <assert.h>
 #include <string.h>
 
 #include "base/text.h"
@@ -8,7 +7,10 @@
 #include "sidecar/core/cascade.h"
 #include "sidecar/core/checkpoint.h"
 #include "sidecar/core/history.h"
+#include "sidecar/core/plan_build.h"
+#include "sidecar/core/plan_remote.h"
 #include "sidecar/core/plan_scripts.h"
+#include "sidecar/core/plan_sync.h"
 #include "sidecar/core/quorum.h"
 #include "sidecar/core/remote.h"
 #include "sidecar/core/sync.h"
@@ -20,72 +22,6 @@ _Static_assert(sizeof(step_names) / sizeof(step_names[0]) == STEP_MAX, "a name f
 const char *step_name(enum step_kind kind)
 {
     return step_names[kind];
-}
-
-/* Deadlines of steps that talk to the store, the guard or a healthy local server. */
-enum {
-    QUICK_MS = 3000,
-    ROLES_MS = 30000,
-    STOP_MS = 20000, /* fast stop with a shutdown checkpoint; then the tree is killed */
-    KILL_MS = 60000,
-    RECEIVED_MS = 1000,
-    REPLAY_MS = 5000,
-    REPLAY_IN_GRACE_MS = 1000, /* G2: the checkpoint needs the rest */
-    OUT_MS = 2000,
-    REACH_MS = 8000, /* a tool that connects, for 5 s at most: its own words say more */
-    SYNC_MS = 3000,  /* commits wait while the set grows */
-    PROBE_MS = 2000,
-    CHECKPOINT_MS = 300000,
-    MEASURE_MS = 300000,
-    READ_WAL_MS = 60000, /* as long as the recovery that follows would read it */
-    UNBOUNDED = 0,       /* base backup, rewind, restore, a user's command: as long as it takes */
-};
-
-static struct step *add(struct plan *plan, enum step_kind kind, int64_t deadline_ms)
-{
-    assert(plan->n < LIMIT_STEPS);
-    struct step *step = &plan->steps[plan->n++];
-    *step = (struct step){ .kind = kind, .deadline_ms = deadline_ms };
-    return step;
-}
-
-static void add_optional(struct plan *plan, enum step_kind kind, int64_t deadline_ms)
-{
-    add(plan, kind, deadline_ms)->optional = true;
-}
-
-static void add_named(struct plan *plan, enum step_kind kind, int64_t deadline_ms, const char *name)
-{
-    (void)text_copy(add(plan, kind, deadline_ms)->name, LIMIT_NAME, name);
-}
-
-static void add_names(struct plan *plan, enum step_kind kind, int64_t deadline_ms,
-                      const struct names *names)
-{
-    add(plan, kind, deadline_ms)->names = *names;
-}
-
-static struct step *add_rule(struct plan *plan, enum step_kind kind, int64_t deadline_ms,
-                             const struct names *names, int any)
-{
-    struct step *step = add(plan, kind, deadline_ms);
-    step->names = *names;
-    step->any = any;
-    return step;
-}
-
-static void add_ssn(struct plan *plan, enum ssn_kind kind, const struct names *names)
-{
-    struct step *step = add(plan, STEP_SET_SSN, QUICK_MS);
-    step->ssn = kind;
-    if (kind == SSN_NAMES)
-        step->names = *names;
-}
-
-static void add_stop(struct plan *plan, int64_t deadline_ms)
-{
-    add_optional(plan, STEP_STOP_FAST, deadline_ms);
-    add(plan, STEP_KILL_TREE, KILL_MS);
 }
 
 /* Clients wait for the next primary: the archiver and other WAL consumers get little time. */
@@ -102,12 +38,6 @@ static void add_pause_poolers(struct plan *plan, const struct view *view)
 {
     if (view->policy.pooler_pause_ms > 0)
         add_optional(plan, STEP_PAUSE_POOLERS, view->policy.pooler_pause_ms);
-}
-
-static void add_checkpoint_before_stop(struct plan *plan)
-{
-    add_optional(plan, STEP_CHECKPOINT, CHECKPOINT_MS);
-    plan->steps[plan->n - 1].hurry = true;
 }
 
 /* "A restart in place as primary needs an SSN on disk that covers /sync" (S2): the start writes it. */
@@ -415,100 +345,6 @@ static void plan_restart(struct plan *plan, const struct view *view,
     add_named(plan, STEP_START_STANDBY, QUICK_MS, decision->peer);
 }
 
-/* Backends wait until a standby answers. Where all of them wait nothing new is sent that it could answer
- * to, until the next keepalive seconds later. */
-static void add_wake(struct plan *plan, const struct names *names)
-{
-    add_names(plan, STEP_WAKE_WAITERS, PROBE_MS, names);
-    plan->steps[plan->n - 1].optional = true;
-}
-
-/* S2: "shrink /sync first, then SSN"; "SSN is emptied only after a /sync write of this very shrink has
- * succeeded".
- *
- * Each walsender reloads on its own. One that has reloaded needs fewer standbys, and counts a removed one
- * whose walsender still shows its old priority in place of one that stays. So if two or more stay, all
- * priorities are first brought to 0, as for a growth. A single standby releases commits only by itself. */
-static void plan_sync_shrink(struct plan *plan, const struct view *view,
-                             const struct decision *decision)
-{
-    add_names(plan, STEP_WRITE_SYNC, QUICK_MS, &decision->names);
-    if (decision->names.n > 1) {
-        add_ssn(plan, SSN_NOBODY, &decision->names);
-        add(plan, STEP_PROBE_WAITS, PROBE_MS);
-    }
-    add_ssn(plan, sync_ssn_for(view, &decision->names), &decision->names);
-    add(plan, STEP_AWAIT_SSN_SHOWN, QUICK_MS)->ssn = sync_ssn_for(view, &decision->names);
-    plan->steps[plan->n - 1].names = decision->names;
-    if (decision->names.n > 0)
-        add_wake(plan, &decision->names);
-}
-
-/* S2: "Every growth goes by way of the name that nobody has: see a probe commit not wait (from empty),
- * set that name, see it wait and every walsender at sync_priority 0, read the LSN, set the real names",
- * wait for each to be sync beyond that LSN, and only then grow /sync. */
-static void plan_sync_grow(struct plan *plan, const struct view *view,
-                           const struct decision *decision)
-{
-    const struct names nobody = { .n = 0 };
-    if (view->pg.ssn == SSN_EMPTY)
-        add(plan, STEP_PROBE_FREE, PROBE_MS);
-    add_ssn(plan, SSN_NOBODY, &nobody);
-    add(plan, STEP_PROBE_WAITS, PROBE_MS);
-    add(plan, STEP_READ_FLUSH, QUICK_MS);
-    add_ssn(plan, SSN_NAMES, &decision->names);
-    add_names(plan, STEP_AWAIT_SYNC, SYNC_MS, &decision->names);
-    add_wake(plan, &decision->names);
-    add_names(plan, STEP_WRITE_SYNC, QUICK_MS, &decision->names);
-}
-
-/* S8: /sync first promises only what holds under both the old and the new names. It promises more once
- * no commit can be acknowledged under the old ones, and enough voters have all that were. The first write
- * also makes any delayed write of an earlier change fail. */
-static void plan_quorum(struct plan *plan, const struct view *view, const struct decision *decision)
-{
-    const struct names *voters = &decision->names;
-    const struct commit_rule target = ssn_rule(voters, decision->any);
-    const struct commit_rule interim = quorum_interim(view, &target);
-    bool promises_more = !commit_rule_equal(&interim, &target);
-    add_rule(plan, STEP_WRITE_SYNC, QUICK_MS, &interim.names, interim.needed);
-    if (view->pg.ssn == SSN_EMPTY)
-        add(plan, STEP_PROBE_FREE, PROBE_MS);
-    add_ssn(plan, SSN_NOBODY, voters);
-    add(plan, STEP_PROBE_WAITS, PROBE_MS);
-    if (promises_more)
-        add(plan, STEP_READ_FLUSH, QUICK_MS);
-    add_rule(plan, STEP_SET_SSN, QUICK_MS, voters, decision->any)->ssn = SSN_NAMES;
-    enum step_kind await = promises_more ? STEP_AWAIT_SYNC : STEP_AWAIT_SSN_SHOWN;
-    add_rule(plan, await, SYNC_MS, voters, decision->any)->ssn = SSN_NAMES;
-    add_rule(plan, STEP_WAKE_WAITERS, PROBE_MS, voters, decision->any)->optional = true;
-    if (promises_more)
-        add_rule(plan, STEP_WRITE_SYNC, QUICK_MS, voters, decision->any);
-}
-
-static void plan_sync_off(struct plan *plan, const struct view *view)
-{
-    const struct names nobody = { .n = 0 };
-    if (view->store.sync.exists)
-        add(plan, STEP_DELETE_SYNC, QUICK_MS);
-    add_ssn(plan, SSN_EMPTY, &nobody);
-}
-
-static void plan_sync(struct plan *plan, const struct view *view, const struct decision *decision)
-{
-    bool changes_set = decision->action == ACT_SYNC_SHRINK || decision->action == ACT_SYNC_GROW;
-    if (changes_set && decision->names.n > 0 && quorum_in_use(view))
-        plan_quorum(plan, view, decision);
-    else if (decision->action == ACT_SYNC_SHRINK)
-        plan_sync_shrink(plan, view, decision);
-    else if (decision->action == ACT_SYNC_GROW)
-        plan_sync_grow(plan, view, decision);
-    else if (decision->action == ACT_SYNC_WAKE)
-        add_rule(plan, STEP_WAKE_WAITERS, PROBE_MS, &decision->names, decision->any);
-    else
-        plan_sync_off(plan, view);
-}
-
 static void plan_reload(struct plan *plan)
 {
     add(plan, STEP_WRITE_CONF, QUICK_MS);
@@ -523,89 +359,6 @@ static void plan_settle(struct plan *plan, const struct view *view)
         add_optional(plan, STEP_WRITE_HISTORY, QUICK_MS);
     if (checkpoint_is_due(view))
         add(plan, STEP_CHECKPOINT, CHECKPOINT_MS);
-}
-
-/* --- standby clusters --- */
-
-/* Commits are no longer acknowledged here, and the remote may discard some that were. */
-static void add_end_of_sync(struct plan *plan, const struct view *view)
-{
-    if (view->store.confirmed_exists)
-        add(plan, STEP_DROP_CONFIRMED, QUICK_MS);
-    if (view->store.sync.exists)
-        add(plan, STEP_DELETE_SYNC, QUICK_MS);
-}
-
-/* R1: after a clean stop every connected standby has all WAL, and the archive gets the rest. */
-static void plan_start_demoted(struct plan *plan, const struct view *view)
-{
-    add_optional(plan, STEP_SEAL_WAL, QUICK_MS);
-    add_named(plan, STEP_ARCHIVE_WAL, UNBOUNDED, REMOTE_NAME);
-    plan->steps[plan->n - 1].optional = true;
-    add_end_of_sync(plan, view);
-    add_named(plan, STEP_START_STANDBY, QUICK_MS, REMOTE_NAME);
-}
-
-/* R3: /config comes first. Without it, a member whose own file lacks standby_cluster would be promoted.
- * The data of a primary keep other members out of the race, as in any cluster (S1). */
-static void plan_claim_standby(struct plan *plan, const struct view *view)
-{
-    add(plan, STEP_WRITE_CONFIG, QUICK_MS);
-    add(plan, view->pg.was_primary ? STEP_CLAIM : STEP_WRITE_INITIALIZE, QUICK_MS);
-}
-
-static void plan_settle_standby(struct plan *plan, const struct view *view)
-{
-    add_end_of_sync(plan, view);
-    if (!view->store.config_exists)
-        add(plan, STEP_WRITE_CONFIG, QUICK_MS);
-    if (remote_history_is_due(view))
-        add(plan, STEP_WRITE_HISTORY, QUICK_MS);
-    if (view->pg.slots_differ)
-        add(plan, STEP_SLOTS, QUICK_MS);
-}
-
-/* R2: a server without a deadline cannot have been promoted, so its readers stay connected. */
-static bool plan_unfenced(struct plan *plan, const struct view *view,
-                          const struct decision *decision)
-{
-    if (!remote_is_unfenced(view))
-        return false;
-    if (plan->action == ACT_RELEASE || plan->action == ACT_HANDOVER)
-        add_named(plan, STEP_RELEASE_KEY, QUICK_MS, decision->peer);
-    if (plan->action == ACT_ABANDON)
-        add(plan, STEP_REVOKE_LEASE, QUICK_MS);
-    return plan->n > 0;
-}
-
-/* False: the action has its usual plan. */
-static bool plan_standby_cluster(struct plan *plan, const struct view *view,
-                                 const struct decision *decision)
-{
-    enum action action = plan->action;
-    bool demoted = view->lease.owns_key && view->pg.was_primary && view->pg.clean_stop;
-    if (action == ACT_DEMOTE_CLUSTER) {
-        add_checkpoint_before_stop(plan);
-        add_stop(plan, REMOTE_DEMOTION_MS);
-    } else if (action == ACT_START_STANDBY && demoted) {
-        plan_start_demoted(plan, view);
-    } else if (action == ACT_BOOTSTRAP && view->store.initialize == 0) {
-        add(plan, STEP_CREATE_INITIALIZE, QUICK_MS); /* rule_claim goes on with the copy */
-        add_named(plan, STEP_BASE_BACKUP, UNBOUNDED, REMOTE_NAME);
-    } else if (action == ACT_CLAIM) {
-        plan_claim_standby(plan, view);
-    } else if (action == ACT_TAKE) {
-        add(plan, STEP_TAKE_KEY, QUICK_MS);
-        add_end_of_sync(plan, view);
-    } else if (action == ACT_SETTLE && view->pg.in_recovery) {
-        plan_settle_standby(plan, view);
-    } else if (action == ACT_HANDOVER && view->pg.in_recovery && !remote_is_unfenced(view)) {
-        add_stop(plan, STOP_MS);
-        add_named(plan, STEP_RELEASE_KEY, QUICK_MS, decision->peer);
-    } else {
-        return plan_unfenced(plan, view, decision);
-    }
-    return true;
 }
 
 static void plan_one_step(struct plan *plan, const struct decision *decision)

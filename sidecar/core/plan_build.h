@@ -1,0 +1,79 @@
+#pragma once
+/* Private to the files that build plans: the deadlines of steps, and how a step is appended. */
+#include <assert.h>
+
+#include "base/text.h"
+#include "sidecar/core/plan.h"
+
+/* Deadlines of steps that talk to the store, the guard or a healthy local server. */
+enum {
+    QUICK_MS = 3000,
+    ROLES_MS = 30000,
+    STOP_MS = 20000, /* fast stop with a shutdown checkpoint; then the tree is killed */
+    KILL_MS = 60000,
+    RECEIVED_MS = 1000,
+    REPLAY_MS = 5000,
+    REPLAY_IN_GRACE_MS = 1000, /* G2: the checkpoint needs the rest */
+    OUT_MS = 2000,
+    REACH_MS = 8000, /* a tool that connects, for 5 s at most: its own words say more */
+    SYNC_MS = 3000,  /* commits wait while the set grows */
+    PROBE_MS = 2000,
+    CHECKPOINT_MS = 300000,
+    MEASURE_MS = 300000,
+    READ_WAL_MS = 60000, /* as long as the recovery that follows would read it */
+    UNBOUNDED = 0,       /* base backup, rewind, restore, a user's command: as long as it takes */
+};
+
+static inline struct step *add(struct plan *plan, enum step_kind kind, int64_t deadline_ms)
+{
+    assert(plan->n < LIMIT_STEPS);
+    struct step *step = &plan->steps[plan->n++];
+    *step = (struct step){ .kind = kind, .deadline_ms = deadline_ms };
+    return step;
+}
+
+static inline void add_optional(struct plan *plan, enum step_kind kind, int64_t deadline_ms)
+{
+    add(plan, kind, deadline_ms)->optional = true;
+}
+
+static inline void add_named(struct plan *plan, enum step_kind kind, int64_t deadline_ms,
+                             const char *name)
+{
+    (void)text_copy(add(plan, kind, deadline_ms)->name, LIMIT_NAME, name);
+}
+
+static inline void add_names(struct plan *plan, enum step_kind kind, int64_t deadline_ms,
+                             const struct names *names)
+{
+    add(plan, kind, deadline_ms)->names = *names;
+}
+
+static inline struct step *add_rule(struct plan *plan, enum step_kind kind, int64_t deadline_ms,
+                                    const struct names *names, int any)
+{
+    struct step *step = add(plan, kind, deadline_ms);
+    step->names = *names;
+    step->any = any;
+    return step;
+}
+
+static inline void add_ssn(struct plan *plan, enum ssn_kind kind, const struct names *names)
+{
+    struct step *step = add(plan, STEP_SET_SSN, QUICK_MS);
+    step->ssn = kind;
+    if (kind == SSN_NAMES)
+        step->names = *names;
+}
+
+static inline void add_stop(struct plan *plan, int64_t deadline_ms)
+{
+    add_optional(plan, STEP_STOP_FAST, deadline_ms);
+    add(plan, STEP_KILL_TREE, KILL_MS);
+}
+
+static inline void add_checkpoint_before_stop(struct plan *plan)
+{
+    add_optional(plan, STEP_CHECKPOINT, CHECKPOINT_MS);
+    plan->steps[plan->n - 1].hurry = true;
+}
