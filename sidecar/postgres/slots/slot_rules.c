@@ -277,30 +277,50 @@ static void keep_physical(struct planning *planning, const struct slot_spec *spe
     }
 }
 
+static bool streams_from_primary(const struct planning *planning)
+{
+    return planning->scene->facts->streaming && view_leader_is_primary(planning->view);
+}
+
+static void keep_synchronized(struct planning *planning, const struct slot_spec *spec,
+                              const struct pg_slot_fact *slot, lsn_t target)
+{
+    bool streaming = streams_from_primary(planning);
+    if (slot != NULL && slot->synced) {
+        if (streaming && slot->confirmed_lsn < target && target <= planning->scene->facts->replayed)
+            add_act(planning, SLOT_WAKE, spec, slot->confirmed_lsn);
+        return;
+    }
+    if (streaming)
+        add_act(planning, SLOT_SEED, spec, LSN_NONE);
+    if (slot != NULL && !slot->lost) /* it serves until it is replaced */
+        advance(planning, slot, target);
+}
+
+static void keep_copied(struct planning *planning, const struct slot_spec *spec,
+                        const struct pg_slot_fact *slot, lsn_t target)
+{
+    if (slot != NULL && !slot->synced && !slot->lost)
+        advance(planning, slot, target);
+    else if (streams_from_primary(planning) && !planning->view->policy.pause)
+        add_act(planning, SLOT_COPY, spec, LSN_NONE);
+}
+
 static void keep_logical(struct planning *planning, const struct slot_spec *spec,
                          const struct pg_slot_fact *slot)
 {
     const struct slot_scene *scene = planning->scene;
     lsn_t target = status_slot_position(scene->status, spec->name);
-    bool streaming = scene->facts->streaming && view_leader_is_primary(planning->view);
+    bool synced = slot != NULL && slot->synced;
     if (target == LSN_NONE || !scene->wal_logical || (slot != NULL && slot->active))
         return;
     if (!keeps_logical(scene)) {
         if (slot != NULL && view_leader_is_primary(planning->view))
             drop(planning, slot, "this standby keeps no logical slots");
-    } else if (slot != NULL && slot->synced && can_synchronize(scene)) {
-        if (streaming && slot->confirmed_lsn < target && target <= scene->facts->replayed)
-            add_act(planning, SLOT_WAKE, spec, slot->confirmed_lsn);
-    } else if (scene->status->slot_sync && can_synchronize(scene)) {
-        if (streaming)
-            add_act(planning, SLOT_SEED, spec, LSN_NONE);
-        if (slot != NULL && !slot->lost) /* it serves until it is replaced */
-            advance(planning, slot, target);
-    } else if (slot == NULL || slot->synced || slot->lost) {
-        if (streaming && !planning->view->policy.pause)
-            add_act(planning, SLOT_COPY, spec, LSN_NONE);
+    } else if (can_synchronize(scene) && (synced || scene->status->slot_sync)) {
+        keep_synchronized(planning, spec, slot, target);
     } else {
-        advance(planning, slot, target);
+        keep_copied(planning, spec, slot, target);
     }
 }
 

@@ -43,12 +43,12 @@ START_TEST(slots_are_written_replaced_and_removed)
     bool empty;
     ck_assert_ptr_nonnull(mkdtemp(data));
     ck_assert_int_eq(dir_make(path_join(slots, data, "pg_replslot"), 0700, NULL), ERR_OK);
-    for (unsigned char content = 'a'; content <= 'b'; content++) {
+    for (int content = 'a'; content <= 'b'; content++) {
         auto_text struct text text = text_new(100);
-        files.item[0].bytes[0] = content;
+        files.item[0].bytes[0] = (unsigned char)content;
         ck_assert_int_eq(slot_files_write(data, &files, NULL), ERR_OK);
         ck_assert_int_eq(file_read(path_join(state, slots, "cdc/state"), &text, NULL), ERR_OK);
-        ck_assert(text.len == 1 && (unsigned char)text.data[0] == content);
+        ck_assert(text.len == 1 && text.data[0] == content);
     }
     files.item[0].len = 0;
     ck_assert_int_eq(slot_files_write(data, &files, NULL), ERR_OK);
