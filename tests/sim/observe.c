@@ -365,6 +365,16 @@ static lsn_t final_position(const struct sim *sim, int i)
     return detached ? seen->flush : LSN_NONE;
 }
 
+/* The content of /history is not modeled: it counts as current once the leader has written it. */
+static void fill_standby_cluster(struct node *node)
+{
+    struct pg_view *view = &node->view.pg;
+    if (node->seen.in_recovery && node->seen.follows_remote)
+        (void)text_copy(view->upstream, sizeof(view->upstream), REMOTE_NAME);
+    if (view->timeline.n > 0 && node->cache.history_mod > node->cache.leader.create)
+        node->view.store.history_end = view->timeline.entries[view->timeline.n - 1];
+}
+
 static void fill_pg(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
@@ -395,8 +405,7 @@ static void fill_pg(struct sim *sim, int i)
     view->start_failures = pg->start_failures;
     view->state_since = (struct mono){ node->view.now.ms - (sim->now_us - pg->since_us) / 1000 };
     put_name(view->upstream, pg->in_recovery ? pg->upstream : NODE_NONE);
-    if (pg->in_recovery && pg->follows_remote)
-        (void)text_copy(view->upstream, sizeof(view->upstream), REMOTE_NAME);
+    fill_standby_cluster(node);
     view->streaming = pg->connected;
     view->follow_stuck = pg->refused_us != 0 && sim->now_us - pg->refused_us > SECONDS(1);
     view->restore_stalled_ms =
@@ -413,8 +422,6 @@ static void fill_pg(struct sim *sim, int i)
     note_progress(node);
     view->checkpointed = pg->checkpointed;
     view->pending_reload = node->pending_reload;
-    if (view->timeline.n > 0 && node->cache.history_mod > node->cache.leader.create)
-        node->view.store.history_end = view->timeline.entries[view->timeline.n - 1];
     view->slots_differ = node->slots_known != sim->n && up && !pg->in_recovery;
 }
 
