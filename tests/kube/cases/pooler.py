@@ -16,6 +16,7 @@ from lab.docker import CommandFailed, docker, run
 from lab.pooler import read_pgbench
 
 from . import case
+from .tls import wait_rollout
 
 POOLER = {"pooler.enabled": True}
 
@@ -176,8 +177,10 @@ def pooler_enabled_later(context):
     release, _ = context.up()
     context.installed = None
     release.upgrade(**POOLER)
+    wait_rollout(release)  # the data pods are replaced to receive the poolers' password
     wait_poolers(release)
     primary = release.wait_healthy(240)
+    context.begin_watch()
     data_nodes = {pod["spec"]["nodeName"] for pod in release.pods("data")}
     if len(release.get("nodes")["items"]) > 2:
         assert not data_nodes & {pod["spec"]["nodeName"] for pod in release.pods("pooler")}
