@@ -224,6 +224,8 @@ def password_by_hand(context):
         blocker.close()
     wait_in_force(primary, {"postgres": "from-file"})
     wait_for("the alarm is cleared", lambda: "password-failed" not in primary.alarms(), 20, 0.5)
+    context.load()
+    context.settle()
 
 
 @case("password-in-yaml")
