@@ -169,9 +169,10 @@ bool secrets_is_foreign(const struct secrets *secrets, const json_t *data)
 }
 
 /* The server's Secret is from another CA and fit for the members, as after tls.mode given. */
-static bool members_may_use_other_ca(const struct secrets *secrets, const char *ca)
+static bool members_may_use_other_ca(const struct secrets *secrets, const json_t *current,
+                                     const char *ca)
 {
-    const json_t *data = secrets->data[KIND_SERVER];
+    const json_t *data = secrets->kind == KIND_SERVER ? current : secrets->data[KIND_SERVER];
     const struct http_tls_pem pem = { .ca = value(data, "ca.crt"),
                                       .cert = value(data, "tls.crt"),
                                       .key = value(data, "tls.key") };
@@ -194,7 +195,7 @@ static bool is_orphaned(struct secrets *secrets, const json_t *data, const char 
     const char *trusted = value(data, "ca.crt"), *release = secrets->spec.options->release;
     if (value(data, "tls.crt") == NULL || trusted == NULL || strstr(trusted, ca) != NULL)
         return false;
-    if (!secrets->spec.options->keeps_foreign && !members_may_use_other_ca(secrets, ca))
+    if (!secrets->spec.options->keeps_foreign && !members_may_use_other_ca(secrets, data, ca))
         return false;
     if (secrets->orphans_said)
         return true;
