@@ -271,14 +271,26 @@ static void forget_failsafe(struct sim *sim)
         operator_put(sim, TXN_FAILSAFE, (struct given){ .failsafe = 0 });
 }
 
+/* L6 bars a candidate that /failsafe does not name, and the key stays while a member named in it runs. An
+ * operator whose requests keep being refused therefore chooses among those members. */
+static node_set worth_choosing(const struct sim *sim)
+{
+    node_set running = 0;
+    for (int i = 0; i < sim->n; i++)
+        running |= (node_set)((sim->pg[i].state == PG_UP) << i);
+    node_set named = running & store_now(sim)->failsafe.names;
+    bool refused = sim->healed_us != 0 && sim->now_us - sim->healed_us > SECONDS(20);
+    return refused && named != 0 ? named : running;
+}
+
 /* Where /sync of yesterday names nobody who can lead, the person chooses who has most. */
 static void on_chosen(struct sim *sim, const struct event *event)
 {
     const struct kv *kv = store_now(sim);
+    node_set choice = worth_choosing(sim);
     int best = NODE_NONE;
     for (int i = 0; i < sim->n; i++)
-        if (sim->pg[i].state == PG_UP &&
-            (best == NODE_NONE || sim->pg[i].flush > sim->pg[best].flush))
+        if ((choice >> i & 1) && (best == NODE_NONE || sim->pg[i].flush > sim->pg[best].flush))
             best = i;
     if (kv->leader.exists && pg_writable(&sim->pg[kv->leader.owner]))
         return;

@@ -10,6 +10,7 @@ static const struct {
     const char *focus; /* NULL: none */
     const char *showed;
 } regressions[] = {
+    { 5825, NULL, "after a restored etcd the operator kept choosing a member outside /failsafe" },
     { 11592, NULL, "after a restored etcd nobody chose a member" },
     { 16471, NULL, "initialize written over another's" },
     { 22923, NULL, "initialize written over another's" },
