@@ -28,27 +28,34 @@ bool path_is_mount_point(const char *path)
     return (info.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
 }
 
-bool path_has_writable_parent(const char *path)
+/* 0 if it is writable, else an errno. */
+static int parent_error(const char *path)
 {
     char parent[LIMIT_PATH];
     (void)text_copy(parent, sizeof(parent), path);
     for (char *slash; (slash = strrchr(parent, '/')) != NULL;) {
         slash[slash == parent] = '\0';
         if (access(parent, W_OK | X_OK) == 0)
-            return true;
+            return 0;
         if (errno != ENOENT || slash == parent)
-            break;
+            return errno;
     }
-    return false;
+    return ENOENT;
 }
 
+bool path_has_writable_parent(const char *path)
+{
+    return parent_error(path) == 0;
+}
+
+/* A volume that is read-only is a fault that passes, and must not change the layout. */
 bool data_dir_is_fixed(const char *data_dir)
 {
     struct stat info;
     if (lstat(data_dir, &info) != 0)
         return false;
     return S_ISLNK(info.st_mode) || path_is_mount_point(data_dir) ||
-           !path_has_writable_parent(data_dir);
+           parent_error(data_dir) == EACCES;
 }
 
 const char *data_dir_obstacle(const char *data_dir)

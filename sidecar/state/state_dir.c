@@ -173,8 +173,11 @@ static enum err_code claim_default(struct config *config, struct err *err)
         (file_exists(dirs.shared) || config->postgres_socket != NULL || !fits_socket(dirs.own));
     auto_close int shared_lock = shared ? lock_directory(dirs.shared) : -1;
     shared = shared_lock >= 0 && may_use_shared(dirs.shared, config);
-    if (!file_exists(dirs.own) && !path_has_writable_parent(dirs.own) &&
-        (!shared || access(dirs.shared, W_OK) != 0) && file_exists(data_dir))
+    /* State that exists is not left behind because its volume is read-only at the moment. */
+    bool stays = file_exists(dirs.own) ||
+                 (shared && (access(dirs.shared, W_OK) == 0 ||
+                             state_owner_read(dirs.shared, config) != STATE_OWNER_NONE));
+    if (!stays && data_dir_is_fixed(data_dir) && !path_has_writable_parent(dirs.own))
         return claim_elsewhere(config, err);
     auto_close int own_lock = shared ? -1 : lock_directory(dirs.own);
     (void)own_lock;

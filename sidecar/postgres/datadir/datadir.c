@@ -57,8 +57,13 @@ static enum data_dir classify(const struct place *place, struct datadir *dir)
         return broken(dir, obstacle, place->data);
     if (!place->fixed && data_dir_is_fixed(place->data))
         return broken(dir,
-                      "has become a mount point or symbolic link, or its parent is no longer "
-                      "writable; restart the sidecar",
+                      "has become a mount point or symbolic link, or its parent is not "
+                      "writable for this user; undo that or restart the sidecar",
+                      place->data);
+    if (!place->fixed && !path_has_writable_parent(place->data))
+        return broken(dir,
+                      "cannot be replaced because its parent directory is not writable; check "
+                      "the volume and its mount options",
                       place->data);
     if (fill_is_vacant(place, &vacant, &err) != ERR_OK) {
         snprintf(dir->trouble, sizeof(dir->trouble), "%s", err.text);
