@@ -21,6 +21,7 @@ def reconfigure(node, change):
     changed = copy.deepcopy(before)
     change(changed)
     node.stop(30)
+    node.wipe("pg/pgvigil/passwords.json")  # or it would fall back to the passwords that last worked
     node.configure(changed)
     node.start()
 
