@@ -175,7 +175,7 @@ state_dir: /run/pgvigil/backup
 {{/* pgvigil-backup rereads its file, so a new schedule replaces no pod. */}}
 {{- define "pgvigil.backupConfig" -}}
 {{- $schedule := dict "full" "0 2 * * 0" "incremental" "0 2 * * 1-6" }}
-{{- range $type, $cron := .Values.backup.schedule }}{{ $_ := set $schedule $type ($cron | default "") }}{{ end -}}
+{{- range $type, $cron := (.Values.backup).schedule }}{{ $_ := set $schedule $type ($cron | default "") }}{{ end -}}
 backup:
   {{- include "pgvigil.backupSection" . | nindent 2 }}
   schedule: {{ toYaml $schedule | nindent 4 }}
@@ -220,8 +220,8 @@ log: {level: {{ .Values.sidecar.logLevel }}, type: json}
 {{- $fields = append $fields (printf "%[1]s(,%[1]s)*" $item) }}
 {{- end }}
 {{- $pattern := printf "^(@(hourly|daily|midnight|weekly|monthly|yearly|annually)|%s)$" (join " +" $fields) }}
-{{- $schedules := dict "verify.schedule" (.Values.backup.verify).schedule }}
-{{- range $kind, $schedule := .Values.backup.schedule }}{{ $_ := set $schedules (printf "schedule.%s" $kind) $schedule }}{{ end }}
+{{- $schedules := dict "verify.schedule" ((.Values.backup).verify).schedule }}
+{{- range $kind, $schedule := (.Values.backup).schedule }}{{ $_ := set $schedules (printf "schedule.%s" $kind) $schedule }}{{ end }}
 {{- range $key, $schedule := $schedules }}
 {{- if and $schedule (not (regexMatch $pattern $schedule)) }}
 {{- fail (printf "backup.%s: %q is not a cron schedule; give minute (0-59), hour (0-23), day, month and weekday in UTC, such as \"0 2 * * 0\", or a name such as @daily" $key $schedule) }}
@@ -230,7 +230,6 @@ log: {level: {{ .Values.sidecar.logLevel }}, type: json}
 {{- end }}
 
 {{- define "pgvigil.refuseBackup" -}}
-{{- include "pgvigil.refuseSchedules" . }}
 {{- include "pgvigil.refuseRepository" (dict "root" . "repo" .Values.backup "name" "backup") }}
 {{- range $key, $parameters := dict "postgresql.parameters" .Values.postgresql.parameters
     "settings.postgresql.parameters" ((.Values.settings).postgresql).parameters }}

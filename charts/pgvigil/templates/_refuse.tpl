@@ -87,6 +87,7 @@
 {{- if and ((.Values.backup).verify).schedule (not (include "pgvigil.backup" .)) }}
 {{- fail "backup.verify.schedule: there are no backups to verify; set backup.enabled=true or remove the schedule" }}
 {{- end }}
+{{- include "pgvigil.refuseSchedules" . }}
 {{- include "pgvigil.refuseLabels" . }}
 {{- include "pgvigil.refuseContainers" . }}
 {{- include "pgvigil.refuseMounts" . }}
