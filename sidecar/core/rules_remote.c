@@ -57,7 +57,7 @@ static bool may_mend(const struct view *view)
            !sync_names(&view->store.sync, view->self) && !view_distrusts_store(view);
 }
 
-static bool mend(const struct view *view, struct decision *decision)
+static bool decide_repair(const struct view *view, struct decision *decision)
 {
     if (!may_mend(view))
         return false;
@@ -103,7 +103,7 @@ bool rule_follow_remote(const struct view *view, struct decision *decision)
     if (!remote_is_source(view))
         return false;
     bool runs = view->guard.tree_alive && pg->in_recovery;
-    bool applies = mend(view, decision);
+    bool applies = decide_repair(view, decision);
     if (!applies && is_only_copy_lost(view))
         applies = say(decision, ACT_CLONE, "no member of the standby cluster has data");
     if (!applies && runs && !remote_is_named(pg->upstream) && needs_remote(view))

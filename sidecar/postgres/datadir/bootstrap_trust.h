@@ -12,5 +12,5 @@ enum err_code bootstrap_trust_begin(const struct place *place, const char *line,
 bool bootstrap_trust_is_on(const struct place *place);
 /* After pg_hba.conf was written: puts the line in, if one is needed. */
 enum err_code bootstrap_trust_apply(const struct place *place, struct err *err);
-/* Takes it out for good. The caller reloads the server. */
+/* Removes it permanently. The caller reloads the server. */
 enum err_code bootstrap_trust_end(const struct place *place, struct err *err);

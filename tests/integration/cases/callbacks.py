@@ -9,7 +9,7 @@ from .archive import roles
 from .sidecar import SIDECAR
 
 CALLBACKS = ("on_start", "on_stop", "on_restart", "on_reload", "on_role_change")
-# Logs its arguments, then hangs or fails if a file with its name says so.
+# Logs its arguments, then hangs or fails if a control file with its name requests that.
 SCRIPT = (f"sh -c 'echo \"$*\" >>{DATA}/calls; test ! -e {DATA}/hang-$1 || sleep 777; "
           f"test ! -e {DATA}/fail-$1' script")
 HUNG = r"^sleep 777"

@@ -25,8 +25,8 @@ static void setup(void)
     (void)text_copy(root, sizeof(root), "/tmp/pgvigil-paths-XXXXXX");
     ck_assert_ptr_nonnull(mkdtemp(root));
     ck_assert_int_eq(chdir(root), 0);
-    ck_assert_int_eq(mkdir("work", 0700), 0);
-    ck_assert_int_eq(chdir("work"), 0);
+    ck_assert_int_eq(mkdir("cwd", 0700), 0);
+    ck_assert_int_eq(chdir("cwd"), 0);
 }
 
 static void teardown(void)
@@ -59,9 +59,9 @@ static const char *below_root(const char *path)
 START_TEST(paths_start_at_the_working_directory)
 {
     struct config *config = load("data_dir: ./data//pg0/, bin_dir: ../bin, pgpass: pass");
-    ck_assert_str_eq(below_root(config->postgresql.data_dir), "/work/data/pg0");
+    ck_assert_str_eq(below_root(config->postgresql.data_dir), "/cwd/data/pg0");
     ck_assert_str_eq(below_root(config->postgresql.bin_dir), "/bin");
-    ck_assert_str_eq(below_root(config->postgresql.pgpass), "/work/pass");
+    ck_assert_str_eq(below_root(config->postgresql.pgpass), "/cwd/pass");
     ck_assert_str_eq(config->backup.bin, "pgbackrest");
     config_free(config);
     config = load("data_dir: ../../../../../pgdata, bin_dir: ''");
@@ -79,8 +79,8 @@ START_TEST(files_that_postgresql_finds_itself_stay_relative)
     put("system", "");
     put("my.conf", "");
     struct config *config = load(yaml);
-    ck_assert_str_eq(below_root(config->postgresql.custom_conf), "/work/my.conf");
-    ck_assert_str_eq(below_root(config->postgresql.replication.sslcert), "/work/crt");
+    ck_assert_str_eq(below_root(config->postgresql.custom_conf), "/cwd/my.conf");
+    ck_assert_str_eq(below_root(config->postgresql.replication.sslcert), "/cwd/crt");
     ck_assert_str_eq(config->postgresql.replication.sslkey, "key");
     ck_assert_str_eq(config->postgresql.replication.sslrootcert, "system");
     config_free(config);
