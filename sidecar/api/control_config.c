@@ -12,6 +12,9 @@
 #include "settings/slots.h"
 #include "json/json.h"
 
+/* How long a PATCH waits for the leader to create /config. */
+enum { FIRST_CONFIG_WAIT_MS = 3000 };
+
 static char *compact(const json_t *json)
 {
     struct text text = text_new(LIMIT_HTTP_BODY);
@@ -80,6 +83,18 @@ static void swap(struct store_op *op, const struct etcd_kv *old)
     etcd_txn_free(txn);
 }
 
+/* A new cluster has a leader that accepts connections shortly before it has /config, which ends the bootstrap. */
+static void await_first_config(struct store_op *op)
+{
+    bool has_leader = cluster_value(op->store->spec.cluster, KEY_LEADER) != NULL;
+    if (has_leader && mono_before(loop_now(op->store->spec.loop), op->until))
+        source_arm_in(op->timer, POLL_MS);
+    else
+        store_op_end(op, 503,
+                     "the config key does not exist in etcd; retry when the cluster has a leader "
+                     "that has finished its bootstrap");
+}
+
 static void on_read(void *arg, const struct etcd_range_result *result)
 {
     struct store_op *op = arg;
@@ -89,7 +104,7 @@ static void on_read(void *arg, const struct etcd_range_result *result)
         return;
     }
     if (result->n_kvs == 0) {
-        store_op_end(op, 503, "the config key does not exist in etcd");
+        await_first_config(op);
         return;
     }
     const struct etcd_kv *kv = &result->kvs[0];
@@ -106,13 +121,22 @@ static void on_read(void *arg, const struct etcd_range_result *result)
         swap(op, kv);
 }
 
-void control_config_patch(void *arg, const struct api_order *order, struct api_pending *pending)
+static void read_config(void *arg)
 {
-    struct store_op *op = store_op_new(arg, order, pending);
+    struct store_op *op = arg;
     auto_free char *key = store_op_key(op, KEY_CONFIG);
     struct etcd_range range = { .key = key };
     struct etcd_how how = { .timeout_ms = WRITE_TIMEOUT_MS, .endpoint = ETCD_ANY };
+    etcd_call_free(op->call);
     op->call = etcd_range(op->store->spec.etcd, &range, how, on_read, op);
+}
+
+void control_config_patch(void *arg, const struct api_order *order, struct api_pending *pending)
+{
+    struct store_op *op = store_op_new(arg, order, pending);
+    op->until = mono_add(loop_now(op->store->spec.loop), FIRST_CONFIG_WAIT_MS);
+    op->timer = loop_timer(op->store->spec.loop, read_config, op);
+    read_config(op);
 }
 
 static void on_put(void *arg, const struct etcd_write_result *result)

@@ -5,7 +5,7 @@
 
 enum {
     WRITE_TIMEOUT_MS = 5000, /* of one request to the store */
-    POLL_MS = 50,            /* how often the outcome of a switchover is looked for */
+    POLL_MS = 50,            /* between two checks of what an operation waits for */
     PEER_TIMEOUT_MS = 2000   /* for a candidate's answer */
 };
 
@@ -16,6 +16,8 @@ struct store_op {
     struct api_pending *pending;
     enum api_order_kind kind;
     struct etcd_call *call;
+    struct source *timer;
+    struct mono until;
 
     json_t *body;  /* PATCH, PUT: what was sent */
     json_t *value; /* PATCH, PUT: what is written */
@@ -30,8 +32,6 @@ struct store_op {
     size_t n_asked;
     size_t n_answered;
     bool good; /* one candidate at least could be promoted */
-    struct source *timer;
-    struct mono until;
     struct mono failed_at; /* since when it looks failed; MONO_NEVER: it does not */
 };
 

@@ -199,6 +199,21 @@ START_TEST(settings)
 }
 END_TEST
 
+START_TEST(patch_waits_for_the_bootstrap)
+{
+    struct world *world = world_new();
+    put(world, "config", NULL);
+    struct http_call *call = rest_start(&world->rest, "PATCH /config", "{\"ttl\":20}");
+    run_for(world->loop, 300);
+    put(world, "config", "{\"ttl\":10,\"pause\":false}");
+    key_is(world, "config", "{\"ttl\":20,\"pause\":false}");
+    rest_wait(&world->rest);
+    http_call_free(call);
+    ck_assert_int_eq(world->rest.status, 200);
+    world_free(world);
+}
+END_TEST
+
 static bool failover_is_asked(struct store_node *node)
 {
     const char *value = cluster_value(node->cluster, "failover");
@@ -412,6 +427,7 @@ int main(void)
     TCase *tcase = tcase_create("orders");
     tcase_set_timeout(tcase, 120);
     tcase_add_test(tcase, settings);
+    tcase_add_test(tcase, patch_waits_for_the_bootstrap);
     tcase_add_test(tcase, switchover);
     tcase_add_test(tcase, switchover_that_fails);
     tcase_add_test(tcase, no_good_candidate);
