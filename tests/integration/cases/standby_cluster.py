@@ -5,22 +5,27 @@ from types import SimpleNamespace
 from lab.cluster import BIN, DATA, PASSWORDS, wait_for
 from lab.writer import Writer
 
-from . import case
+from . import case, replica_methods
 
 RESTORE = "cp /shared/%f %p"
+SITE_B = ("n3", "n4")
 
 
 def hosts(site):
     return ",".join(node.ip for node in site)
 
 
+def put_in_site_b(node, config, source):
+    del config["pgvigil"]["etcd"]
+    config["scope"] = "other"
+    config["etcd3"] = {"hosts": [f"{voter.ip}:2379" for voter in node.cluster.voters]}
+    config["bootstrap"]["dcs"]["standby_cluster"] = source
+
+
 def two_sites(context, **options):
     def edit(node, config):
-        if node.name in ("n3", "n4"):
-            del config["pgvigil"]["etcd"]
-            config["scope"] = "other"
-            config["etcd3"] = {"hosts": [f"{voter.ip}:2379" for voter in node.cluster.voters]}
-            config["bootstrap"]["dcs"]["standby_cluster"] = {"host": hosts(node.cluster.data[:2]), "port": 5432}
+        if node.name in SITE_B:
+            put_in_site_b(node, config, {"host": hosts(node.cluster.data[:2]), "port": 5432})
     cluster = context.make(data=4, ttl=5, edit=edit, **options)
     cluster.start(cluster.voters)
     cluster.wait_healthy()
@@ -165,6 +170,38 @@ def standby_cluster_archive(context):
     wait_rows(writer, a)
     assert_not_rewound(cluster.data)
     assert not any(node.alarms() for node in cluster.data)
+
+
+@case("standby-cluster-from-backup")
+def standby_cluster_from_backup(context):
+    """A site that knows only the other's pgBackRest repository is created from it, fails over and is promoted."""
+    def edit(node, config):
+        if node.name in SITE_B:
+            replica_methods.restoring(node, config)
+            put_in_site_b(node, config, {**replica_methods.ARCHIVING["recovery_conf"],
+                                         "create_replica_methods": ["pgbackrest"]})
+            config["bootstrap"]["dcs"]["postgresql"] = {}
+    cluster = replica_methods.make_with_pgbackrest(context, edit, data=4, dcs={"postgresql": replica_methods.ARCHIVING})
+    a, b = cluster.data[:2], cluster.data[2:]
+    cluster.start(cluster.voters)
+    primary = cluster.wait_healthy()
+    writer = context.load()
+    replica_methods.take_backup(primary)
+    cluster.start(b)
+    first, second = wait_site(b, "in archive recovery")
+    first.kill()
+    assert standby_leader([second]) is second
+    first.start()
+    assert wait_site(b, "in archive recovery") == (second, first)
+
+    writer.stop()
+    primary.sql("select pg_switch_wal()")
+    wait_rows(writer, b)
+    assert "successfully demoted" in a[0].ctl("demote-cluster", "--force", "--host", hosts(b))
+    assert "successfully promoted" in first.ctl("promote-cluster", "--force")
+    assert not writer.missing(second)
+    second.sql("create table promoted as select 1", timeout=30)
+    wait_for(f"the table on {first}", lambda: first.sql("select * from promoted"), 30)
 
 
 SOURCE = f"""set -e
