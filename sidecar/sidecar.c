@@ -69,6 +69,7 @@ static void observe_slots(struct sidecar *sidecar)
         slot_upkeep_see_status(upkeep, key.value, key.mod_revision);
     publish_set_slots(sidecar->publish, slot_upkeep_status(upkeep));
     failsafe_round_set_slots(sidecar->failsafe, slot_upkeep_status(upkeep));
+    slot_upkeep_set_acknowledged(upkeep, failsafe_round_positions(sidecar->failsafe));
 }
 
 static void observe(struct sidecar *sidecar)

@@ -107,6 +107,8 @@ struct http_request {
  * through `done`. New handle. */
 struct http_call *http_start(struct http *http, const struct http_request *request,
                              http_done_fn *done, void *arg);
+/* A header of the response, inside `done`; "" when it has none. Borrowed until the call is freed. */
+const char *http_call_header(const struct http_call *call, const char *name);
 /* Cancels if it is under way: no callback afterwards. NULL is fine; returns NULL. */
 struct http_call *http_call_free(struct http_call *call);
 /* Takes the handle: no callback afterwards, but the rest of the response is awaited (up to the

@@ -76,6 +76,15 @@ static int64_t retry_after_ms(const struct http_call *call)
     return (seconds < RETRY_AFTER_MAX_S ? seconds : RETRY_AFTER_MAX_S) * 1000;
 }
 
+const char *http_call_header(const struct http_call *call, const char *name)
+{
+    struct curl_header *header = NULL;
+    if (call->easy == NULL ||
+        curl_easy_header(call->easy, name, 0, CURLH_HEADER, -1, &header) != CURLHE_OK)
+        return "";
+    return header->value;
+}
+
 /* One line at a time: each callback may free the call. */
 static void deliver_lines(struct http *http, struct http_call *call)
 {

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/url.h"
+#include "cluster/member.h"
 #include "cluster/rest.h"
 #include "http/http.h"
 #include "sidecar/core/failsafe_rounds.h"
@@ -19,6 +20,7 @@
 struct question {
     struct failsafe_round *round;
     struct http_call *call; /* NULL: answered, or not under way */
+    lsn_t position;         /* from the last response */
 };
 
 struct failsafe_round {
@@ -29,6 +31,7 @@ struct failsafe_round {
     struct source *timer;
     struct failsafe_list list;
     const struct status *slots; /* NULL: none */
+    struct status positions;
 
     struct failsafe_rounds state;
     struct question questions[LIMIT_MEMBERS];
@@ -66,6 +69,21 @@ void failsafe_round_set_slots(struct failsafe_round *round, const struct status 
     round->slots = slots;
 }
 
+const struct status *failsafe_round_positions(const struct failsafe_round *round)
+{
+    return &round->positions;
+}
+
+static void record_positions(struct failsafe_round *round)
+{
+    char slot[LIMIT_NAME];
+    round->positions.n_slots = 0;
+    for (size_t at = 0; at < round->list.n; at++) {
+        member_slot_name(round->list.members[at].name, slot);
+        status_add_slot(&round->positions, slot, round->questions[at].position);
+    }
+}
+
 /* What is under way is forgotten: an answer that comes later counts for nobody here. */
 static void end_round(struct failsafe_round *round)
 {
@@ -98,6 +116,7 @@ static void note_end(struct failsafe_round *round)
     if (!round->active || (lease_by_promise(lease) && lease_holds(lease, clock_mono())))
         return;
     round->active = false;
+    round->positions.n_slots = 0;
     round->complaint[0] = '\0';
     log_warn("failsafe: no longer active: %s", lease_holds(lease, clock_mono())
                                                    ? "the lease was renewed in etcd"
@@ -141,6 +160,8 @@ static void accepted_by_all(struct failsafe_round *round)
                  "/failsafe (%d) has acknowledged it",
                  (int)round->list.n);
     }
+    if (round->active)
+        record_positions(round);
     arm(round);
 }
 
@@ -156,6 +177,7 @@ static void on_answer(void *arg, const struct http_result *result)
              memcmp(result->body, yes, sizeof(yes) - 1) != 0)
         (void)snprintf(why, sizeof(why), "status %d: %.*s", (int)result->status,
                        result->body_len < 80 ? (int)result->body_len : 80, result->body);
+    question->position = strtoull(http_call_header(question->call, "lsn"), NULL, 10);
     question->call = http_call_free(question->call); /* the body is gone with it */
     enum failsafe_progress progress =
         failsafe_rounds_reply(&round->state, why[0] == '\0', clock_mono());

@@ -206,12 +206,21 @@ static void follow_physical(struct planning *planning, const struct pg_slot_fact
 
 /* ---- on the leader ---- */
 
+/* Member keys are not updated while etcd is unreachable. */
+static lsn_t member_position(const struct slot_scene *scene, const struct member *member,
+                             const char *slot)
+{
+    lsn_t acknowledged =
+        scene->acknowledged != NULL ? status_slot_position(scene->acknowledged, slot) : LSN_NONE;
+    return acknowledged != LSN_NONE ? acknowledged : member->xlog_location;
+}
+
 static void follow_cascaded(struct planning *planning, const struct pg_slot_fact *slot)
 {
     const struct member *member = member_of(planning->view, slot->name);
     if (member != NULL && member->streaming && member->tags.replicatefrom[0] != '\0' &&
         !streams_from_self(planning->view, member))
-        follow_physical(planning, slot, member->xlog_location);
+        follow_physical(planning, slot, member_position(planning->scene, member, slot->name));
 }
 
 static void lead_physical(struct planning *planning, const struct slot_spec *spec,

@@ -9,9 +9,10 @@ struct slot_scene {
     const struct view *view;
     const struct pg_facts *facts;
     const struct slot_specs *specs;
-    const json_t *ignored;       /* ignore_slots */
-    const struct status *status; /* the leader's positions, or its predecessor's */
-    const struct status *seen;   /* logical slots that this primary has had */
+    const json_t *ignored;             /* ignore_slots */
+    const struct status *status;       /* the leader's positions, or its predecessor's */
+    const struct status *seen;         /* logical slots that this primary has had */
+    const struct status *acknowledged; /* the members' positions in failsafe mode; may be NULL */
     const struct slots *members;
     const struct slots *managed; /* slots that were declared while they existed here */
     int64_t ttl_s;               /* member_slots_ttl */

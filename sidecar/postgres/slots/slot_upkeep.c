@@ -21,6 +21,7 @@ struct slot_upkeep {
     int64_t status_revision;
     int64_t postmaster_start_us;
     struct status status; /* as read */
+    const struct status *acknowledged;
     struct status seen;
     struct status published;
     struct slot_tasks tasks;
@@ -74,6 +75,11 @@ void slot_upkeep_see_failsafe(struct slot_upkeep *upkeep, const json_t *slots)
 {
     if (json_object_size(slots) > 0)
         status_slots_from_json(slots, &upkeep->status);
+}
+
+void slot_upkeep_set_acknowledged(struct slot_upkeep *upkeep, const struct status *positions)
+{
+    upkeep->acknowledged = positions;
 }
 
 static bool is_newly_seen(const struct slot_scene *scene, const struct pg_slot_fact *slot)
@@ -141,6 +147,7 @@ void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
         .ignored = settings->ignore_slots,
         .status = &upkeep->status,
         .seen = &upkeep->seen,
+        .acknowledged = upkeep->acknowledged,
         .members = postgres->slots,
         .managed = upkeep->managed,
         .ttl_s = settings->member_slots_ttl_s,

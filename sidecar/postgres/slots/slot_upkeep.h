@@ -18,6 +18,8 @@ void slot_upkeep_settings_changed(struct slot_upkeep *upkeep);
 void slot_upkeep_see_status(struct slot_upkeep *upkeep, const char *value, int64_t revision);
 /* `slots` of an accepted POST /failsafe, which stands in for /status while etcd is unreachable. */
 void slot_upkeep_see_failsafe(struct slot_upkeep *upkeep, const json_t *slots);
+/* The positions that members report to this leader in failsafe mode; borrowed. */
+void slot_upkeep_set_acknowledged(struct slot_upkeep *upkeep, const struct status *positions);
 
 /* In every cycle, after slots_see_members. Sets view->pg.slot_files_due. */
 void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view);

@@ -9,7 +9,9 @@ from lab.docker import docker
 
 from . import case
 from .archive import roles, write_segments
+from .cascade import set_tags, wait_source
 from .failsafe import freeze_etcd, thaw_etcd, wait_failsafe
+from .quorum import wait_commits, wait_voters
 
 LOGICAL = {"postgresql": {"parameters": {"wal_level": "logical", "max_connections": 60}}}
 CDC = {"type": "logical", "database": "postgres", "plugin": "test_decoding"}
@@ -93,6 +95,34 @@ def logical(context):
         assert "slot-failing" not in node.alarms()
     assert "by_hand" in slots_of(old)
     return words
+
+
+@case("slots-quorum")
+def with_quorum(context):
+    """With quorum commit, a consumer misses nothing when the primary is lost while one voter lags."""
+    cluster = context.up(ttl=10, data=3, dcs={**LOGICAL, "synchronous_mode": "quorum"})
+    old = cluster.leader()
+    behind, ahead = voters = [node for node in cluster.data if node is not old]
+    wait_voters(cluster, old, voters, 1)
+    patch(cluster, {"slots": {"cdc": CDC}})
+    wait_slot(old, "cdc")
+    writer = context.load()
+    for node in voters:
+        wait_synchronized(node, "cdc")
+    received = consume(old)
+    cluster.move_raft_leader(cluster.witness)
+
+    behind.cut_ports([old], [old.pg_port])
+    wait_commits(writer, 50)
+    old.kill()
+    assert cluster.wait_leader(30, other_than=old) is ahead
+    behind.heal()
+    old.start()
+    wait_voters(cluster, ahead, [old, behind], 1)
+    for node in (old, behind):
+        wait_synchronized(node, "cdc")
+    leader = context.settle()
+    return check_stream(context, leader, received | consume(leader))
 
 
 @case("slots-adopted")
@@ -232,3 +262,21 @@ def without_etcd(context):
     thaw_etcd(cluster)
     leader = context.settle()
     return check_stream(context, leader, received | consume(leader))
+
+
+@case("slots-failsafe-cascade")
+def cascade_without_etcd(context):
+    """While etcd is unreachable, the primary still advances the slot of a member that streams from a standby."""
+    cluster = context.up(ttl=5, data=3, dcs={"failsafe_mode": True})
+    primary = cluster.leader()
+    relay = cluster.node(cluster.wait_sync()[0])
+    leaf = next(node for node in cluster.data if node not in (primary, relay))
+    context.load()
+    set_tags(cluster, leaf, replicatefrom=relay.name)
+    wait_source(leaf, relay)
+    wait_failsafe(cluster)
+    freeze_etcd(cluster)
+    wait_for("failsafe mode", lambda: primary.metric("patroni_failsafe_mode_is_active"), 20, 0.2)
+    wait_slot(primary, leaf.name, slots_of(primary)[relay.name] + 1)
+    thaw_etcd(cluster)
+    context.settle()

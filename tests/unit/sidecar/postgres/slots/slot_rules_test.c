@@ -190,6 +190,11 @@ START_TEST(leader_advances_for_a_cascading_member)
     slots_mark(members, "b");
     slots_mark(members, "c");
     PLANS("advance c 500");
+
+    static struct status acknowledged;
+    status_add_slot(&acknowledged, "c", 600);
+    scene.acknowledged = &acknowledged;
+    PLANS("advance c 600");
 }
 END_TEST
 
