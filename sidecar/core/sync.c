@@ -28,7 +28,8 @@ bool sync_lags(const struct view *view, const struct peer *peer)
     int64_t most = view->policy.max_lag_on_syncnode;
     if (most <= 0 || sender == NULL)
         return false;
-    lsn_t position = peer->replay_owed ? sender->replay : sender->flush;
+    bool in_replay = view->policy.remote_apply || peer->replay_owed;
+    lsn_t position = in_replay ? sender->replay : sender->flush;
     return position != LSN_NONE && position + (lsn_t)most < view->pg.position;
 }
 
@@ -268,7 +269,7 @@ bool sync_may_join(const struct view *view, const struct peer *peer)
         return false;
     if (sender == NULL || !sender->streaming || !sender->only_one || !sender->holds_slot)
         return false;
-    if (held_back(view, sender) || peer->replay_owed)
+    if (held_back(view, sender) || peer->replay_owed || sync_lags(view, peer))
         return false;
     return sender->flush != LSN_NONE &&
            sender->flush + (lsn_t)catch_up_limit(view) >= view->pg.position;

@@ -18,8 +18,8 @@ enum {
 /* Why this member cannot be a synchronous standby now; NULL: it can, and it is a peer. */
 const char *sync_fault(const struct view *view, const char *name);
 
-/* It is more than maximum_lag_on_syncnode behind: in replay while a remote_apply commit waits for that,
- * otherwise in flushing. */
+/* It is more than maximum_lag_on_syncnode behind: in replay if remote_apply is configured or a commit
+ * waits for its replay, otherwise in flushing. */
 bool sync_lags(const struct view *view, const struct peer *peer);
 
 /* On the primary, in each cycle: puts members of /sync that fail or lag on probation. It doubles with each

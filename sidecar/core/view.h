@@ -39,6 +39,7 @@ struct policy {
     int sync_count; /* synchronous_node_count */
     int64_t max_lag_on_failover;
     int64_t max_lag_on_syncnode; /* <= 0: off */
+    bool remote_apply;           /* the configured synchronous_commit */
     bool pause;
     bool failsafe;
     bool use_rewind;

@@ -290,6 +290,7 @@ static const struct field policy_fields[] = {
     AT(struct policy, FIELD_INT, sync_count),
     AT(struct policy, FIELD_I64, max_lag_on_failover),
     AT(struct policy, FIELD_I64, max_lag_on_syncnode),
+    AT(struct policy, FIELD_BOOL, remote_apply),
     AT(struct policy, FIELD_BOOL, pause),
     AT(struct policy, FIELD_BOOL, failsafe),
     AT(struct policy, FIELD_BOOL, use_rewind),

@@ -124,6 +124,23 @@ START_TEST(lags)
 }
 END_TEST
 
+START_TEST(replay_lag_counts_with_remote_apply)
+{
+    struct view view;
+    view_of_leader(&view);
+    view.policy.max_lag_on_syncnode = 100;
+    view_edit_walsender(&view, "b")->replay = VIEW_LSN - 101;
+    view_add_peer(&view, "c");
+    view_add_walsender(&view, "c");
+    view_edit_walsender(&view, "c")->replay = VIEW_LSN - 100;
+    expect_stays(&view);
+    view.policy.remote_apply = true;
+    expect_leaves(&view, "b lags more than maximum_lag_on_syncnode");
+    view_edit_walsender(&view, "c")->replay--; /* no replacement either */
+    expect_stays(&view);
+}
+END_TEST
+
 /* S4: whoever is in /sync leads next. One that will not, or that nobody hears, is replaced where somebody can. */
 START_TEST(could_not_take_over)
 {
@@ -575,6 +592,7 @@ int main(void)
     tcase_add_test(tests, silence);
     tcase_add_test(tests, silence_of_one);
     tcase_add_test(tests, lags);
+    tcase_add_test(tests, replay_lag_counts_with_remote_apply);
     tcase_add_test(tests, could_not_take_over);
     tcase_add_test(tests, one_makes_room);
     tcase_add_test(tests, one_too_many);
