@@ -38,6 +38,15 @@ def wait_for(what, look, timeout, pause=0.05):
         time.sleep(pause)
 
 
+def parent_of(pid: int) -> int | None:
+    """None if the process has exited."""
+    try:
+        with open(f"/proc/{pid}/stat") as f:
+            return int(f.read().rpartition(")")[2].split()[1])
+    except OSError:
+        return None
+
+
 class Node:
     pg_port, rest_port, etcd_port, peer_port = 5432, 8008, 2379, 2380
     config_path = "/etc/pgvigil/pgvigil.yml"
@@ -165,8 +174,9 @@ class Node:
 
     def postmaster(self):
         """The pid of the postmaster as this machine sees it; None when there is none."""
-        found = self.pids(r"^\S*/?postgres .*(-D|data)")
-        return found[0] if found else None
+        # A new child has the postmaster's command line for a moment, and process IDs wrap around.
+        parents = {pid: parent_of(pid) for pid in self.pids(r"^\S*/?postgres .*(-D|data)")}
+        return next((pid for pid, parent in parents.items() if parent is not None and parent not in parents), None)
 
     def signal(self, pattern, signum):
         """Sends a signal to the processes whose command line matches; how many there were."""

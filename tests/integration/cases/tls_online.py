@@ -63,6 +63,10 @@ def assert_secure(cluster):
     return primary
 
 
+def quorum_warnings(cluster):
+    return sum(node.logs().count("no quorum") for node in cluster.nodes)
+
+
 @case("tls-online")
 def online(context):
     """A foreign CA is refused; then TLS is turned on under load, survives a crash midway, and a cold start."""
@@ -71,6 +75,7 @@ def online(context):
     first = wait_ready(cluster)
     standby = next(node for node in cluster.data if node is not first)
     writer = context.load()
+    while_forming = quorum_warnings(cluster)
     use_mode(cluster, "require")
     restart(cluster, cluster.witness, foreign)
     restart(cluster, standby, ours)
@@ -89,7 +94,7 @@ def online(context):
     assert assert_secure(cluster) is standby
     assert standby.postmaster() == postmaster, "PostgreSQL was restarted"
     assert "demote-before-expiry" not in standby.logs()
-    assert "no quorum" not in "".join(node.logs() for node in cluster.nodes)
+    assert quorum_warnings(cluster) == while_forming
 
     for node in cluster.nodes:
         node.kill()
