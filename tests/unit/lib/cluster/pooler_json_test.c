@@ -42,6 +42,10 @@ START_TEST(a_later_version_is_understood)
     ck_assert_int_eq(pooler_answer_from_json(json, &copy, NULL), ERR_OK);
     ck_assert_int_eq(copy.report.server, POOLER_SERVER_UNKNOWN);
     ck_assert(!copy.login_ready && !copy.verified_tls);
+    json_object_set_new(json, "login_ready", json_false());
+    json_object_set_new(json, "verified_tls", json_false());
+    ck_assert_int_eq(pooler_answer_from_json(json, &copy, NULL), ERR_OK);
+    ck_assert(!copy.login_ready && !copy.verified_tls);
 }
 END_TEST
 

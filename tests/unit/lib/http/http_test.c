@@ -177,6 +177,7 @@ struct seen {
     size_t body_len;
     char body[100];
     char type[50];
+    char retry_after[10]; /* the header's text */
     char error[200];
 };
 
@@ -231,6 +232,8 @@ static void on_done(void *arg, const struct http_result *result)
     text_copy(seen->body, sizeof(seen->body), result->body);
     text_copy(seen->type, sizeof(seen->type), result->content_type);
     text_copy(seen->error, sizeof(seen->error), result->error);
+    text_copy(seen->retry_after, sizeof(seen->retry_after),
+              http_call_header(seen->call, "retry-after"));
     seen->call = http_call_free(seen->call);
     loop_stop(loop);
 }
@@ -265,10 +268,12 @@ START_TEST(responses)
     ck_assert_int_eq(seen.status, 200);
     ck_assert_str_eq(seen.body, "hello");
     ck_assert_str_eq(seen.type, "text/plain");
+    ck_assert_str_eq(seen.retry_after, "");
     seen = get("/error", 1000);
     ck_assert_int_eq(seen.code, ERR_OK);
     ck_assert_int_eq(seen.status, 503);
     ck_assert_int_eq(seen.retry_after_ms, 7000);
+    ck_assert_str_eq(seen.retry_after, "7");
     ck_assert_str_eq(seen.body, "{\"a\":1}\n");
     ck_assert_int_eq(server.connections, 1);
     ck_assert_int_eq(server.requests, 2);

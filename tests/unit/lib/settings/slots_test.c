@@ -39,6 +39,8 @@ static const char *const bad[] = {
     "{\"slots\":{\"a'b\":{}}}",
     "{\"slots\":{\"\":{}}}",
     "{\"slots\":{\"pgvigil_archive\":{}}}",
+    "{\"slots\":{\"pgvigil_seed\":{}}}",
+    "{\"slots\":{\"a\":1}}",
     "{\"slots\":{\"a\":\"logical\"}}",
     "{\"slots\":{\"a\":{\"type\":\"other\"}}}",
     "{\"slots\":{\"a\":{\"type\":\"logical\",\"database\":\"d\"}}}",
@@ -90,6 +92,25 @@ START_TEST(ignored_needs_every_attribute)
 }
 END_TEST
 
+static const struct {
+    const char *list;
+    enum err_code code;
+} ignore_lists[] = {
+    { "null", ERR_OK },
+    { "[{\"type\":\"logical\",\"database\":\"d\",\"name\":null}]", ERR_OK },
+    { "{\"name\":\"a\"}", ERR_INVALID },
+    { "[\"a\",{\"name\":\"a\"}]", ERR_INVALID },
+    { "[{\"type\":\"other\"}]", ERR_INVALID },
+    { "[{\"name\":1}]", ERR_INVALID },
+};
+
+START_TEST(ignore_slots_is_a_list_of_matchers)
+{
+    auto_json json_t *config = json_pack("{s:o}", "ignore_slots", parsed(ignore_lists[_i].list));
+    ck_assert_int_eq(slot_settings_check(config, config, NULL), ignore_lists[_i].code);
+}
+END_TEST
+
 START_TEST(null_declares_only_without_a_section)
 {
     auto_json json_t *none = parsed("{}");
@@ -113,6 +134,8 @@ int main(void)
                         sizeof(bad) / sizeof(bad[0]));
     tcase_add_test(tcase, too_many);
     tcase_add_test(tcase, ignored_needs_every_attribute);
+    tcase_add_loop_test(tcase, ignore_slots_is_a_list_of_matchers, 0,
+                        (int)(sizeof(ignore_lists) / sizeof(ignore_lists[0])));
     tcase_add_test(tcase, null_declares_only_without_a_section);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);

@@ -53,6 +53,15 @@ static const struct sample refused[] = {
     { BYTES("```yaml\na: 1\n```\n"), "f: line 1, column 1: found a Markdown code fence" },
     { BYTES("listen: *:5432\n"), "f: line 1, column 9: found *, which cannot start" },
     { BYTES("password: @hunter2\n"), "f: line 1, column 11: found @, which cannot start" },
+    { BYTES("a: %x\n"), "f: line 1, column 4: found %, which cannot start" },
+    { BYTES("a: `x`\n"), "f: line 1, column 4: found `, which cannot start" },
+    { BYTES("a: caf\xe9 au lait\n"), "f: line 1, column 7: found the byte 0xE9" },
+    { BYTES("a: \xf4\xbf\xbf\xbf\n"), "f: line 1, column 4: found the byte 0xF4" },
+    { BYTES("a: \u00e9\xc2\x85"
+            "b: \x7f\n"),
+      "found a control character (U+007F)" },
+    { BYTES("a: 1\rb:\r\tc: 2\r"), "f: line 3, column 1: found a tab" },
+    { BYTES("\xff\xfez\0:\0 \0\x3d\xd8\x00\xde\x21\xff\xa0\0"), "column 6: found a non-breaking" },
     { BYTES("a: 1 # " NBSP "\nb: c: d\n"), "f: line 2, column 5: mapping values" },
 };
 

@@ -71,6 +71,17 @@ START_TEST(logins_delay_a_pause_only_briefly)
 }
 END_TEST
 
+START_TEST(a_count_from_before_the_pause_is_ignored)
+{
+    static const int states[] = { PAUSE_SENT, PAUSE_DRAINING };
+    for (size_t i = 0; i < 2; i++) {
+        drive.pause = states[i];
+        drive_counted(&drive, 0, 0, now);
+        ck_assert_int_eq(drive.pause, states[i]);
+    }
+}
+END_TEST
+
 START_TEST(lost_node)
 {
     serve(true);
@@ -147,6 +158,7 @@ int main(void)
     tcase_add_checked_fixture(tests, set_up, NULL);
     tcase_add_test(tests, switchover);
     tcase_add_test(tests, logins_delay_a_pause_only_briefly);
+    tcase_add_test(tests, a_count_from_before_the_pause_is_ignored);
     tcase_add_test(tests, lost_node);
     tcase_add_test(tests, resume_does_not_overtake_pause);
     tcase_add_test(tests, a_reload_waits_for_logins);

@@ -488,6 +488,10 @@ START_TEST(a_retake_is_seen_before_its_reply)
     struct decision decision = DECIDES(&view, "key-vanished", ACT_ABANDON);
     SAYS(decision, "confirmation did not arrive");
     ck_assert(!decide_interrupts(ACT_RETAKE, ACT_ABANDON));
+    view.lease.keyless = true; /* the same in failsafe mode */
+    decision = DECIDES(&view, "key-vanished", ACT_ABANDON);
+    SAYS(decision, "confirmation did not arrive");
+    view.lease.keyless = false;
     view.lease.tried = 0;
     ck_assert(decide(&view).action != ACT_ABANDON);
 }

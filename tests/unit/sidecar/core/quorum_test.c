@@ -279,6 +279,15 @@ START_TEST(confirmed_position)
 }
 END_TEST
 
+START_TEST(the_stuck_voter_is_named)
+{
+    leads("bc", "bc", 2);
+    view.pg.waiters = 1;
+    view_edit_peer(&view, "c")->progress_at = mono_add(view.now, -VIEW_TTL_MS);
+    ck_assert_str_eq(sync_stalled(&view)->member.name, "c");
+}
+END_TEST
+
 START_TEST(one_stuck_voter_holds_up_nothing)
 {
     leads("bc", "bc", 1);
@@ -360,6 +369,7 @@ int main(void)
     tcase_add_test(tests, lagging_voter_leaves_and_does_not_flap);
     tcase_add_loop_test(tests, enough_voters_have_flushed, 0, 5);
     tcase_add_test(tests, confirmed_position);
+    tcase_add_test(tests, the_stuck_voter_is_named);
     tcase_add_test(tests, one_stuck_voter_holds_up_nothing);
     tcase_add_test(tests, switchover_narrows_sync);
     tcase_add_test(tests, successor_is_not_a_lagging_voter);

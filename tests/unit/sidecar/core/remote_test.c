@@ -8,6 +8,7 @@
 #include "sidecar/core/history.h"
 #include "sidecar/core/keeper.h"
 #include "sidecar/core/machine.h"
+#include "sidecar/core/rules.h"
 #include "tests/unit/support/suite.h"
 
 #define START_REMOTE "start standby:" REMOTE_NAME
@@ -350,7 +351,9 @@ START_TEST(the_last_copy_is_replaced_from_the_remote)
     view_of_lost_postmaster(&view);
     set_standby_cluster(&view);
     view.pg.dir = DATA_DIR_EMPTY;
-    ck_assert_int_eq(decide(&view).action, ACT_RELEASE);
+    struct decision decision = decide(&view);
+    ck_assert_int_eq(decision.action, ACT_RELEASE);
+    ck_assert(!rule_follow_remote(&view, &decision)); /* no clone while the key exists */
 }
 END_TEST
 

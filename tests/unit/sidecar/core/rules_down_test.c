@@ -320,6 +320,11 @@ START_TEST(old_primary_waits_for_the_history)
     DECIDES(&view, "rewind-stopped", ACT_WAIT);
     view.pg.state_since = mono_add(view.now, -5000);
     DECIDES(&view, "rewind-stopped", ACT_REWIND);
+    /* A standby that was killed and fails to start does not wait for the history. */
+    view.pg.state_since = view.now;
+    view.pg.was_primary = false;
+    view.pg.start_failures = 1;
+    ck_assert_ptr_null(strstr(decide(&view).reason, "history of b"));
     /* It is told, but our own cannot be read: waiting would not change that. */
     stopped_primary(&view);
     view.pg.state_since = view.now;

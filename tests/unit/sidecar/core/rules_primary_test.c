@@ -182,6 +182,8 @@ START_TEST(ends_sync)
     DECIDES(&view, "sync-off", ACT_SYNC_OFF);
     view.pg.ssn = SSN_EMPTY;
     DECIDES(&view, "sync-off", ACT_SYNC_OFF);
+    view.pg.ssn_disk = SSN_NOBODY;
+    DECIDES(&view, "sync-off", ACT_SYNC_OFF);
     view.pg.ssn_disk = SSN_EMPTY;
     DECIDES(&view, "idle", ACT_WAIT);
 }

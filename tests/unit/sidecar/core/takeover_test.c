@@ -102,6 +102,10 @@ START_TEST(a_handover_goes_on_when_the_successor_has_the_shutdown_checkpoint)
     expect(&plan.steps[3], STEP_AWAIT_RECEIVED, AWAIT_YES);
     expect(&plan.steps[5], STEP_STOP_FAST, AWAIT_NOT_YET);
     expect(&plan.steps[6], STEP_KILL_TREE, AWAIT_NOT_YET);
+    view.store.n_peers = 0; /* the successor has left the cluster */
+    expect(&plan.steps[1], STEP_STOP_FAST, AWAIT_YES);
+    view.guard.tree_alive = false;
+    ck_assert(!view_is_inert(&view));
 }
 END_TEST
 
