@@ -128,11 +128,14 @@ def pooler_postmaster_killed(context):
             began = now()
             os.kill(old.postmaster(), signal.SIGKILL)
             wait_for("the hold", lambda: pooler.metric("pgvigil_pooler_holds_total"), 10, 0.005)
+            held_at = now()
             assert works(idle[0])
             rejoined(cluster, old)
         clients.wait_writes()
     assert all(map(works, idle))
-    failed = [client for _, client, _ in clients.errors]
+    # Until the agent has heard of the crash, PgBouncer can refuse a client that reconnects (docs/pooler.md).
+    failed = [client for at, client, error in clients.errors
+              if not (at <= held_at and error.startswith("connection to") and "login has been failing" in error)]
     assert len(failed) == len(set(failed)), clients.errors
     primary = context.settle()
     assert not clients.missing(primary)
