@@ -43,7 +43,8 @@ def patroni_yml(node):
                     "authentication": {"username": "admin", "password": "demo-rest"}},
         "etcd3": {"hosts": node.cluster.etcds.hosts},
         "bootstrap": {
-            "dcs": {"ttl": 20, "loop_wait": 1, "retry_timeout": 9, "synchronous_mode": True, "failsafe_mode": True,
+            # Patroni can spend more than twice retry_timeout before it turns to failsafe mode.
+            "dcs": {"ttl": 20, "loop_wait": 1, "retry_timeout": 5, "synchronous_mode": True, "failsafe_mode": True,
                     "slots": {SLOT: {"type": "logical", "database": "postgres", "plugin": "test_decoding"}},
                     "postgresql": {
                         "use_pg_rewind": True, "use_slots": True,
