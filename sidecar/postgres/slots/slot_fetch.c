@@ -29,7 +29,9 @@ struct slot_fetch {
     lsn_t restart_lsn, confirmed_lsn;
     uint64_t catalog_xmin; /* with its epoch */
     bool synced;
-    size_t len; /* of the snapshot or the state file */
+    struct slot_file file;
+    bool snapshot_too_large;
+    size_t len; /* of the snapshot; 0: there is none */
     unsigned char bytes[LIMIT_SLOT_SNAPSHOT];
 
     unsigned char reply[34], feedback[25];
@@ -177,7 +179,8 @@ static void on_anchor_created(void *arg, const struct session_answer *answer)
 
 struct snapshot_job {
     struct slot_fetch *fetch; /* for the loop only */
-    char data_dir[LIMIT_PATH];
+    bool seed;
+    char directory[LIMIT_PATH], slot[LIMIT_NAME];
     lsn_t lsn;
     size_t len;
     unsigned char bytes[LIMIT_SLOT_SNAPSHOT];
@@ -188,8 +191,10 @@ struct snapshot_job {
 static void write_snapshot(void *arg)
 {
     struct snapshot_job *job = arg;
-    if (job->len > 0)
-        job->code = slot_snapshot_write(job->data_dir, job->lsn, job->bytes, job->len, &job->err);
+    if (job->len > 0 && job->seed)
+        job->code = slot_snapshot_write(job->directory, job->lsn, job->bytes, job->len, &job->err);
+    else if (job->len > 0)
+        job->code = slot_snapshot_stage(job->directory, job->slot, job->bytes, job->len, &job->err);
 }
 
 static void on_snapshot(void *arg)
@@ -197,14 +202,17 @@ static void on_snapshot(void *arg)
     auto_free struct snapshot_job *job = arg;
     struct slot_fetch *fetch = job->fetch;
     fetch->work = source_free(fetch->work);
-    if (job->code == ERR_OK)
+    if (job->code != ERR_OK)
+        fail(fetch, job->err.text);
+    else if (job->seed)
         query(fetch, fetch->anchor, "CREATE_REPLICATION_SLOT " ANCHOR " TEMPORARY PHYSICAL",
               on_anchor_created);
     else
-        fail(fetch, job->err.text);
+        fetch->spec.done(fetch->spec.arg, NULL, &fetch->file);
 }
 
-/* Without the primary's snapshot, decoding may not become consistent before the confirmed position. */
+/* Without the primary's snapshot, decoding may not become consistent before the confirmed position.
+ * PostgreSQL then does not synchronize the slot, and a copy of it skips changes without an error. */
 static void save_snapshot(struct slot_fetch *fetch)
 {
     struct snapshot_job *job = mem_struct(struct snapshot_job);
@@ -212,22 +220,39 @@ static void save_snapshot(struct slot_fetch *fetch)
     job->lsn = fetch->restart_lsn;
     job->len = fetch->len;
     memcpy(job->bytes, fetch->bytes, fetch->len);
-    text_copy(job->data_dir, sizeof(job->data_dir), fetch->pg->place.data);
+    job->seed = fetch->spec.seed;
+    text_copy(job->slot, sizeof(job->slot), fetch->spec.slot.name);
+    text_copy(job->directory, sizeof(job->directory),
+              job->seed ? fetch->pg->place.data : fetch->pg->place.state_dir);
     fetch->work = loop_work(fetch->pg->parts.loop, write_snapshot, on_snapshot, free, job);
 }
 
 /* ---- the copy ---- */
 
-static void finish_copy(struct slot_fetch *fetch)
+/* NULL: the state file and the snapshot make a slot that decodes every change. */
+static const char *copy_obstacle(struct slot_fetch *fetch)
 {
-    struct slot_file file = { .len = fetch->len <= LIMIT_SLOT_STATE ? fetch->len : 0 };
-    text_copy(file.name, sizeof(file.name), fetch->spec.slot.name);
-    memcpy(file.bytes, fetch->bytes, file.len);
-    if (!slot_file_is_intact(&file) ||
-        (fetch->synced && !slot_file_clear_synced(&file, fetch->spec.slot.plugin)))
-        fail(fetch, "the primary's state file has an unknown format, so it cannot be copied");
+    struct slot_file *file = &fetch->file;
+    if (!slot_file_is_intact(file) ||
+        (fetch->synced && !slot_file_clear_synced(file, fetch->spec.slot.plugin)))
+        return "the primary's state file has an unknown format, so it cannot be copied";
+    if (slot_file_restart_lsn(file) != fetch->restart_lsn)
+        return "the primary's slot moved while it was being read";
+    if (fetch->snapshot_too_large)
+        return "its decoding snapshot is too large to copy. Let the slot's consumer catch up, and "
+               "end long transactions";
+    return NULL;
+}
+
+static void begin_copy(struct slot_fetch *fetch)
+{
+    const char *obstacle = copy_obstacle(fetch);
+    text_copy(fetch->file.name, sizeof(fetch->file.name), fetch->spec.slot.name);
+    fetch->file.has_snapshot = fetch->len > 0;
+    if (obstacle != NULL)
+        fail(fetch, obstacle);
     else
-        fetch->spec.done(fetch->spec.arg, NULL, &file);
+        save_snapshot(fetch);
 }
 
 /* ---- what the standby must have ---- */
@@ -246,7 +271,7 @@ static void on_checked(void *arg, const struct session_answer *answer)
     else if (fetch->spec.seed)
         save_snapshot(fetch);
     else
-        finish_copy(fetch);
+        begin_copy(fetch);
 }
 
 /* A server with more slots on disk than max_replication_slots does not start. */
@@ -283,19 +308,28 @@ static bool read_lsn(const json_t *row, const char *key, lsn_t *ret_lsn)
     return text != NULL && lsn_parse(text, ret_lsn);
 }
 
+/* Leaves the length at 0 if the file does not exist. False: it does not fit. */
+static bool read_file(const json_t *row, const char *key, unsigned char *to, size_t size,
+                      size_t *ret_len)
+{
+    const char *hex = json_string_value(json_object_get(row, key));
+    return hex == NULL ||
+           (strlen(hex) <= 2 * size && OPENSSL_hexstr2buf_ex(to, size, ret_len, hex, '\0') == 1);
+}
+
 static bool read_answer(struct slot_fetch *fetch, const char *output)
 {
     const char *start = strchr(output, '{');
     auto_json json_t *row = start != NULL ? json_loads(start, JSON_DISABLE_EOF_CHECK, NULL) : NULL;
-    const char *hex = json_string_value(json_object_get(row, "file"));
     uint64_t next_xid = (uint64_t)json_integer_value(json_object_get(row, "next_xid"));
     uint32_t xmin = (uint32_t)json_integer_value(json_object_get(row, "horizon"));
     fetch->catalog_xmin = next_xid + (uint64_t)(int64_t)(int32_t)(xmin - (uint32_t)next_xid);
     fetch->synced = json_is_true(json_object_get(row, "synced"));
-    if (hex != NULL &&
-        OPENSSL_hexstr2buf_ex(fetch->bytes, sizeof(fetch->bytes), &fetch->len, hex, '\0') != 1)
-        return false;
-    return read_lsn(row, "restart_lsn", &fetch->restart_lsn) &&
+    fetch->snapshot_too_large =
+        !read_file(row, "snapshot", fetch->bytes, sizeof(fetch->bytes), &fetch->len);
+    return read_file(row, "state", fetch->file.bytes, sizeof(fetch->file.bytes),
+                     &fetch->file.len) &&
+           read_lsn(row, "restart_lsn", &fetch->restart_lsn) &&
            read_lsn(row, "confirmed_flush_lsn", &fetch->confirmed_lsn);
 }
 
@@ -314,7 +348,7 @@ static void on_told(void *arg, const struct tool_result *result)
         fail(fetch, err.text);
 }
 
-/* The rewind role may call pg_read_binary_file. A snapshot that is too large is left out. */
+/* The rewind role may call pg_read_binary_file. A slot that has never moved has no snapshot, and needs none. */
 static void write_question(const struct slot_fetch *fetch, struct text *sql)
 {
     const struct slot_spec *slot = &fetch->spec.slot;
@@ -324,16 +358,14 @@ static void write_question(const struct slot_fetch *fetch, struct text *sql)
               "SELECT json_build_object('restart_lsn', restart_lsn, 'confirmed_flush_lsn',"
               " confirmed_flush_lsn, 'horizon', catalog_xmin::text::bigint, 'next_xid',"
               " pg_snapshot_xmax(pg_current_snapshot())::text::bigint, 'synced',"
-              " to_jsonb(s) -> 'synced', 'file', CASE WHEN length(file) <= %d THEN"
-              " encode(file, 'hex') END) FROM pg_replication_slots AS s,"
-              " pg_read_binary_file(%s, 0, %d, true) AS file WHERE slot_name = '%s'"
+              " to_jsonb(s) -> 'synced', 'state', encode(state, 'hex'), 'snapshot',"
+              " encode(snapshot, 'hex')) FROM pg_replication_slots AS s,"
+              " pg_read_binary_file('pg_replslot/' || slot_name || '/state', 0, %d, true) AS state,"
+              " pg_read_binary_file('pg_logical/snapshots/' || replace(restart_lsn::text, '/', '-')"
+              " || '.snap', 0, %d, true) AS snapshot WHERE slot_name = '%s'"
               " AND database = %s AND plugin = %s AND wal_status <> 'lost'"
               " AND NOT pg_is_in_recovery()%s",
-              LIMIT_SLOT_SNAPSHOT,
-              fetch->spec.seed
-                  ? "'pg_logical/snapshots/' || replace(restart_lsn::text, '/', '-') || '.snap'"
-                  : "'pg_replslot/' || slot_name || '/state'",
-              LIMIT_SLOT_SNAPSHOT + 1, slot->name, database, plugin,
+              LIMIT_SLOT_STATE, LIMIT_SLOT_SNAPSHOT + 1, slot->name, database, plugin,
               fetch->spec.seed ? " AND failover" : "");
 }
 

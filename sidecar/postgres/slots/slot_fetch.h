@@ -1,8 +1,8 @@
 #pragma once
 /* Brings a logical slot of the primary to this standby, at the primary's position.
  *
- *   ask the primary -> await replay -> check the WAL -> (copy) done, with the state file
- *                                                    -> (seed) snapshot -> anchor -> synchronize -> done
+ *   ask the primary -> await replay -> check the WAL -> snapshot -> (copy) done, with the state file
+ *                                                                -> (seed) anchor -> synchronize -> done
  *
  * Left alone, PostgreSQL synchronizes a new slot only once its consumer has passed the standby's own horizon,
  * which an idle consumer never does. The primary's slot has protected the older catalog rows all along, so

@@ -4,10 +4,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/clean.h"
 #include "sidecar/postgres/datadir/files.h"
 
-/* PostgreSQL's ReplicationSlotOnDisk. The header is the same in all versions. */
+/* PostgreSQL's ReplicationSlotOnDisk. It is the same in all versions up to restart_lsn. */
 enum { AT_CHECKSUM = 4, AT_VERSION = 8, AT_LENGTH = 12, HEADER = 16, MAGIC = 0x1051CA1 };
+enum { AT_RESTART_LSN = HEADER + 80 };
 enum { V5_SIZE = 200, V5_AT_PLUGIN = HEADER + 113, V5_AT_SYNCED = V5_AT_PLUGIN + 64 };
 
 static uint32_t word_at(const struct slot_file *file, size_t offset)
@@ -34,6 +36,13 @@ bool slot_file_is_intact(const struct slot_file *file)
     return file->len > HEADER && word_at(file, 0) == MAGIC &&
            word_at(file, AT_LENGTH) == file->len - HEADER &&
            word_at(file, AT_CHECKSUM) == checksum_of(file);
+}
+
+lsn_t slot_file_restart_lsn(const struct slot_file *file)
+{
+    lsn_t lsn;
+    memcpy(&lsn, file->bytes + AT_RESTART_LSN, sizeof(lsn));
+    return lsn;
 }
 
 bool slot_file_clear_synced(struct slot_file *file, const char *plugin)
@@ -67,12 +76,42 @@ static enum err_code write_one(const char *data_dir, const struct slot_file *fil
     return code == ERR_OK ? dir_rename(temporary, path, err) : code;
 }
 
-enum err_code slot_files_write(const char *data_dir, const struct slot_files *files,
-                               struct err *err)
+static const char *staged_path(char buffer[LIMIT_PATH], const char *state_dir, const char *slot)
+{
+    char name[LIMIT_NAME + 16];
+    snprintf(name, sizeof(name), "slot-%s.snap", slot);
+    return path_join(buffer, state_dir, name);
+}
+
+enum err_code slot_snapshot_stage(const char *state_dir, const char *slot,
+                                  const unsigned char *bytes, size_t len, struct err *err)
+{
+    char path[LIMIT_PATH];
+    return file_replace(staged_path(path, state_dir, slot), (const char *)bytes, len, 0600, err);
+}
+
+static enum err_code install_snapshot(const char *data_dir, const char *state_dir,
+                                      const struct slot_file *file, struct err *err)
+{
+    char path[LIMIT_PATH];
+    auto_text struct text snapshot = text_new(LIMIT_SLOT_SNAPSHOT);
+    enum err_code code = file_read(staged_path(path, state_dir, file->name), &snapshot, err);
+    if (code == ERR_OK)
+        code = slot_snapshot_write(data_dir, slot_file_restart_lsn(file),
+                                   (const unsigned char *)snapshot.data, snapshot.len, err);
+    return code == ERR_OK ? file_remove(path, err) : code;
+}
+
+enum err_code slot_files_write(const char *data_dir, const char *state_dir,
+                               const struct slot_files *files, struct err *err)
 {
     enum err_code code = ERR_OK;
-    for (size_t i = 0; code == ERR_OK && i < files->n; i++)
-        code = write_one(data_dir, &files->item[i], err);
+    for (size_t i = 0; code == ERR_OK && i < files->n; i++) {
+        if (files->item[i].has_snapshot)
+            code = install_snapshot(data_dir, state_dir, &files->item[i], err);
+        if (code == ERR_OK)
+            code = write_one(data_dir, &files->item[i], err);
+    }
     return code;
 }
 

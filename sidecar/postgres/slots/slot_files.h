@@ -12,6 +12,7 @@ struct slot_file {
     char name[LIMIT_NAME];
     size_t len; /* 0: the slot is to be removed */
     unsigned char bytes[LIMIT_SLOT_STATE];
+    bool has_snapshot; /* the one at its restart_lsn is staged */
 };
 
 struct slot_files {
@@ -21,13 +22,18 @@ struct slot_files {
 
 /* A damaged state file would keep the server from starting. */
 bool slot_file_is_intact(const struct slot_file *file);
+lsn_t slot_file_restart_lsn(const struct slot_file *file);
 /* A promoted standby's slots stay marked as synchronized, and a standby cannot advance such a slot. False:
  * the format is not that of PostgreSQL 17 and 18, and nothing was changed. */
 bool slot_file_clear_synced(struct slot_file *file, const char *plugin);
 
 /* Only while no server runs. A crash leaves the old slot, the new one or none. */
-enum err_code slot_files_write(const char *data_dir, const struct slot_files *files,
-                               struct err *err);
+enum err_code slot_files_write(const char *data_dir, const char *state_dir,
+                               const struct slot_files *files, struct err *err);
+/* Keeps a slot's decoding snapshot for slot_files_write. In the data directory, a restartpoint would remove it
+ * before the server knows the slot. */
+enum err_code slot_snapshot_stage(const char *state_dir, const char *slot,
+                                  const unsigned char *bytes, size_t len, struct err *err);
 /* The decoding snapshot at `lsn`, unless the server has one already. */
 enum err_code slot_snapshot_write(const char *data_dir, lsn_t lsn, const unsigned char *bytes,
                                   size_t len, struct err *err);

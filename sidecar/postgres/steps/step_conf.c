@@ -19,7 +19,8 @@ static enum err_code write_files(struct op_job *job, struct err *err)
         .starting = job->starting,
         .alone = job->starting && job->alone,
     };
-    enum err_code code = slot_files_write(job->place.data, &job->slot_files, err);
+    enum err_code code =
+        slot_files_write(job->place.data, job->place.state_dir, &job->slot_files, err);
     return code == ERR_OK ? conf_write(&write, err) : code;
 }
 

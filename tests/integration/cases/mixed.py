@@ -106,7 +106,7 @@ class Host(Node):
         return self.exec("cat", f"{HOME}/callbacks", check=False).splitlines()
 
     def slot_position(self):
-        rows = self.sql("select confirmed_flush_lsn - '0/0' from pg_replication_slots"
+        rows = self.sql("select restart_lsn - '0/0' from pg_replication_slots"
                         " where slot_name = %s and not temporary and invalidation_reason is null", SLOT)
         return rows[0][0] or 0 if rows else 0
 
@@ -194,8 +194,13 @@ def under_patroni(context):
 def wait_ready(cluster, primary, standby):
     """As the manual asks before the next step: the standby is synchronous, and its slot follows the primary's."""
     wait_for(f"{primary} is primary", lambda: cluster.leader() is primary, 60, 0.2)
-    position = wait_for(f"the slot on {primary}", primary.slot_position, 10)
-    wait_for(f"the slot on {standby} has passed {position}", lambda: standby.slot_position() > position, 60, 0.3)
+    wait_for(f"the slot on {primary}", primary.slot_position, 10)
+    (position,), = primary.sql("select pg_current_wal_lsn() - '0/0'")
+
+    def has_passed():
+        primary.sql("select pg_log_standby_snapshot()")
+        return standby.slot_position() > position
+    wait_for(f"the slot on {standby} has passed {position}", has_passed, 60, 0.5)
     cluster.wait_sync(60, standby)
     primary.sql("select pg_switch_wal()")
 

@@ -189,6 +189,27 @@ def copied(context):
     return check_stream(context, last, received | consume(last))
 
 
+@case("slots-copied-while-idle")
+def copied_while_idle(context):
+    """A slot is copied while its consumer is idle, at a position where a transaction was running. Nothing is skipped."""
+    cluster = context.up(ttl=5, dcs=LOGICAL)
+    old, new = roles(cluster)
+    set_tags(cluster, new, replicatefrom="absent")  # rules out slot synchronization
+    old.sql("select pg_create_logical_replication_slot('cdc', 'test_decoding')", timeout=30)
+    writer = context.load()
+    received = set()
+    for _ in range(4):
+        old.sql("select pg_current_xact_id(), pg_log_standby_snapshot()")
+        received |= consume(old)
+    wait_commits(writer, 50)
+    patch(cluster, {"slots": {"cdc": CDC}})
+    wait_slot(new, "cdc")
+    assert "cdc is copied from the primary" in new.logs()
+    switch_over(context, old, new)
+    leader = context.settle()
+    return check_stream(context, leader, received | consume(leader))
+
+
 @case("slots-left-behind")
 def left_behind(context):
     """A standby whose WAL begins after the slot's reports that, and does not replace the slot when promoted."""
