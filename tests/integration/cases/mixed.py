@@ -195,7 +195,7 @@ def wait_ready(cluster, primary, standby):
     """As the manual asks before the next step: the standby is synchronous, and its slot follows the primary's."""
     wait_for(f"{primary} is primary", lambda: cluster.leader() is primary, 60, 0.2)
     wait_for(f"the slot on {primary}", primary.slot_position, 10)
-    (position,), = primary.sql("select pg_current_wal_lsn() - '0/0'")
+    (position,), = wait_for("the end of the promotion", lambda: primary.sql("select pg_current_wal_lsn() - '0/0'"), 30)
 
     def has_passed():
         primary.sql("select pg_log_standby_snapshot()")
