@@ -31,7 +31,7 @@ struct store_op {
     struct http_call *asked[LIMIT_MEMBERS];
     size_t n_asked;
     size_t n_answered;
-    bool good; /* one candidate at least could be promoted */
+    bool good;             /* one candidate at least could be promoted */
     struct mono failed_at; /* since when it looks failed; MONO_NEVER: it does not */
 };
 

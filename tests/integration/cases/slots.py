@@ -191,7 +191,7 @@ def copied(context):
 
 @case("slots-copied-while-idle")
 def copied_while_idle(context):
-    """A slot is copied while its consumer is idle, at a position where a transaction was running. Nothing is skipped."""
+    """A slot with an idle consumer is copied at a position where a transaction was running. Nothing is skipped."""
     cluster = context.up(ttl=5, dcs=LOGICAL)
     old, new = roles(cluster)
     set_tags(cluster, new, replicatefrom="absent")  # rules out slot synchronization

@@ -73,7 +73,7 @@ END_TEST
 
 START_TEST(a_count_from_before_the_pause_is_ignored)
 {
-    static const int states[] = { PAUSE_SENT, PAUSE_DRAINING };
+    static const enum pause_state states[] = { PAUSE_SENT, PAUSE_DRAINING };
     for (size_t i = 0; i < 2; i++) {
         drive.pause = states[i];
         drive_counted(&drive, 0, 0, now);
