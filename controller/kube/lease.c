@@ -43,6 +43,7 @@ struct kube_lease {
 };
 
 static void act(struct kube_lease *lease);
+static void look(struct kube_lease *lease);
 
 /* ---- the record ------------------------------------------------------------------------------- */
 
@@ -160,7 +161,9 @@ static void on_written(void *arg, const struct http_result *result)
     if (code != ERR_OK) {
         log_debug("lease: %s", err.text);
         lease->known = false;
-        if (code == ERR_CONFLICT || code == ERR_NOT_FOUND)
+        if (code == ERR_CONFLICT && lease->resigned) /* with the renewal that was under way */
+            look(lease);
+        else if (code == ERR_CONFLICT || code == ERR_NOT_FOUND)
             source_arm_in(lease->timer, 0); /* somebody else wrote: look who */
         return;
     }
@@ -199,6 +202,8 @@ static void on_read(void *arg, const struct http_result *result)
     enum err_code code = kube_answer(lease->spec.kube, result, "lease", &record, &err);
     bool ends = mono_before(clock_mono(), lease->ends_until);
     schedule(lease, result, ends ? ENDS_LOOK_MS : lease->times.retry_ms);
+    if (lease->resigned)
+        source_trigger(lease->changed);
     if (code != ERR_OK && code != ERR_NOT_FOUND) {
         log_debug("lease: %s", err.text);
         return;
@@ -206,7 +211,10 @@ static void on_read(void *arg, const struct http_result *result)
     take_record(lease, record);
     if (strcmp(lease->holder, lease->self) != 0)
         lose(lease, "held by another controller");
-    act(lease);
+    else if (lease->resigned)
+        write_record(lease, "");
+    if (!lease->resigned)
+        act(lease);
 }
 
 static void look(struct kube_lease *lease)

@@ -198,6 +198,18 @@ START_TEST(an_orderly_end_hands_the_lease_back)
 }
 END_TEST
 
+/* The API server has applied a renewal whose response the controller has not read. */
+START_TEST(the_lease_is_released_after_a_conflict)
+{
+    (void)world_begin(&world, 0, "c-0");
+    world_expect_labels(&world, "primary,replica");
+    kube_api_put(world.api, LEASE, json_deep_copy(kube_api_get(world.api, LEASE)));
+    controller_stop(world.controllers[0]);
+    loop_run(world.loop);
+    ck_assert_str_eq(holder(), "");
+}
+END_TEST
+
 static bool is_asked_often(void *arg)
 {
     const int *before = arg;
@@ -356,6 +368,7 @@ int main(void)
     tcase_add_test(tcase, failures_of_the_api);
     tcase_add_test(tcase, not_on_the_primarys_node);
     tcase_add_test(tcase, an_orderly_end_hands_the_lease_back);
+    tcase_add_test(tcase, the_lease_is_released_after_a_conflict);
     tcase_add_test(tcase, no_slice_stays_with_labels);
     tcase_add_test(tcase, no_patch_outlasts_the_lease);
     tcase_add_test(tcase, what_it_tells_of_itself);
