@@ -296,7 +296,9 @@ void backups_update(struct backups *backups)
                    (view->pg.state == PG_UP && view->pg.in_recovery);
     if (leads || follows)
         backups->misconfigured = leads ? find_misconfiguration(backups) : NULL;
-    if (leads && backups->misconfigured == NULL && ledger != NULL && ledger->tli != 0) {
+    /* pgBackRest fails while pg_control has the timeline from before the promotion. */
+    bool ready = leads && (view->pg.checkpointed || is_primary(backups));
+    if (ready && backups->misconfigured == NULL && ledger != NULL && ledger->tli != 0) {
         follow_archive(backups, ledger);
         set_role(backups, true);
     } else if (follows || backups->misconfigured != NULL) {
