@@ -48,6 +48,8 @@ void parameters_build(const struct settings *settings, const struct config *conf
 void parameters_done(struct parameters *parameters);
 /* NULL when it is not in the list; borrowed. */
 const char *parameters_get(const struct parameters *parameters, const char *name);
+/* In a JSON object of parameters, ignoring the name's case. NULL: not set. */
+const json_t *parameters_find(const json_t *parameters, const char *name);
 /* Does a change of this parameter need a restart of PostgreSQL? False for what we do not know
  * (extensions): pg_settings must be asked. */
 bool parameters_needs_restart(const char *name);

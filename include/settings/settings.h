@@ -48,6 +48,8 @@ struct settings {
     json_t *parameters;       /* object as merged; settings/parameters.h makes the list */
     json_t *store_parameters; /* the store's alone: command-line parameters come from here */
     json_t *postgresql;       /* the whole merged section */
+    bool remote_apply;        /* `parameters` has synchronous_commit = remote_apply */
+    bool wal_logical;         /* `store_parameters` has wal_level = logical */
 
     json_t *config; /* the key that they were made from, set by its reader; NULL: of no store */
 };

@@ -147,7 +147,7 @@ static void put_recovery(struct building *building, const json_t *recovery)
 
 /* ---- the command line (patroni-compat 1.3) ---------------------------------------------- */
 
-static const json_t *find_folded(const json_t *parameters, const char *name)
+const json_t *parameters_find(const json_t *parameters, const char *name)
 {
     const char *key;
     json_t *value;
@@ -232,7 +232,7 @@ static void put_command_line(struct building *building)
     const struct command_line *rows;
     size_t n = parameter_command_lines(&rows);
     for (size_t i = 0; i < n; i++) {
-        const json_t *said = find_folded(building->settings->store_parameters, rows[i].name);
+        const json_t *said = parameters_find(building->settings->store_parameters, rows[i].name);
         auto_free char *text = value_text(said);
         if (rows[i].kind == COMMAND_LINE_INT)
             put_integer(building, &rows[i], text);
@@ -245,8 +245,8 @@ static void put_command_line(struct building *building)
 static void put_wal_keep(struct building *building)
 {
     const json_t *store = building->settings->store_parameters;
-    auto_free char *size = value_text(find_folded(store, "wal_keep_size"));
-    auto_free char *segments = value_text(find_folded(store, "wal_keep_segments"));
+    auto_free char *size = value_text(parameters_find(store, "wal_keep_size"));
+    auto_free char *segments = value_text(parameters_find(store, "wal_keep_segments"));
     int64_t mb = 0;
     char text[32];
     if (size != NULL && (!option_parse_unit(size, "MB", &mb) || mb < 16))
@@ -279,7 +279,7 @@ static void put_backup(struct building *building, const struct config *config)
     auto_free char *restore = backup_restore_command(config, building->node->needs_archive);
     put(building, "archive_mode", "on");
     put(building, "archive_timeout", "60s");
-    if (find_folded(building->settings->parameters, "archive_library") == NULL)
+    if (parameters_find(building->settings->parameters, "archive_library") == NULL)
         put(building, "archive_command", archive);
     put(building, "restore_command", restore);
 }

@@ -2,11 +2,13 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/clean.h"
 #include "base/mem.h"
 #include "cluster/archive.h"
 #include "parameter_table.h"
+#include "settings/parameters.h"
 #include "settings/slots.h"
 #include "json/json.h"
 
@@ -154,6 +156,12 @@ static void warn_slots(const struct settings *settings, struct text *warnings)
         text_add(warnings, "config: slots: ignored: postgresql.use_slots is off\n");
 }
 
+static bool parameter_is(const json_t *parameters, const char *name, const char *value)
+{
+    const char *set = json_string_value(parameters_find(parameters, name));
+    return set != NULL && strcasecmp(set, value) == 0;
+}
+
 static enum err_code build(struct settings *settings, const json_t *store, json_t *file,
                            struct text *warnings, struct err *err)
 {
@@ -170,6 +178,9 @@ static enum err_code build(struct settings *settings, const json_t *store, json_
     lay_file_over(tree, file);
     settings->postgresql = json_deep_copy(json_object_get(tree, "postgresql"));
     code = set_fields(settings, tree, "local file", warnings, err);
+    settings->remote_apply =
+        parameter_is(settings->parameters, "synchronous_commit", "remote_apply");
+    settings->wal_logical = parameter_is(settings->store_parameters, "wal_level", "logical");
     if (code == ERR_OK)
         code = standby_cluster_complete(&settings->standby, err);
     if (code == ERR_OK)

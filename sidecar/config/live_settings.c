@@ -3,7 +3,6 @@
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "base/clean.h"
 #include "base/log.h"
@@ -168,17 +167,6 @@ void live_settings_update(struct live_settings *live, const struct config *local
     use_config(live, local, config, what);
 }
 
-static bool is_remote_apply(const struct settings *settings)
-{
-    const char *name;
-    json_t *value;
-    json_object_foreach (settings->parameters, name, value) {
-        if (strcasecmp(name, "synchronous_commit") == 0 && json_is_string(value))
-            return strcasecmp(json_string_value(value), "remote_apply") == 0;
-    }
-    return false;
-}
-
 struct policy live_settings_policy(const struct live_settings *live, const struct config *local)
 {
     const struct settings *settings = live->settings;
@@ -192,7 +180,7 @@ struct policy live_settings_policy(const struct live_settings *live, const struc
         .sync_count = (int)settings->synchronous_node_count,
         .max_lag_on_failover = settings->maximum_lag_on_failover,
         .max_lag_on_syncnode = settings->maximum_lag_on_syncnode,
-        .remote_apply = is_remote_apply(settings),
+        .remote_apply = settings->remote_apply,
         .pause = settings->pause,
         .failsafe = settings->failsafe_mode,
         .use_rewind = settings->use_pg_rewind,

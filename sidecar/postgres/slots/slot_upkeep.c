@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "base/mem.h"
 #include "sidecar/postgres/context.h"
@@ -17,7 +16,6 @@ struct slot_upkeep {
     struct slot_runner *runner;
     struct slots *managed;
     struct slot_specs specs;
-    bool wal_logical;
     int64_t status_revision;
     int64_t postmaster_start_us;
     struct status status; /* as read */
@@ -30,14 +28,7 @@ struct slot_upkeep {
 void slot_upkeep_settings_changed(struct slot_upkeep *upkeep)
 {
     const struct settings *settings = upkeep->pg->parts.settings;
-    const char *name;
-    json_t *value;
     slot_specs_read(settings->slots, &upkeep->specs, NULL);
-    upkeep->wal_logical = false;
-    json_object_foreach (settings->store_parameters, name, value) {
-        if (strcasecmp(name, "wal_level") == 0 && json_is_string(value))
-            upkeep->wal_logical = strcasecmp(json_string_value(value), "logical") == 0;
-    }
     slot_runner_retry(upkeep->runner);
 }
 
@@ -153,7 +144,7 @@ void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
         .ttl_s = settings->member_slots_ttl_s,
         .use_slots = settings->use_slots,
         .standby_cluster = settings->standby.active,
-        .wal_logical = upkeep->wal_logical,
+        .wal_logical = upkeep->pg->parts.settings->wal_logical,
         .config_known = view->store.loaded && view->store.config_exists && settings->config != NULL,
         .await_clones = mono_diff(view->now, view->pg.state_since) < AWAIT_CLONES_MS,
     };
