@@ -10,6 +10,7 @@ import psycopg2
 import yaml
 
 from .docker import CommandFailed, docker, in_network_of, is_running, pid_of, run
+from .proc import live_process
 
 IMAGE = os.environ.get("NODE_IMAGE", "pgvigil/node")
 PASSWORDS = {"postgres": "demo-superuser", "replicator": "demo-replication", "rewinder": "demo-rewind"}
@@ -36,15 +37,6 @@ def wait_for(what, look, timeout, pause=0.05):
         if time.monotonic() > end:
             raise Timeout(f"{what}: not within {timeout} s; last seen: {last!r}")
         time.sleep(pause)
-
-
-def parent_of(pid: int) -> int | None:
-    """None if the process has exited."""
-    try:
-        with open(f"/proc/{pid}/stat") as f:
-            return int(f.read().rpartition(")")[2].split()[1])
-    except OSError:
-        return None
 
 
 class Node:
@@ -175,8 +167,8 @@ class Node:
     def postmaster(self):
         """The pid of the postmaster as this machine sees it; None when there is none."""
         # A new child has the postmaster's command line for a moment, and process IDs wrap around.
-        parents = {pid: parent_of(pid) for pid in self.pids(r"^\S*/?postgres .*(-D|data)")}
-        return next((pid for pid, parent in parents.items() if parent is not None and parent not in parents), None)
+        pids = self.pids(r"^\S*/?postgres .*(-D|data)")
+        return next((p.pid for p in map(live_process, pids) if p and p.parent not in pids), None)
 
     def signal(self, pattern, signum):
         """Sends a signal to the processes whose command line matches; how many there were."""

@@ -12,12 +12,13 @@ import signal
 import socket
 import subprocess
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 import yaml
 
 from .cluster import BIN, Cluster, Node, wait_for
 from .docker import CommandFailed, run
+from .proc import live_processes
 
 REPOSITORY = Path(__file__).resolve().parents[3]
 PROGRAMS = ("pgvigil-guard", "pgvigil-sidecar", "pgvigil-pooler", "pgvigilctl")
@@ -26,25 +27,8 @@ FIRST_PORT = 20000
 PR_SET_CHILD_SUBREAPER = 36
 
 
-class Process(NamedTuple):
-    pid: int
-    parent: int
-    command: str
-
-
 def directory_of(name: str) -> Path:
     return Path(f"/var/tmp/{name}.{os.getuid()}")
-
-
-def _live_processes() -> list[Process]:
-    found = []
-    for entry in filter(str.isdigit, os.listdir("/proc")):
-        with contextlib.suppress(OSError):
-            state, parent = Path(f"/proc/{entry}/stat").read_bytes().rpartition(b")")[2].split()[:2]
-            command = Path(f"/proc/{entry}/cmdline").read_bytes().replace(b"\0", b" ").decode(errors="replace")
-            if state != b"Z":
-                found.append(Process(int(entry), int(parent), command.strip()))
-    return found
 
 
 def _send(pids: list[int], signum: int) -> None:
@@ -121,7 +105,7 @@ class ProcessNode(Node):
             _send(list(running), signal.SIGSTOP)
             suspended |= running
         _send(list(suspended), signal.SIGKILL)
-        wait_for(f"the processes of {self} to exit", lambda: not suspended & {p.pid for p in _live_processes()}, 30)
+        wait_for(f"the processes of {self} to exit", lambda: not suspended & {p.pid for p in live_processes()}, 30)
         if self.supervisor is not None:
             self.supervisor.wait(30)
         for pid in suspended:
@@ -150,7 +134,7 @@ class ProcessNode(Node):
     def processes(self) -> list[tuple[int, str]]:
         """The servers that were started on this member's files, and their descendants."""
         server = re.compile(r"\S*/(pgvigil-guard|pgvigil-sidecar|pgvigil-pooler|pgbouncer|etcd|postgres) ")
-        live = _live_processes()
+        live = live_processes()
         found = {p.pid for p in live if server.match(p.command)
                  and (self.config_path in p.command or f"{self.directory}/" in p.command)}
         while children := {p.pid for p in live if p.parent in found} - found:
