@@ -49,15 +49,17 @@ def lag_in_pause(context):
     stuck.sql("select pg_wal_replay_resume()")
 
     # With remote_apply as the cluster's setting, the lag counts although no commit waits.
-    context.writer.stop()
+    first = context.writer
+    context.settle()
+    context.check_primaries()
     remote_apply = {"postgresql": {"parameters": {"synchronous_commit": "remote_apply"}}}
     assert primary.rest("/config", "PATCH", remote_apply)[0] == 200
     other.sql("select pg_wal_replay_pause()")
     primary.sql("insert into bulk select * from bulk", options="-c synchronous_commit=local", timeout=30)
     wait_for(f"{stuck} is in /sync", lambda: cluster.sync_standbys() == [stuck.name], cluster.ttl / 2)
     other.sql("select pg_wal_replay_resume()")
-    assert not context.writer.missing(primary)
     context.load(table="later")
     assert primary.rest("/config", "PATCH", {"pause": None})[0] == 200
     context.settle()
+    assert not first.missing(primary) and not first.missing(stuck)
     return words
