@@ -211,6 +211,7 @@ static void build_postgres(struct sidecar *sidecar)
     sidecar->postgres = postgres_new(&(struct postgres_parts){
         .loop = sidecar->loop,
         .guard = sidecar->guard,
+        .http = sidecar->http,
         .config = sidecar->config,
         .settings = live_settings_get(sidecar->settings),
         .stale = sidecar_urgent,

@@ -32,6 +32,14 @@ void http_set_hosts(struct http *http, http_hosts_fn *hosts, void *arg);
 /* Resolves the URL's host now, so that its address is known if DNS fails before the first request. */
 void http_resolve_ahead(struct http *http, const char *url);
 
+struct http_addresses {
+    const char *list; /* "10.0.0.1,[fd00::1]", or ""; borrowed until the loop's next turn */
+    bool deleted;     /* the last look-up said that the name does not exist */
+};
+/* The last known addresses of a host name, for connections that others make. Does not wait; starts a
+ * look-up if one is due, which is sooner if they are `unreachable`. An IP address has none. */
+struct http_addresses http_host_addresses(struct http *http, const char *host, bool unreachable);
+
 struct http_tls_files {
     const char *ca;           /* PEM, the only CAs trusted; NULL: the system's */
     const char *cert;         /* PEM with chain; NULL: none */

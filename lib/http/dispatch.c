@@ -117,3 +117,15 @@ void http_resolve_ahead(struct http *http, const char *url)
     if (host_port_from_url(url, &target) && host_needs_lookup(target.host))
         resolver_refresh(http->resolver, &target);
 }
+
+struct http_addresses http_host_addresses(struct http *http, const char *host, bool unreachable)
+{
+    struct host_port target = { .port = "" };
+    if (!text_copy(target.host, sizeof(target.host), host) || !host_needs_lookup(host))
+        return (struct http_addresses){ .list = "" };
+    if (unreachable)
+        resolver_unreachable(http->resolver, &target);
+    resolver_refresh(http->resolver, &target);
+    struct resolution found = resolver_get(http->resolver, &target);
+    return (struct http_addresses){ .list = found.addresses, .deleted = found.deleted };
+}

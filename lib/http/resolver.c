@@ -174,6 +174,11 @@ void resolver_refresh(struct resolver *resolver, const struct host_port *target)
         name->error = EAI_SYSTEM;
 }
 
+static bool is_deleted(const struct name *name)
+{
+    return name->error == EAI_NONAME || name->error == EAI_NODATA;
+}
+
 struct resolution resolver_get(struct resolver *resolver, const struct host_port *target)
 {
     const char *fixed = fixed_address(resolver, target);
@@ -187,6 +192,7 @@ struct resolution resolver_get(struct resolver *resolver, const struct host_port
         .addresses = name->addresses,
         .error = name->lookup != NULL ? "DNS has not responded yet" : gai_strerror(name->error),
         .pending = name->lookup != NULL && (prompt || name->addresses[0] == '\0'),
+        .deleted = is_deleted(name),
     };
 }
 
@@ -198,6 +204,6 @@ void resolver_unreachable(struct resolver *resolver, const struct host_port *tar
         return;
     name->suspect = true;
     /* The name was deleted and its host is gone: the address may be assigned to another host. */
-    if (name->error == EAI_NONAME || name->error == EAI_NODATA)
+    if (is_deleted(name))
         name->addresses[0] = '\0';
 }

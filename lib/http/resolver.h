@@ -18,6 +18,7 @@ struct resolution {
     const char *addresses; /* comma-separated; "": none is known. Borrowed until the next call. */
     const char *error;     /* why none is known */
     bool pending;          /* a look-up is running and is worth waiting for */
+    bool deleted;          /* the last look-up said that the name does not exist */
 };
 
 /* False: the URL is malformed or not HTTP. */

@@ -4,6 +4,7 @@
 #include "sidecar/postgres/conf/conf.h"
 #include "sidecar/postgres/conf/conf_fallback.h"
 #include "sidecar/postgres/conf/conf_hba.h"
+#include "sidecar/postgres/conf/upstream_address.h"
 #include "sidecar/postgres/datadir/look.h"
 #include "sidecar/postgres/datadir/place.h"
 #include "sidecar/postgres/declared/declared.h"
@@ -62,6 +63,7 @@ struct postgres {
     struct look look;
     struct lives lives;
     struct upstream upstream;
+    struct upstream_address upstream_address;
     struct remote_watch remote;
     struct restore_watch restore;
     struct unmanaged unmanaged;

@@ -327,6 +327,7 @@ static void on_probed(void *arg)
     conf_follow_role(postgres);
     fallback_probed(postgres);
     hba_probed(postgres);
+    upstream_address_probed(postgres);
     look_at_pause(postgres, &probe->facts);
     upstream_look(postgres, is_stuck(postgres) || starts_for_long(postgres));
     if (news || postgres->busy || (gist.flags & 8u) != 0)
@@ -464,6 +465,7 @@ void postgres_fill(struct postgres *postgres, struct view *view)
     unmanaged_update(postgres, view);
     remote_watch_update(postgres, view);
     restore_watch_update(postgres, view);
+    upstream_address_see_members(postgres, view);
     declared_see(postgres->declared, view);
     slots_see_members(postgres->slots, view, postgres->parts.settings->member_slots_ttl_s);
     slots_adopt(postgres->slots, &probe_state(postgres->probe)->facts);

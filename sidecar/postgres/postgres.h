@@ -19,6 +19,7 @@
 #include "sidecar/postgres/slots/slot_upkeep.h"
 #include "sidecar/postgres/storage/archiver.h"
 
+struct http;
 struct postgres;
 
 /* Something about Postgres is new: the view is stale. */
@@ -27,6 +28,7 @@ typedef void postgres_stale_fn(void *arg);
 struct postgres_parts {
     struct loop *loop;
     struct guard_client *guard;      /* borrowed; outlives us */
+    struct http *http;               /* likewise; resolves names */
     const struct config *config;     /* borrowed until postgres_config_changed */
     const struct settings *settings; /* borrowed until postgres_settings_changed */
     postgres_stale_fn *stale;        /* called from the loop, never from inside a call of ours */

@@ -91,15 +91,34 @@ static void add_streaming_options(struct text *conninfo)
         text_addf(conninfo, " %s", text_str(&options));
 }
 
+static bool has_hostaddr(const char *hostaddr)
+{
+    return hostaddr != NULL && hostaddr[0] != '\0';
+}
+
+/* libpq needs the name once for each address. It uses the name for TLS and the password file. */
+static void add_host(struct text *conninfo, const struct conf_target *target)
+{
+    const char *name = place_host_name(target->host);
+    const char *hostaddr = name != target->host ? target->host : NULL;
+    auto_text struct text names = text_new(CONF_CONNINFO_MAX);
+    text_add(&names, name);
+    if (has_hostaddr(target->hostaddr)) {
+        hostaddr = target->hostaddr;
+        for (const char *at = hostaddr; (at = strchr(at, ',')) != NULL; at++)
+            text_addf(&names, ",%s", name);
+    }
+    add_keyword(conninfo, "host", text_str(&names));
+    add_keyword(conninfo, "hostaddr", hostaddr);
+}
+
 void conf_conninfo(const struct place *place, const struct conf_target *target,
                    struct text *ret_conninfo)
 {
     struct text *to = ret_conninfo;
     const struct config_login *login = target->login;
-    const char *name = place_host_name(target->host);
     text_addf(to, "%sport='%d'", to->len > 0 ? " " : "", target->port);
-    add_keyword(to, "host", name);
-    add_keyword(to, "hostaddr", name != target->host ? target->host : NULL);
+    add_host(to, target);
     add_keyword(to, "user", login->username);
     add_keyword(to, "dbname", target->database);
     add_keyword(to, "application_name", target->application_name);
@@ -234,6 +253,18 @@ static void add_recovery_target(struct text *conf)
         conf_add_setting(conf, no_target[i], "");
 }
 
+static void streaming_conninfo(const struct place *place, struct conf_target upstream,
+                               struct text *ret_conninfo)
+{
+    conf_conninfo(place, &upstream, ret_conninfo);
+    if (ret_conninfo->len > PRIMARY_CONNINFO_MAX) {
+        upstream.hostaddr = NULL;
+        text_clear(ret_conninfo);
+        conf_conninfo(place, &upstream, ret_conninfo);
+    }
+    add_streaming_options(ret_conninfo);
+}
+
 static void add_standby(struct text *conf, const struct conf_input *input)
 {
     const struct conf_role *role = input->role;
@@ -243,6 +274,7 @@ static void add_standby(struct text *conf, const struct conf_input *input)
     struct conf_target upstream = {
         .login = &input->config->postgresql.replication,
         .host = role->upstream_host,
+        .hostaddr = input->hostaddr,
         .port = role->upstream_port,
         .database = input->config->postgresql.database,
         .application_name = input->config->name,
@@ -252,10 +284,8 @@ static void add_standby(struct text *conf, const struct conf_input *input)
     };
     if (input->settings->standby.active || remote_is_named(role->upstream))
         conf_use_remote(&input->config->postgresql, role->upstream, &upstream, &login);
-    if (role->upstream_host[0] != '\0') {
-        conf_conninfo(input->place, &upstream, &conninfo);
-        add_streaming_options(&conninfo);
-    }
+    if (role->upstream_host[0] != '\0')
+        streaming_conninfo(input->place, upstream, &conninfo);
     if (remote_is_named(role->upstream))
         (void)text_copy(slot, sizeof(slot), input->remote_slot != NULL ? input->remote_slot : "");
     else if (role->upstream_host[0] != '\0' && input->settings->use_slots)
@@ -291,6 +321,17 @@ static void add_files(struct text *conf, const struct conf_input *input)
     }
 }
 
+/* Read back by conf_state.c. */
+static void add_upstream_comment(struct text *conf, const struct conf_input *input)
+{
+    const struct conf_role *role = input->role;
+    text_addf(conf, "# upstream: %s %s %d", role->upstream, role->upstream_host,
+              role->upstream_port);
+    if (has_hostaddr(input->hostaddr))
+        text_addf(conf, " %s", input->hostaddr);
+    text_add(conf, "\n");
+}
+
 static char *render_conf(const struct conf_input *input)
 {
     struct text conf = text_new(LIMIT_FILE);
@@ -299,8 +340,7 @@ static char *render_conf(const struct conf_input *input)
              CONF_MARK ", changes are overwritten: settings of the cluster are changed with\n"
                        "# pgvigilctl edit-config. What stood here before is the file below.\n");
     if (input->role->standby && input->role->upstream[0] != '\0')
-        text_addf(&conf, "# upstream: %s %s %d\n", input->role->upstream,
-                  input->role->upstream_host, input->role->upstream_port);
+        add_upstream_comment(&conf, input);
     text_addf(&conf, "# reached at: %s %d\n", input->place->local_host, input->place->port);
     text_add(&conf, "include ");
     add_quoted(&conf, base != NULL ? base : "postgresql.base.conf");

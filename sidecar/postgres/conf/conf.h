@@ -46,6 +46,7 @@ struct conf_input {
     const struct place *place;
     const struct parameters *parameters;
     const struct conf_role *role;
+    const char *hostaddr;    /* of the upstream, as in conf_target */
     const char *remote_slot; /* standby_cluster.primary_slot_name; NULL: none */
     bool bypass_archive;     /* a standby runs without restore_command */
     bool slot_feedback;      /* a standby keeps logical slots, or relays for one that does */
@@ -65,7 +66,8 @@ void conf_ssn(const struct conf_role *role, char ret_ssn[LIMIT_SSN]);
 
 struct conf_target {
     const struct config_login *login;
-    const char *host; /* name, address or socket directory */
+    const char *host;     /* name, address or socket directory */
+    const char *hostaddr; /* the name's addresses, comma-separated; NULL or "": libpq resolves it */
     int port;
     const char *database; /* NULL: none said */
     const char *application_name;

@@ -29,10 +29,14 @@ static void take_upstream(const char *line, struct conf_state *state)
 {
     char name[LIMIT_NAME];
     char host[LIMIT_URL];
+    char hostaddr[CONF_HOSTADDR_MAX] = "";
     int port;
-    _Static_assert(LIMIT_NAME == 64 && LIMIT_URL == 256, "the widths below");
-    if (sscanf(line, "# upstream: %63s %255s %d", name, host, &port) != 3)
+    _Static_assert(LIMIT_NAME == 64 && LIMIT_URL == 256 && CONF_HOSTADDR_MAX == 128,
+                   "the widths below");
+    if (sscanf(line, "# upstream: %63s %255s %d%*[ ]%127[0-9a-f.:,]", name, host, &port, hostaddr) <
+        3)
         return;
+    memcpy(state->upstream_hostaddr, hostaddr, sizeof(hostaddr));
     memcpy(state->upstream, name, sizeof(name));
     memcpy(state->upstream_host, host, sizeof(host));
     state->upstream_port = port;

@@ -7,13 +7,14 @@
 #include "cluster/sync_state.h"
 #include "sidecar/postgres/datadir/place.h"
 
-enum { CONF_CONNINFO_MAX = 4096 };
+enum { CONF_CONNINFO_MAX = 4096, CONF_HOSTADDR_MAX = 128 };
 
 struct conf_state {
     bool ours;                 /* the file begins with our mark; otherwise the rest is empty */
     char upstream[LIMIT_NAME]; /* member whose address primary_conninfo has; "" none */
     char upstream_host[LIMIT_URL];
     int upstream_port;
+    char upstream_hostaddr[CONF_HOSTADDR_MAX];
     char local_host[LIMIT_URL]; /* where the server was started: of struct place */
     int local_port;             /* 0: not said */
     char ssn[LIMIT_SSN];

@@ -139,6 +139,7 @@ void postgres_render(const struct postgres *postgres, struct conf_files *ret_fil
         .place = &postgres->place,
         .parameters = &parameters,
         .role = &postgres->role,
+        .hostaddr = upstream_address_list(postgres),
         .remote_slot =
             json_string_value(json_object_get(postgres->remote.recovery, "primary_slot_name")),
         .bypass_archive = postgres->restore.bypassed,
@@ -264,6 +265,7 @@ void conf_adopt_disk(struct postgres *postgres)
                                 .upstream_port = dir->conf.upstream_port };
     memcpy(role->upstream, dir->conf.upstream, sizeof(role->upstream));
     memcpy(role->upstream_host, dir->conf.upstream_host, sizeof(role->upstream_host));
+    upstream_address_adopt(postgres, &dir->conf);
     postgres_role_changed(postgres);
     probe_look(postgres->probe);
 }

@@ -28,6 +28,7 @@ void pg_write_files(struct pg_op *op, enum conf_signal signal, bool starting, op
 {
     struct op_job *job = op_job_new(op);
     op->pg->writing = true; /* until the operation is freed */
+    upstream_address_writing(op->pg, starting);
     postgres_render(op->pg, &job->files);
     hba_writing(op->pg, &job->files);
     if (starting)

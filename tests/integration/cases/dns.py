@@ -1,4 +1,5 @@
 """Members that address each other by name while DNS is down or slow."""
+import os
 import signal
 import socket
 import struct
@@ -7,10 +8,12 @@ import threading
 from lab.cluster import wait_for
 from lab.docker import docker, host_path
 
-from . import case, now, unharmed
+from . import case, now, unharmed, within
 from .external import CERTS, put_files
 from .fixtures import Authority, scratch, wait_renewals
 from .sidecar import SIDECAR
+
+TTL = 6
 
 
 def name_of(node):
@@ -86,7 +89,7 @@ def up_with_names(context, tls=False):
     resolv = scratch(context) / "resolv.conf"
     resolv.touch()
     resolv.chmod(0o644)
-    cluster = context.make(ttl=6, edit=edit, docker_options=["-v", f"{host_path(resolv)}:/etc/resolv.conf:ro"])
+    cluster = context.make(ttl=TTL, edit=edit, docker_options=["-v", f"{host_path(resolv)}:/etc/resolv.conf:ro"])
     # With the default timeout of 5 s, a response that takes 5 s would be accepted or discarded at random.
     resolv.write_text(f"nameserver {cluster.subnet}.1\noptions timeout:6\n")
     server = NameServer(cluster)
@@ -139,6 +142,41 @@ def down_and_restarted(context):
     server.delay = 0
     assert context.settle() is primary
     return result
+
+
+def fail_over_without_dns(context, fault, recover, bound):
+    """The standby's WAL receiver reconnects after the fault, and a promotion would wait for its look-up."""
+    server, primary, standby = up_with_names(context)
+    writer = context.load()
+    context.cluster.move_raft_leader(context.cluster.witness)
+    server.delay = None
+    wait_renewals(primary, 4)
+    began = now()
+    fault(primary)
+    assert context.cluster.wait_leader(40, other_than=primary) is standby
+    writer.wait_writes(40)
+    gap = writer.gap(began - 1)
+    assert server.impaired
+    server.delay = 0
+    recover(primary)
+    context.settle()
+    return within("write gap", gap, bound)
+
+
+@case("dns-down-postmaster-killed")
+def down_and_postmaster_killed(context):
+    """DNS is down and the primary's postmaster is killed: the standby is promoted as fast as with DNS."""
+    return fail_over_without_dns(context, lambda node: os.kill(node.postmaster(), signal.SIGKILL), lambda _: None, 2)
+
+
+@case("dns-down-node-killed")
+def down_and_node_killed(context):
+    """DNS is down and the primary's node is lost: writes resume within ttl + 1 s."""
+    def lose(node):
+        node.cut()
+        node.kill()
+
+    return fail_over_without_dns(context, lose, lambda node: node.start(), TTL + 1)
 
 
 @case("dns-slow-node-restarted")

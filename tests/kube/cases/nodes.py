@@ -18,23 +18,35 @@ def controllers(release, on=None, off=None):
             (on is None or p["spec"]["nodeName"] == on) and (off is None or p["spec"]["nodeName"] != off)]
 
 
-def put_controller_on(release, node):
-    """Every other node takes none while a controller is made anew."""
-    if controllers(release, on=node):
+def move_replica(release, node, ready_pods):
+    """Replaces one of ready_pods() while all other nodes are cordoned, unless one is on `node` already."""
+    def there():
+        return any(pod["spec"]["nodeName"] == node for pod in ready_pods())
+
+    if there():
         return
     others = [n["metadata"]["name"] for n in release.get("nodes")["items"] if n["metadata"]["name"] != node]
+    moved = ready_pods()[0]["metadata"]
     release.kubectl("cordon", *others)
     try:
-        release.kubectl("delete", "pod", controllers(release)[0]["metadata"]["name"])
-        wait_for(f"a controller on {node}", lambda: controllers(release, on=node), 60)
+        release.kubectl("delete", "pod", moved["name"], "-n", moved["namespace"])
+        wait_for(f"the replacement of {moved['name']} on {node}", there, 60)
     finally:
         release.kubectl("uncordon", *others)
+
+
+def put_dns_on(release, node):
+    """Until Kubernetes notices the loss of that node, half of all DNS queries get no response."""
+    def ready_pods():
+        return list(filter(is_ready, release.get("pods", "-n", "kube-system", "-l", "k8s-app=kube-dns")["items"]))
+
+    move_replica(release, node, ready_pods)
 
 
 def make_active(release, machine, node):
     """The controller on that node active, beside the primary, where it would not stay: the other one is frozen until
     the function that is returned is called."""
-    put_controller_on(release, node)
+    move_replica(release, node, lambda: controllers(release))
     here = controllers(release, on=node)[0]["metadata"]["name"]
     other = controllers(release, off=node)[0]
     status = container_status(other, "controller")
@@ -47,6 +59,7 @@ def node_killed(context, ttl):
     release, primary = context.up()
     node = release.node_of(primary)
     writer = context.load()
+    put_dns_on(release, node)
     thaw = make_active(release, context.machine, node)
     began = writer.now()
     context.machine.cut(node)  # a machine that dies closes no connection
@@ -62,7 +75,7 @@ def node_killed(context, ttl):
 
 @case("node-killed", own=True, both=True)
 def node_killed_default(context):
-    """The primary's node dies with all its containers, the active controller among them: ttl + 5 s; it comes back by itself."""
+    """The primary's node is lost with the active controller and a CoreDNS replica: ttl + 5 s, and it rejoins."""
     return node_killed(context, 10)
 
 

@@ -16,6 +16,7 @@ from lab.docker import CommandFailed, docker, run
 from lab.pooler import read_pgbench
 
 from . import case
+from .nodes import put_dns_on
 from .tls import wait_rollout
 
 POOLER = {"pooler.enabled": True}
@@ -245,11 +246,12 @@ def pooler_api_down(context):
 
 @case("pooler-node-lost", own=True, **POOLER)
 def pooler_node_lost(context):
-    """The primary's node is lost silently: clients without TCP settings write again within ttl + 3 s."""
+    """The primary's node is lost silently with a CoreDNS replica: clients without TCP settings write in ttl + 3 s."""
     release, primary = context.up()
     wait_poolers(release)
-    context.writer = writer = PooledWriter(release).start()
     node = release.node_of(primary)
+    put_dns_on(release, node)
+    context.writer = writer = PooledWriter(release).start()
     began = writer.now()
     context.machine.cut(node)
     docker("kill", context.machine.container(node))

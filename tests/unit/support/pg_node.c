@@ -19,6 +19,7 @@
 #include "base/clock.h"
 #include "base/text.h"
 #include "guard/guard.h"
+#include "http/http.h"
 #include "until.h"
 #include "json/json.h"
 
@@ -167,9 +168,11 @@ void pg_node_open(struct pg_node *node, struct loop *loop, const char *settings)
     ck_assert_msg(code == ERR_OK, "%s", err.text);
     json_decref(json);
     node->guard = guard_client_new(loop, node->socket, on_guard, node);
+    node->http = http_new(loop, 4000);
     const struct postgres_parts parts = {
         .loop = loop,
         .guard = node->guard,
+        .http = node->http,
         .config = node->config,
         .settings = node->settings,
         .stale = on_stale,
@@ -183,6 +186,7 @@ void pg_node_leave(struct pg_node *node)
     node->op = step_op_free(node->op);
     node->steps = steps_postgres_free(node->steps);
     node->postgres = postgres_free(node->postgres);
+    node->http = http_free(node->http);
     node->guard = guard_client_free(node->guard);
     node->settings = settings_free(node->settings);
 }
@@ -208,8 +212,8 @@ void pg_node_look(struct pg_node *node, struct pg_node *const *peers)
         text_copy(peer->member.name, sizeof(peer->member.name), (*peers)->name);
         peer->member.role = MEMBER_ROLE_PRIMARY;
         peer->member.xlog_location = 0x3000000;
-        snprintf(peer->member.conn_url, sizeof(peer->member.conn_url),
-                 "postgres://127.0.0.1:%d/postgres", (*peers)->port);
+        snprintf(peer->member.conn_url, sizeof(peer->member.conn_url), "postgres://%s:%d/postgres",
+                 (*peers)->host != NULL ? (*peers)->host : "127.0.0.1", (*peers)->port);
     }
     view->lease = (struct lease){ .id = 77, .owns_key = true, .create_revision = 5 };
     postgres_fill(node->postgres, view);

@@ -13,6 +13,7 @@
 
 struct pg_node {
     char name[16];
+    const char *host; /* as its peers see it; NULL: 127.0.0.1 */
     int port;
     char folder[128];
     char socket[160];
@@ -22,6 +23,7 @@ struct pg_node {
     struct config *config;
     struct settings *settings;
     struct guard_client *guard;
+    struct http *http;
     struct postgres *postgres;
     struct steps_postgres *steps;
     struct pg_node *const *peers; /* of the last look */

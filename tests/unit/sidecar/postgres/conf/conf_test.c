@@ -50,7 +50,7 @@ static void teardown(void)
     config_free(config);
 }
 
-static void render(const struct conf_role *role, struct conf_files *files)
+static void render_at(const struct conf_role *role, const char *hostaddr, struct conf_files *files)
 {
     struct parameters parameters = { .n = 0 };
     const struct parameter_node node = { .primary = !role->standby };
@@ -59,10 +59,16 @@ static void render(const struct conf_role *role, struct conf_files *files)
                                       .settings = settings,
                                       .place = &place,
                                       .parameters = &parameters,
-                                      .role = role };
+                                      .role = role,
+                                      .hostaddr = hostaddr };
     *files = (struct conf_files){ 0 };
     conf_render(&input, files);
     parameters_done(&parameters);
+}
+
+static void render(const struct conf_role *role, struct conf_files *files)
+{
+    render_at(role, NULL, files);
 }
 
 static struct conf_role follower(void)
@@ -271,6 +277,32 @@ START_TEST(test_remote_logins)
 }
 END_TEST
 
+START_TEST(test_hostaddr)
+{
+    struct conf_files files;
+    struct conf_state state;
+    struct conf_role role = follower();
+    text_copy(role.upstream_host, sizeof(role.upstream_host), "db");
+    render_at(&role, "10.0.0.2,fd00::2", &files);
+    ck_assert_ptr_nonnull(strstr(files.conf, " host=''db,db'' hostaddr=''10.0.0.2,fd00::2'' "));
+    conf_state_parse(files.conf, &state);
+    ck_assert_str_eq(state.upstream_hostaddr, "10.0.0.2,fd00::2");
+    conf_files_done(&files);
+
+    render(&role, &files);
+    conf_state_parse(files.conf, &state);
+    ck_assert(state.upstream_port == 5432 && state.upstream_hostaddr[0] == '\0');
+    conf_files_done(&files);
+
+    /* The WAL receiver would truncate four copies of this name. */
+    memset(role.upstream_host, 'a', 250);
+    render_at(&role, "10.0.0.1,10.0.0.2,10.0.0.3,10.0.0.4", &files);
+    ck_assert_ptr_null(strstr(files.conf, "hostaddr"));
+    ck_assert_ptr_nonnull(strstr(files.conf, "aaa'' user="));
+    conf_files_done(&files);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("conf");
@@ -286,6 +318,7 @@ int main(void)
     tcase_add_test(tcase, test_url);
     tcase_add_test(tcase, test_place);
     tcase_add_test(tcase, test_remote_logins);
+    tcase_add_test(tcase, test_hostaddr);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

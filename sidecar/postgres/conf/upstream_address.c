@@ -1,0 +1,141 @@
+#include "sidecar/postgres/conf/upstream_address.h"
+
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "http/http.h"
+#include "sidecar/core/remote.h"
+#include "sidecar/postgres/context.h"
+
+enum {
+    RESOLVE_MS = 1000,
+    TRY_MS =
+        1000, /* a change restarts the WAL receiver, so each address gets this long to connect */
+};
+
+void hostaddr_format(const char *resolved, char ret_list[CONF_HOSTADDR_MAX])
+{
+    auto_text struct text list = text_new(CONF_HOSTADDR_MAX - 1);
+    while (*(resolved += strspn(resolved, ",[]")) != '\0') {
+        size_t len = strcspn(resolved, ",]");
+        if (!text_starts_with(resolved, "fe80:") && list.len + 1 + len < CONF_HOSTADDR_MAX)
+            text_addf(&list, "%s%.*s", list.len > 0 ? "," : "", (int)len, resolved);
+        resolved += len;
+    }
+    (void)text_copy(ret_list, CONF_HOSTADDR_MAX, text_str(&list));
+}
+
+static bool contains(const char *list, const char *address, size_t len)
+{
+    for (size_t here; *(list += strspn(list, ",")) != '\0'; list += here) {
+        here = strcspn(list, ",");
+        if (here == len && memcmp(list, address, len) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool contains_all(const char *list, const char *part)
+{
+    for (size_t len; *(part += strspn(part, ",")) != '\0'; part += len) {
+        len = strcspn(part, ",");
+        if (!contains(list, part, len))
+            return false;
+    }
+    return true;
+}
+
+bool hostaddr_same(const char *a, const char *b)
+{
+    return contains_all(a, b) && contains_all(b, a);
+}
+
+static bool follows_member(const struct conf_role *role)
+{
+    return role->standby && role->upstream_host[0] != '\0' && !remote_is_named(role->upstream);
+}
+
+const char *upstream_address_list(const struct postgres *postgres)
+{
+    const struct upstream_address *address = &postgres->upstream_address;
+    bool applies =
+        follows_member(&postgres->role) && text_equal(address->host, postgres->role.upstream_host);
+    return applies ? address->list : "";
+}
+
+void upstream_address_adopt(struct postgres *postgres, const struct conf_state *conf)
+{
+    struct upstream_address *address = &postgres->upstream_address;
+    memcpy(address->host, conf->upstream_host, sizeof(address->host));
+    memcpy(address->list, conf->upstream_hostaddr, sizeof(address->list));
+}
+
+/* A deleted name's address may be given to another host. The delay keeps it through a failover, in which
+ * a partly failing DNS can report a name as deleted. */
+static bool has_expired(const struct postgres *postgres, struct mono now)
+{
+    struct mono since = probe_state(postgres->probe)->not_streaming_since;
+    return mono_diff(now, since) > 2 * postgres->parts.settings->ttl_s * 1000;
+}
+
+/* True if the list has changed. */
+static bool take_resolved(struct postgres *postgres, bool suspect)
+{
+    struct upstream_address *address = &postgres->upstream_address;
+    const char *host = postgres->role.upstream_host;
+    struct mono now = loop_now(postgres->parts.loop);
+    struct http_addresses found = http_host_addresses(postgres->parts.http, host, suspect);
+    char list[CONF_HOSTADDR_MAX];
+    hostaddr_format(found.list, list);
+    bool known = list[0] != '\0' || (found.deleted && has_expired(postgres, now));
+    if (text_equal(address->host, host) && (!known || hostaddr_same(list, address->list)))
+        return false;
+    (void)text_copy(address->host, sizeof(address->host), host);
+    memcpy(address->list, list, sizeof(list));
+    address->changed_at = now;
+    return true;
+}
+
+void upstream_address_writing(struct postgres *postgres, bool starting)
+{
+    struct upstream_address *address = &postgres->upstream_address;
+    if (!follows_member(&postgres->role))
+        address->host[0] = '\0';
+    else if (starting || !text_equal(address->host, postgres->role.upstream_host))
+        (void)take_resolved(postgres, false);
+}
+
+/* An address that streams is kept: DNS caches can alternate between a replaced pod's old and new address. */
+void upstream_address_probed(struct postgres *postgres)
+{
+    const struct probe_state *probe = probe_state(postgres->probe);
+    const struct upstream_address *address = &postgres->upstream_address;
+    bool streams = probe->queryable && probe->view.streaming;
+    bool has_list = upstream_address_list(postgres)[0] != '\0';
+    bool trying = mono_diff(loop_now(postgres->parts.loop), address->changed_at) < TRY_MS;
+    if (!follows_member(&postgres->role) || postgres->writing || (has_list && (streams || trying)))
+        return;
+    if (!take_resolved(postgres, !streams))
+        return;
+    if (address->list[0] != '\0')
+        log_info("dns: upstream %s is at %s", address->host, address->list);
+    conf_compare(postgres);
+}
+
+void upstream_address_see_members(struct postgres *postgres, const struct view *view)
+{
+    struct upstream_address *address = &postgres->upstream_address;
+    if (mono_before(view->now, address->resolve_at))
+        return;
+    for (size_t i = 0; i < view->store.n_peers; i++) {
+        char host[LIMIT_URL];
+        int port;
+        const struct member *member = &view->store.peers[i].member;
+        if (text_equal(member->name, view->self) || !conf_parse_url(member->conn_url, host, &port))
+            continue;
+        (void)http_host_addresses(postgres->parts.http, host, false);
+        address->resolve_at = mono_add(view->now, RESOLVE_MS);
+    }
+}
