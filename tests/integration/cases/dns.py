@@ -144,13 +144,14 @@ def down_and_restarted(context):
     return result
 
 
-def fail_over_without_dns(context, fault, recover, bound):
+def fail_over_without_dns(context, fault, recover, bound, raft_leader_there=False):
     """The standby's WAL receiver reconnects after the fault, and a promotion would wait for its look-up."""
     server, primary, standby = up_with_names(context)
     writer = context.load()
-    context.cluster.move_raft_leader(context.cluster.witness)
     server.delay = None
     wait_renewals(primary, 4)
+    if raft_leader_there:
+        context.cluster.pin_raft_leader(primary)
     began = now()
     fault(primary)
     assert context.cluster.wait_leader(40, other_than=primary) is standby
@@ -171,12 +172,13 @@ def down_and_postmaster_killed(context):
 
 @case("dns-down-node-killed")
 def down_and_node_killed(context):
-    """DNS is down and the primary's node is lost: writes resume within ttl + 1 s."""
+    """DNS is down and the primary's node is lost with the raft leader: writes resume within ttl + 4 s."""
     def lose(node):
         node.cut()
         node.kill()
 
-    return fail_over_without_dns(context, lose, lambda node: node.start(), TTL + 1)
+    # The raft election extends the lease, so wal_receiver_timeout expires before it.
+    return fail_over_without_dns(context, lose, lambda node: node.start(), TTL + 4, raft_leader_there=True)
 
 
 @case("dns-slow-node-restarted")
