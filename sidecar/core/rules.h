@@ -70,6 +70,7 @@ rule_fn rule_restore_stalled;
 rule_fn rule_promote;
 rule_fn rule_not_fit_to_lead;
 rule_fn rule_race;
+rule_fn reload_for_upstream; /* part of the rules that wait without a leader */
 rule_fn rule_rewind_running;
 rule_fn rule_follow;
 rule_fn rule_restart;

@@ -34,6 +34,17 @@ bool rule_not_fit_to_lead(const struct view *view, struct decision *decision)
                why);
 }
 
+/* The upstream may have a new address, and can still have WAL for this member when nobody leads or etcd is
+ * away. follow_stuck keeps the reload out of an ordinary failover. */
+bool reload_for_upstream(const struct view *view, struct decision *decision)
+{
+    const struct pg_view *pg = &view->pg;
+    if (!pg->follow_stuck || !pg->pending_reload || pg->upstream[0] == '\0')
+        return false;
+    return say(decision, ACT_RELOAD, "not streaming from %s, and the configuration has changed",
+               pg->upstream);
+}
+
 /* One that waits for a restart could not promote: the restart comes first. */
 bool rule_race(const struct view *view, struct decision *decision)
 {
@@ -42,6 +53,8 @@ bool rule_race(const struct view *view, struct decision *decision)
         return false;
     (void)candidate_decide(view, decision);
     candidate_prepare_vote(view, decision);
+    if (decision->action == ACT_WAIT)
+        (void)reload_for_upstream(view, decision);
     return true;
 }
 

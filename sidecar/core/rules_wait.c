@@ -46,6 +46,8 @@ bool rule_store_away(const struct view *view, struct decision *decision)
 {
     if (view->store.reachable)
         return false;
+    if (reload_for_upstream(view, decision))
+        return true;
     if (view_is_primary(view) && view->guard.lifted)
         return say(decision, ACT_WAIT,
                    "etcd is unreachable; remaining primary because the cluster is paused and "

@@ -193,6 +193,30 @@ START_TEST(reloads)
 }
 END_TEST
 
+/* _i: etcd is away; otherwise nobody leads, and this member may not. */
+START_TEST(reloads_for_a_moved_upstream)
+{
+    struct view view;
+    const char *rule = _i ? "store-away" : "race";
+    view_of_leaderless(&view);
+    view.pg.upstream[0] = 'b';
+    view.pg.pending_reload = view.pg.follow_stuck = true;
+    DECIDES(&view, "race", ACT_TAKE);
+    view.store.reachable = !_i;
+    view.tags.nofailover = true;
+    struct decision decision = DECIDES(&view, rule, ACT_RELOAD);
+    SAYS(decision, "not streaming from b");
+    view.pg.upstream[0] = '\0';
+    DECIDES(&view, rule, ACT_WAIT);
+    view.pg.upstream[0] = 'b';
+    view.pg.pending_reload = false;
+    DECIDES(&view, rule, ACT_WAIT);
+    view.pg.pending_reload = true;
+    view.pg.follow_stuck = false;
+    DECIDES(&view, rule, ACT_WAIT);
+}
+END_TEST
+
 /* Each rule asks all that it needs itself, whatever stands before it in the list. */
 START_TEST(each_alone)
 {
@@ -256,6 +280,7 @@ int main(void)
     tcase_add_test(tests, follows);
     tcase_add_test(tests, restarts);
     tcase_add_test(tests, reloads);
+    tcase_add_loop_test(tests, reloads_for_a_moved_upstream, 0, 2);
     tcase_add_test(tests, each_alone);
     tcase_add_test(tests, wal_is_missing);
     suite_add_tcase(suite, tests);
