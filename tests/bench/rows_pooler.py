@@ -4,7 +4,7 @@ from samples import Row, at_most, median
 from lab.pooler import APP, APP_PASSWORD, Pgbench, create_app, start_pooler
 
 RUNS = 3
-TURNS, SECONDS = 4, 2   # of one throughput sample: each PgBouncer runs so often, for so long
+TURNS, SECONDS = 30, 1  # of one throughput sample, on each PgBouncer; single turns vary by 10 % and more
 WARM_UP = 8             # seconds on each before that: a new primary has cold buffers and is writing a checkpoint
 MORE = 0.1              # seconds by which the pause may exceed the direct gap
 
