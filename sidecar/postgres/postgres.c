@@ -327,7 +327,8 @@ static void on_probed(void *arg)
     conf_follow_role(postgres);
     fallback_probed(postgres);
     hba_probed(postgres);
-    upstream_address_probed(postgres);
+    if (upstream_address_probed(postgres))
+        conf_compare(postgres);
     look_at_pause(postgres, &probe->facts);
     upstream_look(postgres, is_stuck(postgres) || starts_for_long(postgres));
     if (news || postgres->busy || (gist.flags & 8u) != 0)

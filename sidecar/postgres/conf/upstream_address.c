@@ -108,7 +108,7 @@ void upstream_address_writing(struct postgres *postgres, bool starting)
 }
 
 /* An address that streams is kept: DNS caches can alternate between a replaced pod's old and new address. */
-void upstream_address_probed(struct postgres *postgres)
+bool upstream_address_probed(struct postgres *postgres)
 {
     const struct probe_state *probe = probe_state(postgres->probe);
     const struct upstream_address *address = &postgres->upstream_address;
@@ -116,12 +116,11 @@ void upstream_address_probed(struct postgres *postgres)
     bool has_list = upstream_address_list(postgres)[0] != '\0';
     bool trying = mono_diff(loop_now(postgres->parts.loop), address->changed_at) < TRY_MS;
     if (!follows_member(&postgres->role) || postgres->writing || (has_list && (streams || trying)))
-        return;
-    if (!take_resolved(postgres, !streams))
-        return;
-    if (address->list[0] != '\0')
+        return false;
+    bool changed = take_resolved(postgres, !streams);
+    if (changed && address->list[0] != '\0')
         log_info("dns: upstream %s is at %s", address->host, address->list);
-    conf_compare(postgres);
+    return changed;
 }
 
 void upstream_address_see_members(struct postgres *postgres, const struct view *view)

@@ -28,7 +28,7 @@ const char *upstream_address_list(const struct postgres *postgres);
 void upstream_address_adopt(struct postgres *postgres, const struct conf_state *conf);
 /* Before the files are rendered for writing. */
 void upstream_address_writing(struct postgres *postgres, bool starting);
-/* After each probe. A new address shows as a pending reload. */
-void upstream_address_probed(struct postgres *postgres);
+/* After each probe. True if the list has changed. */
+bool upstream_address_probed(struct postgres *postgres);
 /* Once per cycle: resolves every data member's name, because any of them can become the upstream. */
 void upstream_address_see_members(struct postgres *postgres, const struct view *view);
