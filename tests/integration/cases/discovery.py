@@ -96,10 +96,12 @@ def srv_and_remove(context):
     assert said is None, said
     assert cluster.etcd("get", "--prefix", "/service/", "--keys-only").split() == ["/service/demo2/config"]
 
-    cluster.start(cluster.data)
-    wait_for("both members", lambda: all(cluster.key(f"members/{n.name}") for n in cluster.data), 30, 0.3)
+    advice = "start the member that was primary last"
+    before = old.logs().count(advice)
+    old.start()
+    wait_for(f"{old} to wait for the last primary", lambda: old.logs().count(advice) > before, 30, 0.3)
     assert cluster.leader() is None
-    new.ctl("accept", new.name, "--force")
+    new.start()
     assert cluster.wait_leader(60) is new
     assert not writer.missing(new)
 
