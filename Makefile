@@ -22,7 +22,7 @@
 # PG=15, 16 or 18 (integration: the main cases on that PostgreSQL), ETCD=3.6 (integration: the main cases on
 # etcd 3.6; images: the etcd image with it).
 
-VERSION := 0.2.0
+VERSION := 0.3.0
 
 .DEFAULT_GOAL := all
 .DELETE_ON_ERROR:
