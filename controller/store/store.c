@@ -132,16 +132,15 @@ static void read_sync(struct etcd_table *table, struct cluster_view *view)
 static void note_optime(struct store *store, struct etcd_table *table)
 {
     struct etcd_entry *entry = etcd_table_find(table, KEY_STATUS);
-    struct status *status = mem_struct(struct status);
-    if (entry != NULL && status_from_json(entry->value, entry->len, status, NULL) == ERR_OK) {
+    auto_status struct status status = { .optime = LSN_NONE };
+    if (entry != NULL && status_from_json(entry->value, entry->len, &status, NULL) == ERR_OK) {
         size_t last = (store->next_optime + OPTIMES - 1) % OPTIMES;
-        if (store->optimes[last].lsn != status->optime) {
+        if (store->optimes[last].lsn != status.optime) {
             store->optimes[store->next_optime] =
-                (struct optime){ .at = loop_now(store->spec.loop), .lsn = status->optime };
+                (struct optime){ .at = loop_now(store->spec.loop), .lsn = status.optime };
             store->next_optime = (store->next_optime + 1) % OPTIMES;
         }
     }
-    free(status);
 }
 
 static void on_change(void *arg)

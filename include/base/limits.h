@@ -3,25 +3,24 @@
  * the name of what was too long. */
 
 enum {
-    LIMIT_NAME = 64,             /* bytes of a member, slot or role name with terminator */
-    LIMIT_URL = 256,             /* bytes of api_url, conn_url, endpoint */
-    LIMIT_PATH = 1024,           /* bytes of a file path */
-    LIMIT_MEMBERS = 16,          /* data members and witnesses of a cluster */
-    LIMIT_ENDPOINTS = 8,         /* etcd endpoints */
-    LIMIT_POOLERS = 32,          /* poolers registered with a member */
-    LIMIT_TIMELINES = 128,       /* entries of a timeline history that we compare */
-    LIMIT_SSN = 2304,            /* bytes of synchronous_standby_names: all members, all quoted */
-    LIMIT_REASON = 320,          /* bytes of a decision's reason */
-    LIMIT_STEPS = 24,            /* steps of a plan */
-    LIMIT_PARAMETERS = 256,      /* entries of postgresql.parameters */
-    LIMIT_HBA_LINES = 256,       /* entries of postgresql.pg_hba */
-    LIMIT_DECLARED = 256,        /* entries of a list in pgvigil.roles_file */
-    LIMIT_TAGS = 16,             /* tags of a member */
-    LIMIT_SLOTS = 64,            /* replication slots that we look at */
-    LIMIT_PERMANENT_SLOTS = 32,  /* entries of `slots` */
-    LIMIT_SLOT_STATE = 256,      /* bytes of a slot's state file */
-    LIMIT_SLOT_SNAPSHOT = 24576, /* bytes of a decoding snapshot that a standby fetches */
-    LIMIT_HTTP_BODY = 1 << 22,   /* bytes of a response or request body */
+    LIMIT_NAME = 64,              /* bytes of a member, slot or role name with terminator */
+    LIMIT_URL = 256,              /* bytes of api_url, conn_url, endpoint */
+    LIMIT_PATH = 1024,            /* bytes of a file path */
+    LIMIT_MEMBERS = 16,           /* data members and witnesses of a cluster */
+    LIMIT_ENDPOINTS = 8,          /* etcd endpoints */
+    LIMIT_POOLERS = 32,           /* poolers registered with a member */
+    LIMIT_TIMELINES = 128,        /* entries of a timeline history that we compare */
+    LIMIT_SSN = 2304,             /* bytes of synchronous_standby_names: all members, all quoted */
+    LIMIT_REASON = 320,           /* bytes of a decision's reason */
+    LIMIT_STEPS = 24,             /* steps of a plan */
+    LIMIT_PARAMETERS = 256,       /* entries of postgresql.parameters */
+    LIMIT_HBA_LINES = 256,        /* entries of postgresql.pg_hba */
+    LIMIT_DECLARED = 4096,        /* entries of a list in pgvigil.roles_file */
+    LIMIT_TAGS = 16,              /* tags of a member */
+    LIMIT_PERMANENT_SLOTS = 4096, /* entries of `slots` */
+    LIMIT_SLOT_STATE = 256,       /* bytes of a slot's state file */
+    LIMIT_SLOT_SNAPSHOT = 24576,  /* bytes of a decoding snapshot that a standby fetches */
+    LIMIT_HTTP_BODY = 1 << 22,    /* bytes of a response or request body */
     LIMIT_HTTP_HEADER = 1 << 14,
     LIMIT_HTTP_CALLS = 64,       /* requests in flight */
     LIMIT_VIEW_TEXT = 1 << 16,   /* bytes of one recorded view */

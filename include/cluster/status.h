@@ -13,19 +13,25 @@ struct slot_position {
     lsn_t lsn;
 };
 
+/* Owns its lists, which are never cut; all zero is empty. */
 struct status {
     lsn_t optime; /* the primary's flush position; LSN_NONE when not known */
-    size_t n_slots;
-    struct slot_position slots[LIMIT_SLOTS];
-    size_t n_retain;
-    char retain[LIMIT_SLOTS][LIMIT_NAME];
+    size_t n_slots, slots_room;
+    struct slot_position *slots; /* sorted by name */
+    size_t n_retain, retain_room;
+    char (*retain)[LIMIT_NAME];
     bool slot_sync; /* "pgvigil_slot_sync": the logical slots are failover slots (PostgreSQL 17) */
 };
 
+void status_done(struct status *status);
+#define auto_status __attribute__((cleanup(status_done)))
+void status_copy(struct status *to, const struct status *from);
+
 /* LSN_NONE if the slot is not listed. */
 lsn_t status_slot_position(const struct status *status, const char *name);
-/* Does nothing for LSN_NONE, or if the list is full. */
+/* Does nothing for LSN_NONE. */
 void status_add_slot(struct status *status, const char *name, lsn_t lsn);
+void status_add_retained(struct status *status, const char *name);
 
 /* The object "slots" alone, as POST /failsafe carries it. Reading replaces the positions; writing returns a
  * new reference. */
@@ -33,9 +39,9 @@ struct json_t;
 void status_slots_from_json(const struct json_t *slots, struct status *status);
 struct json_t *status_slots_to_json(const struct status *status);
 
-/* Slots too many are left out. A bare number (the old optime/leader) is read too.
+/* Replaces the content of `status`, unless it fails. A bare number (the old optime/leader) is read too.
  * Errors: ERR_PROTOCOL. */
-enum err_code status_from_json(const char *bytes, size_t len, struct status *ret_status,
+enum err_code status_from_json(const char *bytes, size_t len, struct status *status,
                                struct err *err);
 /* Empty slots and retain_slots are left out. */
 void status_write(struct text *to, const struct status *status);

@@ -22,15 +22,18 @@ struct slot_spec {
     enum slot_cluster cluster;
 };
 
+/* Owns its list; all zero is empty. */
 struct slot_specs {
-    size_t n;
-    struct slot_spec item[LIMIT_PERMANENT_SLOTS];
-    bool
-        incomplete; /* an entry was left out, so a missing name does not mean that it was removed */
+    size_t n, room;
+    struct slot_spec *item; /* sorted by name */
+    size_t excess;          /* entries beyond LIMIT_PERMANENT_SLOTS, which were left out */
+    bool incomplete;        /* an entry was left out, so a missing name may still be declared */
 };
 
-/* `slots` may be NULL. `warnings` (may be NULL) gets a line for each entry that is left out. */
-void slot_specs_read(const json_t *slots, struct slot_specs *ret_specs, struct text *warnings);
+/* Replaces the content of `specs`. `slots` may be NULL. `warnings` (may be NULL) gets a line for each invalid
+ * entry, and one for the excess. */
+void slot_specs_read(const json_t *slots, struct slot_specs *specs, struct text *warnings);
+void slot_specs_done(struct slot_specs *specs);
 
 /* Whether an entry of `ignore_slots` (may be NULL) matches the slot in every attribute that it names. */
 bool slot_is_ignored(const json_t *ignore_slots, const struct slot_spec *slot);

@@ -1,5 +1,6 @@
 #include <string.h>
 
+#include "base/list.h"
 #include "cluster/keys.h"
 #include "cluster/status.h"
 #include "json_kind.h"
@@ -12,24 +13,19 @@ void status_slots_from_json(const json_t *slots, struct status *status)
     status->n_slots = 0;
     for (void *pair = first_pair(slots); pair != NULL; pair = next_pair(slots, pair)) {
         const json_t *lsn = json_object_iter_value(pair);
-        if (status->n_slots == LIMIT_SLOTS || !is_count(lsn))
-            continue;
-        struct slot_position *slot = &status->slots[status->n_slots];
-        if (!text_copy(slot->name, sizeof(slot->name), json_object_iter_key(pair)))
-            continue;
-        slot->lsn = (lsn_t)json_integer_value(lsn);
-        status->n_slots++;
+        struct slot_position slot = { .lsn = (lsn_t)json_integer_value(lsn) };
+        if (is_count(lsn) && text_copy(slot.name, sizeof(slot.name), json_object_iter_key(pair)))
+            *list_append(status->slots, status->n_slots, status->slots_room) = slot;
     }
+    named_sort(status->slots, status->n_slots, sizeof(*status->slots));
 }
 
 static void read_retain(const json_t *retain, struct status *status)
 {
     for (size_t i = 0; i < json_array_size(retain); i++) {
         const json_t *name = json_array_get(retain, i);
-        if (status->n_retain == LIMIT_SLOTS || !is_text(name))
-            continue;
-        if (text_copy(status->retain[status->n_retain], LIMIT_NAME, json_string_value(name)))
-            status->n_retain++;
+        if (is_text(name) && json_string_length(name) < LIMIT_NAME)
+            status_add_retained(status, json_string_value(name));
     }
 }
 
@@ -54,21 +50,23 @@ static enum err_code read_object(const json_t *object, struct status *status, st
     return ERR_OK;
 }
 
-enum err_code status_from_json(const char *bytes, size_t len, struct status *ret_status,
+enum err_code status_from_json(const char *bytes, size_t len, struct status *status,
                                struct err *err)
 {
     auto_json json_t *json = NULL;
-    struct status status = { .optime = LSN_NONE };
+    struct status read = { .optime = LSN_NONE };
     enum err_code code = json_parse(bytes, len, KEY_STATUS, &json, err);
     if (code != ERR_OK)
         return code;
     if (is_count(json))
-        status.optime = (lsn_t)json_integer_value(json);
+        read.optime = (lsn_t)json_integer_value(json);
     else
-        code = read_object(json, &status, err);
-    if (code == ERR_OK)
-        *ret_status = status;
-    return code;
+        code = read_object(json, &read, err);
+    if (code != ERR_OK)
+        return code;
+    status_done(status);
+    *status = read;
+    return ERR_OK;
 }
 
 json_t *status_slots_to_json(const struct status *status)

@@ -1,20 +1,41 @@
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/list.h"
 #include "cluster/status.h"
+
+void status_done(struct status *status)
+{
+    free(status->slots);
+    free(status->retain);
+    *status = (struct status){ .optime = LSN_NONE };
+}
+
+void status_copy(struct status *to, const struct status *from)
+{
+    to->optime = from->optime;
+    to->slot_sync = from->slot_sync;
+    to->n_slots = to->n_retain = 0;
+    for (size_t i = 0; i < from->n_slots; i++)
+        *list_append(to->slots, to->n_slots, to->slots_room) = from->slots[i];
+    for (size_t i = 0; i < from->n_retain; i++)
+        status_add_retained(to, from->retain[i]);
+}
 
 lsn_t status_slot_position(const struct status *status, const char *name)
 {
-    for (size_t i = 0; i < status->n_slots; i++)
-        if (strcmp(status->slots[i].name, name) == 0)
-            return status->slots[i].lsn;
-    return LSN_NONE;
+    const struct slot_position *slot = named_find(status->slots, status->n_slots, name);
+    return slot != NULL ? slot->lsn : LSN_NONE;
 }
 
 void status_add_slot(struct status *status, const char *name, lsn_t lsn)
 {
-    if (lsn == LSN_NONE || status->n_slots == LIMIT_SLOTS)
-        return;
-    struct slot_position *slot = &status->slots[status->n_slots++];
-    text_copy(slot->name, sizeof(slot->name), name);
-    slot->lsn = lsn;
+    if (lsn != LSN_NONE)
+        named_add(status->slots, status->n_slots, status->slots_room, name)->lsn = lsn;
+}
+
+void status_add_retained(struct status *status, const char *name)
+{
+    (void)text_copy(*list_append(status->retain, status->n_retain, status->retain_room), LIMIT_NAME,
+                    name);
 }

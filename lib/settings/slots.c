@@ -1,7 +1,10 @@
 #include "settings/slots.h"
 
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
+
+#include "base/list.h"
 
 static const char *const spellings[] = { "slots", "permanent_slots",
                                          "permanent_replication_slots" };
@@ -64,26 +67,36 @@ static const char *read_entry(const char *name, const json_t *entry, struct slot
     return read_attributes(entry, spec);
 }
 
-void slot_specs_read(const json_t *slots, struct slot_specs *ret_specs, struct text *warnings)
+void slot_specs_done(struct slot_specs *specs)
+{
+    free(specs->item);
+    *specs = (struct slot_specs){ .n = 0 };
+}
+
+void slot_specs_read(const json_t *slots, struct slot_specs *specs, struct text *warnings)
 {
     const char *name;
     json_t *entry;
-    ret_specs->n = 0;
-    ret_specs->incomplete = !is_blank(slots) && !json_is_object(slots);
-    if (ret_specs->incomplete && warnings != NULL)
+    slot_specs_done(specs);
+    specs->incomplete = !is_blank(slots) && !json_is_object(slots);
+    if (specs->incomplete && warnings != NULL)
         text_add(warnings, "config: slots: ignored: expected a mapping of slot names\n");
     json_object_foreach ((json_t *)(uintptr_t)slots, name, entry) {
-        const char *wrong = ret_specs->n == LIMIT_PERMANENT_SLOTS
-                                ? "too many slots"
-                                : read_entry(name, entry, &ret_specs->item[ret_specs->n]);
-        if (wrong == NULL) {
-            ret_specs->n++;
+        struct slot_spec spec;
+        const char *wrong = read_entry(name, entry, &spec);
+        if (wrong == NULL && specs->n < LIMIT_PERMANENT_SLOTS) {
+            *list_append(specs->item, specs->n, specs->room) = spec;
             continue;
         }
-        ret_specs->incomplete = true;
-        if (warnings != NULL)
+        specs->incomplete = true;
+        specs->excess += wrong == NULL;
+        if (wrong != NULL && warnings != NULL)
             text_addf(warnings, "config: slots.%s: ignored: %s\n", name, wrong);
     }
+    if (specs->excess > 0 && warnings != NULL)
+        text_addf(warnings, "config: slots: ignored: the last %zu; at most %d can be declared\n",
+                  specs->excess, LIMIT_PERMANENT_SLOTS);
+    named_sort(specs->item, specs->n, sizeof(*specs->item));
 }
 
 static bool attribute_matches(const json_t *matcher, const char *key, const char *value)

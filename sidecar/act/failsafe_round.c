@@ -101,6 +101,7 @@ struct failsafe_round *failsafe_round_free(struct failsafe_round *round)
     free(round->username);
     free(round->password);
     free(round->previous_password);
+    status_done(&round->positions);
     free(round);
     return NULL;
 }

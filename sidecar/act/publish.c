@@ -16,10 +16,12 @@
 #include "json/json.h"
 
 enum {
-    WRITE_MS = 2000,  /* one write, with all its tries */
-    RETRY_MS = 500,   /* after one that failed */
-    STATUS_MS = 1000, /* between two writes of /status */
+    WRITE_MS = 2000,          /* one write, with all its tries */
+    RETRY_MS = 500,           /* after one that failed */
+    STATUS_MS = 1000,         /* between two writes of /status */
+    STATUS_BYTES_PER_MS = 32, /* a long /status is written less often: etcd keeps every revision */
 };
+_Static_assert(LIMIT_PERMANENT_SLOTS *(LIMIT_NAME + 24) < LIMIT_FILE / 2, "/status is never cut");
 
 enum topic {
     TOPIC_MEMBER,
@@ -134,13 +136,19 @@ static bool may_write(const struct notice *notice)
     return !notice->leader_only || lease->owns_key;
 }
 
+static int64_t status_interval_ms(const char *value)
+{
+    int64_t ms = (int64_t)(strlen(value) / STATUS_BYTES_PER_MS);
+    return ms > STATUS_MS ? ms : STATUS_MS;
+}
+
 static void write_notice(struct notice *notice)
 {
     const struct publish_spec *spec = &notice->publish->spec;
     const struct lease *lease = lease_keeper_lease(spec->keeper);
     struct mono now = clock_mono();
     if (notice->topic == TOPIC_STATUS)
-        notice->not_before = mono_add(now, STATUS_MS);
+        notice->not_before = mono_add(now, status_interval_ms(notice->value));
     notice->lease = wanted_lease(notice);
     notice->txn = store_txn_new(spec->loop, spec->etcd, spec->cluster);
     if (notice->topic == TOPIC_FAILSAFE) {

@@ -18,7 +18,7 @@ struct storage_usage {
     uint64_t archive_pending; /* files */
     uint64_t archive_lag_s;   /* age of the oldest of them in pg_wal */
     size_t n_slots;
-    struct slot_usage slots[LIMIT_SLOTS];
+    struct slot_usage *slots; /* borrowed */
 };
 
 /* Less than 10 % is free. `was_low` raises the threshold, so that the alarm does not flap. */

@@ -198,7 +198,7 @@ static void read_status(const struct etcd_table *table, struct store_view *view)
     struct etcd_entry *entry = etcd_table_find(table, KEY_STATUS);
     if (entry == NULL)
         return;
-    struct status status;
+    auto_status struct status status = { .optime = LSN_NONE };
     struct err err;
     if (status_from_json(entry->value, entry->len, &status, &err) == ERR_OK)
         view->optime = status.optime;

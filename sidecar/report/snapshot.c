@@ -5,6 +5,7 @@
 
 #include "base/clean.h"
 #include "base/clock.h"
+#include "base/list.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/keys.h"
@@ -16,7 +17,10 @@ enum { WITNESS_MAX = LIMIT_MEMBERS };
 struct snapshot {
     struct snapshot_spec spec;
     struct api_state state;
-    struct api_walsender walsenders[PG_SENDERS_MAX];
+    struct api_walsender *walsenders;
+    struct pg_walsender_fact *sender_facts; /* the texts of `walsenders` */
+    struct slot_usage *slots;
+    size_t walsenders_room, sender_facts_room, slots_room;
     struct api_key members[LIMIT_MEMBERS];
     struct api_key witnesses[WITNESS_MAX];
     char pending[LIMIT_SSN * 2];
@@ -49,6 +53,11 @@ struct snapshot *snapshot_new(const struct snapshot_spec *spec)
 
 struct snapshot *snapshot_free(struct snapshot *shot)
 {
+    if (shot == NULL)
+        return NULL;
+    free(shot->walsenders);
+    free(shot->sender_facts);
+    free(shot->slots);
     free(shot);
     return NULL;
 }
@@ -98,8 +107,11 @@ static const char *known(const char *text)
 
 static void fill_walsenders(const struct pg_facts *facts, struct snapshot *shot)
 {
+    list_reserve(shot->walsenders, shot->walsenders_room, facts->n_walsenders);
+    list_reserve(shot->sender_facts, shot->sender_facts_room, facts->n_walsenders);
     for (size_t i = 0; i < facts->n_walsenders; i++) {
-        const struct pg_walsender_fact *fact = &facts->walsenders[i];
+        const struct pg_walsender_fact *fact = &shot->sender_facts[i];
+        shot->sender_facts[i] = facts->walsenders[i];
         shot->walsenders[i] = (struct api_walsender){
             .usename = fact->usename,
             .application_name = fact->application_name,
@@ -109,6 +121,17 @@ static void fill_walsenders(const struct pg_facts *facts, struct snapshot *shot)
             .sync_priority = fact->sync_priority,
         };
     }
+}
+
+/* The slots are copied, because they are measured again between two cycles. */
+static void fill_storage(struct snapshot *shot)
+{
+    struct storage_usage *usage = &shot->state.storage;
+    postgres_storage(shot->spec.postgres, usage);
+    list_reserve(shot->slots, shot->slots_room, usage->n_slots);
+    for (size_t i = 0; i < usage->n_slots; i++)
+        shot->slots[i] = usage->slots[i];
+    usage->slots = shot->slots;
 }
 
 static void fill_pending(const struct pg_facts *facts, struct snapshot *shot)
@@ -157,7 +180,7 @@ static void fill_postgres(struct snapshot *shot)
         .n_walsenders = facts->n_walsenders,
         .walsenders = shot->walsenders,
     };
-    postgres_storage(shot->spec.postgres, &shot->state.storage);
+    fill_storage(shot);
     shot->state.alarms = *shot->spec.alarms;
 }
 

@@ -80,7 +80,7 @@ static bool form_holder(const char *bytes, size_t len, struct text *to)
 
 static bool form_status(const char *bytes, size_t len, struct text *to)
 {
-    struct status status;
+    auto_status struct status status = { .optime = LSN_NONE };
     if (status_from_json(bytes, len, &status, NULL) != ERR_OK)
         return false;
     status_write(to, &status);

@@ -1,6 +1,7 @@
 #pragma once
 /* What REST (patroni-compat 2.3), metrics (2.6) and the member key (3.4) show of the local Postgres
- * and a decision does not need. Plain values, as of `answered_at`. */
+ * and a decision does not need. Plain values, as of `answered_at`. The lists belong to the probe, and
+ * are valid until the loop goes on. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -21,7 +22,7 @@ struct pg_walsender_fact {
     int sync_priority;
 };
 
-enum { PG_PENDING_MAX = 16, PG_SLOTS_MAX = LIMIT_SLOTS, PG_SENDERS_MAX = 32, PG_VALUE_MAX = 256 };
+enum { PG_PENDING_MAX = 16, PG_VALUE_MAX = 256 };
 
 /* A parameter that waits for a restart (pending_restart_reason). */
 struct pg_pending {
@@ -71,10 +72,10 @@ struct pg_facts {
     bool archive_recovery; /* not streaming, and restore_command is set */
     uint32_t timeline;
     size_t n_walsenders;
-    struct pg_walsender_fact walsenders[PG_SENDERS_MAX]; /* members' first */
+    struct pg_walsender_fact *walsenders; /* all, members' first */
     size_t n_slots;
-    struct pg_slot_fact slots[PG_SLOTS_MAX];
-    size_t n_pending; /* > 0: pending_restart */
+    struct pg_slot_fact *slots; /* all but temporary ones, sorted by name */
+    size_t n_pending;           /* > 0: pending_restart */
     struct pg_pending pending[PG_PENDING_MAX];
     bool hide_pending;             /* their values must not be published */
     char ssn[LIMIT_SSN];           /* synchronous_standby_names as the session shows it */

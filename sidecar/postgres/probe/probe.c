@@ -56,6 +56,8 @@ struct probe {
     struct mono deadline; /* of this round */
     struct probe_round round;
     struct probe_state state;
+    struct probe_lists lists, round_lists;
+    struct names members;
 };
 
 static void begin_round(void *arg);
@@ -104,6 +106,8 @@ struct probe *probe_free(struct probe *probe)
     session_free(probe->replication);
     source_free(probe->timer);
     source_free(probe->history);
+    probe_lists_done(&probe->lists);
+    probe_lists_done(&probe->round_lists);
     free(probe);
     return NULL;
 }
@@ -111,6 +115,13 @@ struct probe *probe_free(struct probe *probe)
 const struct probe_state *probe_state(const struct probe *probe)
 {
     return &probe->state;
+}
+
+void probe_see_members(struct probe *probe, const struct store_view *store)
+{
+    probe->members.n = 0;
+    for (size_t i = 0; i < store->n_peers; i++)
+        names_add(&probe->members, store->peers[i].member.name);
 }
 
 /* ---- pace ---- */
@@ -266,6 +277,9 @@ static void take_over(struct probe *probe)
     next->facts.answered_at = next->answered_at;
     next->facts.timeline = probe->round.timeline;
     probe->state = *next;
+    struct probe_lists spare = probe->lists;
+    probe->lists = probe->round_lists;
+    probe->round_lists = spare;
     probe->knocks = 0;
     end_round(probe);
 }
@@ -427,7 +441,9 @@ static void begin_round(void *arg)
     struct probe *probe = arg;
     probe->in_round = true;
     probe->deadline = mono_add(loop_now(probe->loop), ROUND_MS);
-    probe->round = (struct probe_round){ .next = probe->state };
+    probe->round = (struct probe_round){ .next = probe->state,
+                                         .lists = &probe->round_lists,
+                                         .members = &probe->members };
     if (probe->hello_for == 0 || session_backend_pid(probe->session) == 0)
         ask(probe, probe->session, probe_hello_sql, PROBE_HELLO_COLUMNS, on_hello);
     else

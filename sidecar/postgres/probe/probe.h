@@ -52,6 +52,8 @@ const struct probe_state *probe_state(const struct probe *probe);
 
 /* A postmaster runs, or may run (`child` tells one from the next): ask. Otherwise: close and forget. */
 void probe_set_running(struct probe *probe, bool running, uint64_t child);
+/* In every cycle: the members, whose WAL senders must be in the view. */
+void probe_see_members(struct probe *probe, const struct store_view *store);
 /* Look often: something is going on. */
 void probe_set_busy(struct probe *probe, bool busy);
 /* Look now, or right after the round that runs. */

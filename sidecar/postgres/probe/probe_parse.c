@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "base/text.h"
 #include "json/json.h"
@@ -57,8 +56,8 @@ enum column {
 _Static_assert((int)COL_MAX == (int)PROBE_MAIN_COLUMNS, "as many as are selected");
 
 /* `rec` is asked once (OFFSET 0 keeps the planner from asking again for each use). The probe of S2
- * waits on purpose and is not counted. What only PostgreSQL 17 has is read from the slot as JSON: a standby
- * makes no failover slot but by synchronisation. The functions are those under the system views, whose joins
+ * waits on purpose and is not counted. Before PostgreSQL 17, a slot has no `failover` and `synced`, and the
+ * names refer to the outer query. The functions are those under the system views, whose joins
  * made most of the planning; a promotion has every session plan anew, just when clients wait for it. */
 const char *const probe_main_sql =
     "SELECT rec::int,"
@@ -75,18 +74,15 @@ const char *const probe_main_sql =
     " (SELECT timeline_id FROM pg_control_checkpoint()),"
     " (SELECT min_recovery_end_timeline FROM pg_control_recovery()),"
     " (SELECT json_agg(json_build_array(pid, pg_get_userbyid(usesysid), application_name,"
-    "   host(client_addr), sender.state, sync_state, sync_priority, flush_lsn, replay_lsn)"
-    "   ORDER BY EXISTS"
-    "   (SELECT FROM pg_get_replication_slots() WHERE active_pid = pid AND slot_type = 'physical')"
-    "   DESC) FROM pg_stat_get_wal_senders() AS sender JOIN pg_stat_get_activity(NULL) USING (pid)"
+    "   host(client_addr), sender.state, sync_state, sync_priority, flush_lsn, replay_lsn))"
+    "   FROM pg_stat_get_wal_senders() AS sender JOIN pg_stat_get_activity(NULL) USING (pid)"
     "   WHERE application_name NOT IN ('pgvigil', 'pgvigil_steps', 'pgvigil_probe',"
     "   'pgvigil_sweep', 'pgvigil_timeline')),"
     " (SELECT json_agg(json_build_array(slot_name, slot_type, active_pid, restart_lsn,"
     "   wal_status, rec AND current_setting('sync_replication_slots', true) = 'on',"
-    "   coalesce(slot.xmin, catalog_xmin), CASE WHEN plugin IS NOT NULL THEN to_json(slot) END,"
-    "   (pg_identify_object_as_address(1262, datoid, 0)).object_names[1])"
-    "   ORDER BY slot_type = 'physical' DESC) FROM pg_get_replication_slots() AS slot"
-    "   WHERE NOT temporary),"
+    "   coalesce(slot.xmin, catalog_xmin), plugin,"
+    "   (pg_identify_object_as_address(1262, datoid, 0)).object_names[1], confirmed_flush_lsn,"
+    "   failover, synced)) FROM pg_get_replication_slots() AS slot WHERE NOT temporary),"
     " (SELECT json_build_array(status, received_tli, written_lsn, latest_end_lsn)"
     "   FROM pg_stat_get_wal_receiver() WHERE pid IS NOT NULL),"
     " current_setting('primary_conninfo') <> '',"
@@ -101,7 +97,7 @@ const char *const probe_main_sql =
     "   WHERE wait_event = 'SyncRep' AND application_name <> 'pgvigil_probe'"
     "   ORDER BY xact_start, age(backend_xid) DESC, pid LIMIT 1),"
     " (SELECT last_failed_time > coalesce(last_archived_time, '-infinity') FROM pg_stat_get_archiver())"
-    " FROM (SELECT pg_is_in_recovery() AS rec OFFSET 0) AS r";
+    " FROM (SELECT pg_is_in_recovery() AS rec, false AS failover, false AS synced OFFSET 0) AS r";
 
 static const char *column(const PGresult *result, enum column col)
 {
@@ -159,110 +155,6 @@ void probe_read_pending(const PGresult *result, struct probe_state *ret)
     json_decref(list);
 }
 
-static void read_sender(const json_t *row, struct pg_walsender_fact *fact)
-{
-    *fact = (struct pg_walsender_fact){
-        .pid = (int)json_integer_value(json_array_get(row, 0)),
-        .sync_priority = (int)json_integer_value(json_array_get(row, 6)),
-    };
-    text_copy(fact->usename, sizeof(fact->usename), string_at(row, 1));
-    text_copy(fact->application_name, sizeof(fact->application_name), string_at(row, 2));
-    text_copy(fact->client_addr, sizeof(fact->client_addr), string_at(row, 3));
-    text_copy(fact->state, sizeof(fact->state), string_at(row, 4));
-    text_copy(fact->sync_state, sizeof(fact->sync_state), string_at(row, 5));
-}
-
-static bool holds_slot(const struct pg_facts *facts, const struct pg_walsender_fact *sender)
-{
-    char slot[LIMIT_NAME];
-    member_slot_name(sender->application_name, slot);
-    for (size_t i = 0; i < facts->n_slots; i++)
-        if (strcmp(facts->slots[i].name, slot) == 0 && facts->slots[i].physical)
-            return facts->slots[i].active_pid == sender->pid;
-    return false;
-}
-
-/* One row for each name; PostgreSQL compares names of synchronous standbys without regard to case. */
-static void add_sender(struct pg_view *view, const struct pg_facts *facts,
-                       const struct pg_walsender_fact *fact, const json_t *row)
-{
-    struct walsender sender = {
-        .streaming = strcmp(fact->state, "streaming") == 0,
-        .only_one = true,
-        .holds_slot = holds_slot(facts, fact),
-        .sync = strcmp(fact->sync_state, "sync") == 0 || strcmp(fact->sync_state, "quorum") == 0,
-        .sync_priority = fact->sync_priority,
-        .flush = to_lsn(string_at(row, 7)),
-        .replay = to_lsn(string_at(row, 8)),
-    };
-    text_copy(sender.name, sizeof(sender.name), fact->application_name);
-    for (size_t i = 0; i < view->n_walsenders; i++) {
-        struct walsender *other = &view->walsenders[i];
-        if (strcasecmp(other->name, sender.name) != 0)
-            continue;
-        if (sender.holds_slot)
-            *other = sender;
-        other->only_one = false;
-        return;
-    }
-    if (view->n_walsenders < LIMIT_MEMBERS)
-        view->walsenders[view->n_walsenders++] = sender;
-}
-
-static void read_logical(const json_t *row, struct pg_slot_fact *slot)
-{
-    const json_t *columns = json_array_get(row, 7);
-    const char *plugin = json_string_value(json_object_get(columns, "plugin"));
-    slot->confirmed_lsn =
-        to_lsn(json_string_value(json_object_get(columns, "confirmed_flush_lsn")));
-    slot->failover = json_is_true(json_object_get(columns, "failover"));
-    slot->synced = json_is_true(json_object_get(columns, "synced"));
-    slot->stale = json_is_true(json_array_get(row, 5)) && slot->failover && !slot->synced;
-    text_copy(slot->plugin, sizeof(slot->plugin), plugin != NULL ? plugin : "");
-    text_copy(slot->database, sizeof(slot->database), string_at(row, 8));
-}
-
-static void read_slots(const char *text, struct pg_facts *facts)
-{
-    json_t *list = json_loads(text, 0, NULL);
-    size_t index;
-    json_t *row;
-    facts->n_slots = 0;
-    json_array_foreach (list, index, row) {
-        if (facts->n_slots == PG_SLOTS_MAX)
-            break;
-        struct pg_slot_fact *slot = &facts->slots[facts->n_slots++];
-        *slot = (struct pg_slot_fact){
-            .physical = strcmp(string_at(row, 1), "physical") == 0,
-            .active_pid = (int)json_integer_value(json_array_get(row, 2)),
-            .restart_lsn = to_lsn(string_at(row, 3)),
-            .lost = strcmp(string_at(row, 4), "lost") == 0,
-            .has_xmin = !json_is_null(json_array_get(row, 6)),
-        };
-        read_logical(row, slot);
-        slot->active = slot->active_pid != 0;
-        text_copy(slot->name, sizeof(slot->name), string_at(row, 0));
-    }
-    json_decref(list);
-}
-
-static void read_senders(const char *text, struct pg_facts *facts, struct pg_view *view)
-{
-    json_t *list = json_loads(text, 0, NULL);
-    size_t index;
-    json_t *row;
-    facts->n_walsenders = 0;
-    view->n_walsenders = 0;
-    json_array_foreach (list, index, row) {
-        struct pg_walsender_fact fact;
-        read_sender(row, &fact);
-        add_sender(view, facts, &fact, row);
-        if (facts->n_walsenders < PG_SENDERS_MAX)
-            facts->walsenders[facts->n_walsenders++] = fact;
-    }
-    json_decref(list);
-}
-
 /* Returns the receiver's timeline; 0: there is no receiver. */
 static uint32_t read_receiver(const char *text, struct pg_facts *facts)
 {
@@ -298,7 +190,6 @@ static void read_primary(const PGresult *result, struct probe_round *round)
     round->timeline = (uint32_t)strtoul(column(result, COL_PRIMARY_TLI), NULL, 16);
     round->next.facts.location = round->position;
     round->next.facts.boundary = to_lsn(column(result, COL_INSERT));
-    read_senders(column(result, COL_SENDERS), &round->next.facts, view);
     view->waiters = (unsigned)to_number(column(result, COL_WAITERS));
     read_oldest_waiter(result, round);
     view->checkpointed = (uint32_t)to_number(column(result, COL_CHECKPOINT_TLI)) == round->timeline;
@@ -333,7 +224,6 @@ static void read_standby(const PGresult *result, struct mono now, struct probe_r
     facts->replayed_timestamp_us = to_number(column(result, COL_REPLAY_TIME));
     facts->paused = strcmp(column(result, COL_PAUSED), "1") == 0;
     uint32_t receiver = read_receiver(column(result, COL_RECEIVER), facts);
-    read_senders(column(result, COL_SENDERS), facts, view);
     facts->archive_recovery = !facts->streaming && *column(result, COL_RESTORE) != '\0';
     /* Only until IDENTIFY_SYSTEM has told. */
     round->position = facts->replayed;
@@ -369,11 +259,14 @@ enum err_code probe_read_main(const PGresult *result, struct mono now, struct pr
     struct pg_view *view = &ret->next.view;
     clear_round(ret);
     ret->in_recovery = strcmp(column(result, COL_RECOVERY), "1") == 0;
-    read_slots(column(result, COL_SLOTS), facts);
     facts->archiver_failed = strcmp(column(result, COL_ARCHIVER_FAILED), "t") == 0;
     text_copy(facts->ssn, sizeof(facts->ssn), column(result, COL_SSN));
     view->ssn = ssn_parse(facts->ssn, &view->ssn_names, &view->ssn_any);
     view->final_position = to_lsn(column(result, COL_FINAL));
+    if (probe_lists_read_slots(ret->lists, column(result, COL_SLOTS), facts, err) != ERR_OK ||
+        probe_lists_read_senders(ret->lists, column(result, COL_SENDERS), ret->members, facts, view,
+                                 err) != ERR_OK)
+        return ERR_PROTOCOL;
     if (ret->in_recovery)
         read_standby(result, now, ret);
     else

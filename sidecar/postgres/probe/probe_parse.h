@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "sidecar/postgres/probe/probe.h"
+#include "sidecar/postgres/probe/probe_lists.h"
 
 extern const char *const probe_hello_sql;
 extern const char *const probe_collations_sql;
@@ -17,6 +18,8 @@ struct probe_round {
     uint32_t timeline;
     lsn_t position;
     struct probe_state next;
+    struct probe_lists *lists; /* not those of the state before */
+    const struct names *members;
 };
 
 /* ret->next begins as a copy of the state before. `now` is when the answer came. */

@@ -12,6 +12,12 @@ enum { AT_CHECKSUM = 4, AT_VERSION = 8, AT_LENGTH = 12, HEADER = 16, MAGIC = 0x1
 enum { AT_RESTART_LSN = HEADER + 80 };
 enum { V5_SIZE = 200, V5_AT_PLUGIN = HEADER + 113, V5_AT_SYNCED = V5_AT_PLUGIN + 64 };
 
+void slot_files_done(struct slot_files *files)
+{
+    free(files->item);
+    *files = (struct slot_files){ .n = 0 };
+}
+
 static uint32_t word_at(const struct slot_file *file, size_t offset)
 {
     uint32_t word;

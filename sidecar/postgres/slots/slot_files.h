@@ -15,10 +15,13 @@ struct slot_file {
     bool has_snapshot; /* the one at its restart_lsn is staged */
 };
 
+/* Owns its list; all zero is empty. */
 struct slot_files {
-    size_t n;
-    struct slot_file item[LIMIT_PERMANENT_SLOTS];
+    size_t n, room;
+    struct slot_file *item;
 };
+
+void slot_files_done(struct slot_files *files);
 
 /* A damaged state file would keep the server from starting. */
 bool slot_file_is_intact(const struct slot_file *file);

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/list.h"
 #include "base/text.h"
 #include "sidecar/core/cascade.h"
 
@@ -28,12 +29,8 @@ static bool applies(const struct slot_scene *scene, const struct slot_spec *spec
 
 const struct slot_spec *slot_declared(const struct slot_scene *scene, const char *name)
 {
-    for (size_t i = 0; i < scene->specs->n; i++) {
-        const struct slot_spec *spec = &scene->specs->item[i];
-        if (strcmp(spec->name, name) == 0 && applies(scene, spec))
-            return spec;
-    }
-    return NULL;
+    const struct slot_spec *spec = named_find(scene->specs->item, scene->specs->n, name);
+    return spec != NULL && applies(scene, spec) ? spec : NULL;
 }
 
 bool slot_matches(const struct slot_spec *spec, const struct pg_slot_fact *slot)
@@ -145,8 +142,8 @@ static void add(struct planning *planning, struct slot_task task)
 {
     task.permanent = slot_declared(planning->scene, task.slot.name) != NULL ||
                      slots_is_members(planning->scene->managed, task.slot.name);
-    if (planning->tasks->n < LIMIT_SLOTS)
-        planning->tasks->item[planning->tasks->n++] = task;
+    struct slot_tasks *tasks = planning->tasks;
+    *list_append(tasks->item, tasks->n, tasks->room) = task;
 }
 
 static void add_act(struct planning *planning, enum slot_act act, const struct slot_spec *spec,
@@ -389,9 +386,10 @@ static void plan_member(struct planning *planning, const struct slot_member *mem
 static void plan_undeclared(struct planning *planning, const struct pg_slot_fact *slot)
 {
     const struct slot_scene *scene = planning->scene;
-    if (slot_fact_is_ignored(scene, slot))
+    bool managed = slots_is_members(scene->managed, slot->name);
+    if ((!managed && !slot->stale) || slot_fact_is_ignored(scene, slot))
         return;
-    if (slots_is_members(scene->managed, slot->name)) {
+    if (managed) {
         if (may_drop_undeclared(scene))
             drop(planning, slot, "it is no longer declared");
     } else if (slot->stale && scene->facts->streaming && !planning->leads) {
@@ -402,12 +400,12 @@ static void plan_undeclared(struct planning *planning, const struct pg_slot_fact
     }
 }
 
-void slot_rules_plan(const struct slot_scene *scene, struct slot_tasks *ret_tasks)
+void slot_rules_plan(const struct slot_scene *scene, struct slot_tasks *tasks)
 {
     enum slot_role role = slot_role_of(scene);
-    struct planning planning = { scene, scene->view, role == SLOT_ROLE_LEADER, ret_tasks };
+    struct planning planning = { scene, scene->view, role == SLOT_ROLE_LEADER, tasks };
     struct slot_member member;
-    ret_tasks->n = 0;
+    tasks->n = 0;
     bool uninformed = !scene->view->store.loaded && scene->view->store.n_peers == 0;
     if (role == SLOT_ROLE_NONE || uninformed || view_fresh_primary(scene->view))
         return;
@@ -488,30 +486,30 @@ static void add_member_status(const struct slot_scene *scene, const char *name,
     if (slot_declared(scene, name) != NULL)
         return;
     status_add_slot(status, name, physical_position(scene, name));
-    if (scene->ttl_s > 0 && status->n_retain < LIMIT_SLOTS)
-        text_copy(status->retain[status->n_retain++], LIMIT_NAME, name);
+    if (scene->ttl_s > 0)
+        status_add_retained(status, name);
 }
 
-void slot_rules_status(const struct slot_scene *scene, struct status *ret_status)
+void slot_rules_status(const struct slot_scene *scene, struct status *status)
 {
     struct slot_member member;
-    ret_status->n_slots = ret_status->n_retain = 0;
-    ret_status->slot_sync = scene->facts->server_version >= SYNC_SINCE && declares_logical(scene);
+    status->n_slots = status->n_retain = 0;
+    status->slot_sync = scene->facts->server_version >= SYNC_SINCE && declares_logical(scene);
     if (!scene->use_slots)
         return;
     for (size_t i = 0; i < scene->specs->n; i++) {
         const struct slot_spec *spec = &scene->specs->item[i];
         if (applies(scene, spec))
             status_add_slot(
-                ret_status, spec->name,
+                status, spec->name,
                 spec->logical ? logical_position(scene, spec, slots_find(scene->facts, spec->name))
                               : physical_position(scene, spec->name));
     }
     member_slot_name(scene->view->self, member.name);
-    add_member_status(scene, member.name, ret_status);
+    add_member_status(scene, member.name, status);
     for (size_t i = 0; slots_member_at(scene->members, i, scene->view->now, scene->ttl_s, &member);
          i++)
         if (member.expected && slots_find(scene->facts, member.name) != NULL &&
             !is_slot_of(scene->view->self, member.name))
-            add_member_status(scene, member.name, ret_status);
+            add_member_status(scene, member.name, status);
 }

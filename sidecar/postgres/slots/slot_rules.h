@@ -44,9 +44,10 @@ struct slot_task {
     const char *why; /* DROP and COMPLAIN; static */
 };
 
+/* Its owner frees `item`; all zero is empty. */
 struct slot_tasks {
-    size_t n;
-    struct slot_task item[LIMIT_SLOTS];
+    size_t n, room;
+    struct slot_task *item;
 };
 
 enum slot_role {
@@ -56,7 +57,8 @@ enum slot_role {
 };
 enum slot_role slot_role_of(const struct slot_scene *scene);
 
-void slot_rules_plan(const struct slot_scene *scene, struct slot_tasks *ret_tasks);
+/* Replaces the content of `tasks`. */
+void slot_rules_plan(const struct slot_scene *scene, struct slot_tasks *tasks);
 
 /* The parameters that this member needs whenever it is a standby. */
 struct slot_parameters {
@@ -65,8 +67,8 @@ struct slot_parameters {
 };
 struct slot_parameters slot_rules_parameters(const struct slot_scene *scene);
 
-/* What a leader publishes in /status, except for optime. */
-void slot_rules_status(const struct slot_scene *scene, struct status *ret_status);
+/* Replaces the content of `status` with what a leader publishes in /status, except for optime. */
+void slot_rules_status(const struct slot_scene *scene, struct status *status);
 
 /* The declaration of this name that applies to this cluster, or NULL. */
 const struct slot_spec *slot_declared(const struct slot_scene *scene, const char *name);

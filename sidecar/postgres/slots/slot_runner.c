@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/list.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "sidecar/postgres/context.h"
@@ -18,9 +19,13 @@ enum {
     RETRY_MAX_MS = 10000,
     WAKE_AFTER_MS = 3000,
     ALARM_AFTER_MS = 5000,
-    IDLE_MS = 15000,     /* until the physical lane closes its connection */
-    FILES_MS = 60000,    /* a state file is loaded within this time or discarded */
-    RESTART_MS = 300000, /* between two restarts for one slot */
+    IDLE_MS = 15000,      /* until the physical lane closes its connection */
+    COLLECT_MS = 30000,   /* from the first state file until the restart, if more are due */
+    FILES_MS = 60000,     /* a state file is loaded within this time or discarded */
+    RESTART_MS = 300000,  /* between two restarts for one slot */
+    PHYSICAL_BATCH = 512, /* slots that one statement advances; a query is limited to 64 kB */
+    LOGICAL_BATCH = 32,
+    BATCH_BYTES = 1024 + PHYSICAL_BATCH * (LIMIT_NAME + 48),
 };
 
 /* How a slot's task has gone so far. */
@@ -29,6 +34,7 @@ struct note {
     enum slot_act act;
     bool planned; /* in this cycle */
     bool permanent;
+    bool alone;     /* its batch has failed, and the error may be this slot's */
     lsn_t stuck_at; /* WAKE */
     int64_t retry_ms;
     struct mono not_before;
@@ -37,10 +43,16 @@ struct note {
     char trouble[ERR_TEXT_MAX];
 };
 
+struct notes {
+    size_t n, room;
+    struct note *item; /* sorted by name */
+};
+
 struct lane {
     struct slot_runner *runner;
     struct session *session;
-    struct slot_task task; /* the last one that began; its database is the session's */
+    struct slot_tasks batch; /* the last that began: tasks of one kind, in one database */
+    bool backlog;            /* more tasks are due */
     struct mono used_at;
 };
 
@@ -49,9 +61,10 @@ struct slot_runner {
     struct lane physical, logical;
     struct slot_fetch *fetch; /* in the logical lane */
     struct slot_files files;
-    struct mono files_at;
-    size_t n_notes;
-    struct note notes[LIMIT_SLOTS];
+    struct mono files_at; /* of the first one */
+    bool collecting;      /* more files are due, and may share the restart */
+    /* A slot may be advanced while another task for it is retried. */
+    struct notes advances, others;
 };
 
 static struct mono now_of(const struct slot_runner *runner)
@@ -61,20 +74,19 @@ static struct mono now_of(const struct slot_runner *runner)
 
 /* ---- notes ---- */
 
-/* A slot may be advanced while another task for it is retried. NULL: one too many. */
+static const struct slot_task *first_of(const struct lane *lane)
+{
+    return &lane->batch.item[0];
+}
+
+/* Valid until the next call. */
 static struct note *note_of(struct slot_runner *runner, const struct slot_task *task)
 {
-    const char *name = task->slot.name;
-    bool advances = task->act == SLOT_ADVANCE;
-    for (size_t i = 0; i < runner->n_notes; i++)
-        if (strcmp(runner->notes[i].name, name) == 0 &&
-            (runner->notes[i].act == SLOT_ADVANCE) == advances)
-            return &runner->notes[i];
-    if (runner->n_notes == LIMIT_SLOTS)
-        return NULL;
-    struct note *note = &runner->notes[runner->n_notes++];
-    *note = (struct note){ .act = advances ? SLOT_ADVANCE : SLOT_COMPLAIN };
-    text_copy(note->name, sizeof(note->name), name);
+    struct notes *notes = task->act == SLOT_ADVANCE ? &runner->advances : &runner->others;
+    size_t before = notes->n;
+    struct note *note = named_add(notes->item, notes->n, notes->room, task->slot.name);
+    if (notes->n != before)
+        note->act = SLOT_COMPLAIN; /* any other task is fresh */
     return note;
 }
 
@@ -92,49 +104,93 @@ static void back_off(struct note *note, struct mono now)
     note->not_before = mono_add(now, note->retry_ms);
 }
 
-/* `trouble` NULL: it has succeeded. */
-static void end_task(struct lane *lane, const char *trouble)
+/* `trouble` NULL: it has succeeded. The advances of a batch that has failed are repeated one by one, so that
+ * an error belongs to its slot and holds up no other. */
+static void end_batch(struct lane *lane, const char *trouble)
 {
     struct slot_runner *runner = lane->runner;
-    struct note *note = note_of(runner, &lane->task);
-    if (note != NULL && trouble != NULL) {
-        if (!text_equal_ignoring_numbers(note->trouble, trouble))
-            log_warn("replication slot %s: %s", note->name, trouble);
-        set_trouble(note, trouble, now_of(runner));
-        back_off(note, now_of(runner));
-    } else if (note != NULL) {
-        note->trouble_since = (struct mono){ 0 };
-        note->trouble[0] = '\0';
+    bool advances = first_of(lane)->act == SLOT_ADVANCE;
+    for (size_t i = 0; i < lane->batch.n; i++) {
+        struct note *note = note_of(runner, &lane->batch.item[i]);
+        note->alone = advances && trouble != NULL;
+        if (trouble == NULL) {
+            note->trouble_since = (struct mono){ 0 };
+            note->trouble[0] = '\0';
+        } else if (!advances || lane->batch.n == 1) {
+            if (i == 0 && !text_equal_ignoring_numbers(note->trouble, trouble))
+                log_warn("replication slot %s: %s", note->name, trouble);
+            set_trouble(note, trouble, now_of(runner));
+            back_off(note, now_of(runner));
+        }
     }
-    if (lane->task.act != SLOT_ADVANCE) {
+    if (!advances)
         probe_look(runner->pg->probe);
+    if (!advances || lane->backlog)
         postgres_changed(runner->pg);
+}
+
+static void forget_finished(struct notes *notes, struct mono now)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < notes->n; i++) {
+        struct note *note = &notes->item[i];
+        if (!note->planned &&
+            !mono_before(now, mono_max(note->not_before, note->restart_not_before)))
+            continue;
+        note->planned = false;
+        if (kept != i)
+            notes->item[kept] = *note;
+        kept++;
     }
+    notes->n = kept;
+}
+
+/* Also finds the first of them. */
+static size_t count_failing(const struct notes *notes, struct mono now, const struct note **first)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < notes->n; i++) {
+        const struct note *note = &notes->item[i];
+        if (!note->planned || !note->permanent ||
+            !mono_is_so_for(note->trouble_since, now, ALARM_AFTER_MS))
+            continue;
+        if (*first == NULL)
+            *first = note;
+        n++;
+    }
+    return n;
 }
 
 static void review_notes(struct slot_runner *runner, struct mono now)
 {
-    alarm_clear(&runner->pg->alarms, ALARM_SLOT_FAILING);
-    for (size_t i = runner->n_notes; i-- > 0;) {
-        struct note *note = &runner->notes[i];
-        if (note->planned && note->permanent &&
-            mono_is_so_for(note->trouble_since, now, ALARM_AFTER_MS))
-            alarm_raise(&runner->pg->alarms, ALARM_SLOT_FAILING, "replication slot %s: %s",
-                        note->name, note->trouble);
-        if (!note->planned &&
-            !mono_before(now, mono_max(note->not_before, note->restart_not_before)))
-            *note = runner->notes[--runner->n_notes];
-        else
-            note->planned = false;
+    struct alarms *alarms = &runner->pg->alarms;
+    const struct note *first = NULL;
+    size_t n = count_failing(&runner->others, now, &first);
+    n += count_failing(&runner->advances, now, &first);
+    if (first == NULL)
+        alarm_clear(alarms, ALARM_SLOT_FAILING);
+    else if (n == 1)
+        alarm_raise(alarms, ALARM_SLOT_FAILING, "replication slot %s: %s", first->name,
+                    first->trouble);
+    else
+        alarm_raise(alarms, ALARM_SLOT_FAILING, "replication slot %s (and %zu more): %s",
+                    first->name, n - 1, first->trouble);
+    forget_finished(&runner->others, now);
+    forget_finished(&runner->advances, now);
+}
+
+static void retry_now(struct notes *notes)
+{
+    for (size_t i = 0; i < notes->n; i++) {
+        notes->item[i].retry_ms = 0;
+        notes->item[i].not_before = (struct mono){ 0 };
     }
 }
 
 void slot_runner_retry(struct slot_runner *runner)
 {
-    for (size_t i = 0; i < runner->n_notes; i++) {
-        runner->notes[i].retry_ms = 0;
-        runner->notes[i].not_before = (struct mono){ 0 };
-    }
+    retry_now(&runner->others);
+    retry_now(&runner->advances);
 }
 
 /* ---- statements ---- */
@@ -146,7 +202,7 @@ static bool decodes(const struct slot_task *task)
 
 static void send_sql(struct lane *lane, const char *sql, session_done_fn *done)
 {
-    bool slow = decodes(&lane->task);
+    bool slow = lane == &lane->runner->logical && decodes(first_of(lane));
     lane->used_at = now_of(lane->runner);
     const struct session_query query = {
         .sql = sql,
@@ -161,7 +217,7 @@ static void send_sql(struct lane *lane, const char *sql, session_done_fn *done)
 static void on_answered(void *arg, const struct session_answer *answer)
 {
     struct lane *lane = arg;
-    end_task(lane, answer->code == ERR_OK ? NULL : answer->err->text);
+    end_batch(lane, answer->code == ERR_OK ? NULL : answer->err->text);
     if (lane == &lane->runner->logical)
         lane->session = session_free(lane->session);
 }
@@ -170,7 +226,7 @@ static void on_disconnected(void *arg, const struct session_answer *answer)
 {
     struct lane *lane = arg;
     auto_text struct text sql = text_new(256);
-    slot_sql_adopt(&sql, lane->task.slot.name);
+    slot_sql_adopt(&sql, first_of(lane)->slot.name);
     if (answer->code != ERR_OK || PQntuples(answer->result) == 0) {
         on_answered(lane, answer);
         return;
@@ -189,16 +245,17 @@ static void log_task(const struct slot_task *task)
                  task->slot.name);
 }
 
-static void run_logical(struct lane *lane, const struct pg_facts *facts)
+static void run_sql(struct lane *lane, const struct pg_facts *facts)
 {
-    auto_text struct text sql = text_new(1024);
-    enum slot_act act = lane->task.act;
-    bool slow = decodes(&lane->task);
-    slot_sql_add(&sql, &lane->task, facts);
-    lane->session = upkeep_session_to(
-        lane->runner->pg, slow ? lane->task.slot.database : NULL, act == SLOT_ADOPT,
-        slow ? "-c statement_timeout=600000" : "-c statement_timeout=2500");
-    send_sql(lane, text_str(&sql), act == SLOT_ADOPT ? on_disconnected : on_answered);
+    auto_text struct text sql = text_new(BATCH_BYTES);
+    const struct slot_task *task = first_of(lane);
+    bool slow = decodes(task);
+    slot_sql_add(&sql, &lane->batch, facts);
+    if (task->slot.logical)
+        lane->session = upkeep_session_to(
+            lane->runner->pg, slow ? task->slot.database : NULL, task->act == SLOT_ADOPT,
+            slow ? "-c statement_timeout=600000" : "-c statement_timeout=2500");
+    send_sql(lane, text_str(&sql), task->act == SLOT_ADOPT ? on_disconnected : on_answered);
 }
 
 static void on_sync_ended(void *arg, const struct session_answer *answer)
@@ -216,26 +273,36 @@ void slot_runner_end_sync(struct slot_runner *runner)
 
 /* ---- files ---- */
 
-static void stage(struct slot_runner *runner, const struct slot_file *file)
+static void stage(struct slot_runner *runner, const struct slot_task *task,
+                  const struct slot_file *file)
 {
-    struct note *note = note_of(runner, &runner->logical.task);
-    if (note == NULL || runner->files.n == LIMIT_PERMANENT_SLOTS)
-        return;
+    struct slot_files *files = &runner->files;
     log_info("replication slot %s is %s at the next start of PostgreSQL", file->name,
              file->len > 0 ? "copied from the primary" : "removed");
-    runner->files.item[runner->files.n++] = *file;
-    runner->files_at = now_of(runner);
-    note->restart_not_before = mono_add(runner->files_at, RESTART_MS);
+    if (files->n == 0)
+        runner->files_at = now_of(runner);
+    *list_append(files->item, files->n, files->room) = *file;
+    note_of(runner, task)->restart_not_before = mono_add(now_of(runner), RESTART_MS);
+}
+
+static void stage_removals(struct slot_runner *runner, const struct slot_tasks *batch)
+{
+    for (size_t i = 0; i < batch->n; i++) {
+        struct slot_file removal = { .len = 0 };
+        text_copy(removal.name, sizeof(removal.name), batch->item[i].slot.name);
+        stage(runner, &batch->item[i], &removal);
+    }
 }
 
 static void on_fetched(void *arg, const struct err *err, const struct slot_file *file)
 {
     struct slot_runner *runner = arg;
+    const struct slot_task *task = first_of(&runner->logical);
     if (file != NULL)
-        stage(runner, file);
+        stage(runner, task, file);
     else if (err == NULL)
-        log_info("replication slot %s is synchronized", runner->logical.task.slot.name);
-    end_task(&runner->logical, err != NULL ? err->text : NULL);
+        log_info("replication slot %s is synchronized", task->slot.name);
+    end_batch(&runner->logical, err != NULL ? err->text : NULL);
     runner->fetch = slot_fetch_free(runner->fetch);
 }
 
@@ -243,8 +310,8 @@ static void begin_fetch(struct slot_runner *runner, const struct view *view)
 {
     const struct peer *leader = view_peer(view, view->store.leader);
     const struct slot_fetch_spec spec = {
-        .slot = runner->logical.task.slot,
-        .seed = runner->logical.task.act == SLOT_SEED,
+        .slot = first_of(&runner->logical)->slot,
+        .seed = first_of(&runner->logical)->act == SLOT_SEED,
         .conn_url = leader != NULL ? leader->member.conn_url : "",
         .reserved = runner->files.n,
         .done = on_fetched,
@@ -255,13 +322,13 @@ static void begin_fetch(struct slot_runner *runner, const struct view *view)
 
 bool slot_runner_wants_restart(const struct slot_runner *runner)
 {
-    return runner->files.n > 0 && runner->fetch == NULL;
+    return runner->files.n > 0 && runner->fetch == NULL && !runner->collecting;
 }
 
 void slot_runner_take_files(struct slot_runner *runner, struct slot_files *ret_files)
 {
     *ret_files = runner->files;
-    runner->files.n = 0;
+    runner->files = (struct slot_files){ .n = 0 };
 }
 
 /* ---- dispatch ---- */
@@ -271,7 +338,8 @@ static bool needs_restart(const struct slot_task *task)
     return task->act == SLOT_COPY || task->act == SLOT_UNLOAD;
 }
 
-static bool is_due(struct note *note, const struct slot_task *task, struct mono now)
+static void note_task(struct note *note, const struct slot_task *task, struct mono now,
+                      bool restart_due)
 {
     bool fresh = note->act != task->act || (task->act == SLOT_WAKE && note->stuck_at != task->lsn);
     note->planned = true;
@@ -283,39 +351,92 @@ static bool is_due(struct note *note, const struct slot_task *task, struct mono 
         note->trouble_since = (struct mono){ 0 };
         note->not_before = mono_add(now, task->act == SLOT_WAKE ? WAKE_AFTER_MS : 0);
     }
-    if (task->act == SLOT_COMPLAIN) {
+    if (task->act == SLOT_COMPLAIN)
         set_trouble(note, task->why, now);
-        return false;
-    }
-    if (needs_restart(task) && mono_before(now, note->restart_not_before)) {
+    else if (needs_restart(task) && !restart_due && mono_before(now, note->restart_not_before))
         set_trouble(note, "its files are replaced at a restart, at most once in 5 minutes", now);
-        return false;
-    }
-    return !mono_before(now, note->not_before);
 }
 
-static void begin_logical(struct slot_runner *runner, const struct slot_scene *scene,
-                          const struct slot_task *task)
+static bool is_due(const struct note *note, const struct slot_task *task, struct mono now)
 {
-    struct slot_file removal = { .len = 0 };
-    text_copy(removal.name, sizeof(removal.name), task->slot.name);
-    runner->logical.task = *task;
-    if (task->act == SLOT_UNLOAD)
-        stage(runner, &removal);
-    else if (task->act == SLOT_SEED || task->act == SLOT_COPY)
+    return task->act != SLOT_COMPLAIN && !mono_before(now, note->not_before) &&
+           !(needs_restart(task) && mono_before(now, note->restart_not_before));
+}
+
+static bool is_in_lane(const struct lane *lane, const struct slot_task *task)
+{
+    return task->slot.logical == (lane == &lane->runner->logical);
+}
+
+/* The task that has been due for longest, so that none starves. While files wait for a restart, only tasks
+ * that can share it begin. */
+static const struct slot_task *next_task(struct lane *lane, const struct slot_tasks *tasks,
+                                         struct mono now)
+{
+    struct slot_runner *runner = lane->runner;
+    const struct slot_task *next = NULL;
+    struct mono since = MONO_NEVER;
+    for (size_t i = 0; i < tasks->n; i++) {
+        const struct slot_task *task = &tasks->item[i];
+        if (!is_in_lane(lane, task) || (runner->collecting && !needs_restart(task)))
+            continue;
+        const struct note *note = note_of(runner, task);
+        if (is_due(note, task, now) && mono_before(note->not_before, since)) {
+            next = task;
+            since = note->not_before;
+        }
+    }
+    return next;
+}
+
+/* Anything else runs alone, so that an error belongs to its slot. */
+static bool joins(struct lane *lane, const struct slot_task *task)
+{
+    const struct slot_task *first = first_of(lane);
+    if (task->act != first->act)
+        return false;
+    if (task->act != SLOT_ADVANCE)
+        return task->act == SLOT_WAKE || task->act == SLOT_UNLOAD;
+    return lane->batch.n < (task->slot.logical ? LOGICAL_BATCH : PHYSICAL_BATCH) &&
+           strcmp(task->slot.database, first->slot.database) == 0 &&
+           !note_of(lane->runner, first)->alone && !note_of(lane->runner, task)->alone;
+}
+
+static void add_to_batch(struct lane *lane, const struct slot_task *task, struct mono now)
+{
+    struct note *note = note_of(lane->runner, task);
+    note->not_before = mono_add(now, task->act == SLOT_WAKE ? RETRY_MAX_MS : PACE_MS);
+    if (note->trouble_since.ms == 0)
+        log_task(task);
+    *list_append(lane->batch.item, lane->batch.n, lane->batch.room) = *task;
+}
+
+static void begin_batch(struct lane *lane, const struct slot_scene *scene,
+                        const struct slot_tasks *tasks)
+{
+    struct slot_runner *runner = lane->runner;
+    struct mono now = scene->view->now;
+    const struct slot_task *first = next_task(lane, tasks, now);
+    if (first == NULL)
+        return;
+    lane->batch.n = 0;
+    lane->backlog = false;
+    add_to_batch(lane, first, now);
+    for (size_t i = 0; i < tasks->n; i++) {
+        const struct slot_task *task = &tasks->item[i];
+        if (!is_in_lane(lane, task) || !is_due(note_of(runner, task), task, now))
+            continue;
+        if (joins(lane, task))
+            add_to_batch(lane, task, now);
+        else
+            lane->backlog = true;
+    }
+    if (first->act == SLOT_UNLOAD)
+        stage_removals(runner, &lane->batch);
+    else if (first->act == SLOT_SEED || first->act == SLOT_COPY)
         begin_fetch(runner, scene->view);
     else
-        run_logical(&runner->logical, scene->facts);
-}
-
-/* Advances share a query. Anything else runs alone, so that an error belongs to its slot. */
-static bool joins(const struct slot_runner *runner, const struct text *batch,
-                  const struct slot_task *task)
-{
-    const struct lane *lane = &runner->physical;
-    if (session_busy(lane->session) || runner->files.n > 0) /* a copy needs its free slot */
-        return false;
-    return batch->len == 0 || (task->act == SLOT_ADVANCE && lane->task.act == SLOT_ADVANCE);
+        run_sql(lane, scene->facts);
 }
 
 static void drop_outdated_work(struct slot_runner *runner, const struct slot_scene *scene)
@@ -334,29 +455,21 @@ static void drop_outdated_work(struct slot_runner *runner, const struct slot_sce
 void slot_runner_run(struct slot_runner *runner, const struct slot_scene *scene,
                      const struct slot_tasks *tasks)
 {
-    auto_text struct text batch = text_new(1 << 15);
     struct mono now = scene->view->now;
+    bool file_due = false;
     drop_outdated_work(runner, scene);
     for (size_t i = 0; i < tasks->n; i++) {
         const struct slot_task *task = &tasks->item[i];
         struct note *note = note_of(runner, task);
-        if (note == NULL || !is_due(note, task, now))
-            continue;
-        if (task->slot.logical ? runner->logical.session != NULL || runner->fetch != NULL
-                               : !joins(runner, &batch, task))
-            continue;
-        note->not_before = mono_add(now, task->act == SLOT_WAKE ? RETRY_MAX_MS : PACE_MS);
-        if (note->trouble_since.ms == 0)
-            log_task(task);
-        if (task->slot.logical) {
-            begin_logical(runner, scene, task);
-        } else {
-            runner->physical.task = *task;
-            slot_sql_add(&batch, task, scene->facts);
-        }
+        note_task(note, task, now, runner->files.n > 0);
+        file_due |= needs_restart(task) && is_due(note, task, now);
     }
-    if (batch.len > 0)
-        send_sql(&runner->physical, text_str(&batch), on_answered);
+    bool staged = runner->files.n > 0;
+    runner->collecting = staged && file_due && mono_diff(now, runner->files_at) < COLLECT_MS;
+    if (!session_busy(runner->physical.session) && !staged) /* a copy needs its free slot */
+        begin_batch(&runner->physical, scene, tasks);
+    if (runner->logical.session == NULL && runner->fetch == NULL && (!staged || runner->collecting))
+        begin_batch(&runner->logical, scene, tasks);
     review_notes(runner, now);
 }
 
@@ -376,6 +489,11 @@ struct slot_runner *slot_runner_free(struct slot_runner *runner)
     slot_fetch_free(runner->fetch);
     session_free(runner->physical.session);
     session_free(runner->logical.session);
+    slot_files_done(&runner->files);
+    free(runner->physical.batch.item);
+    free(runner->logical.batch.item);
+    free(runner->advances.item);
+    free(runner->others.item);
     free(runner);
     return NULL;
 }

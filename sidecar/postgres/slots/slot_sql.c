@@ -20,11 +20,24 @@ static void add_create(struct text *sql, const struct slot_spec *slot, const str
               slot->name);
 }
 
-void slot_sql_add(struct text *sql, const struct slot_task *task, const struct pg_facts *facts)
+/* One statement, because each reading of pg_replication_slots visits every slot. */
+static void add_advance(struct text *sql, const struct slot_tasks *tasks)
 {
-    const char *name = task->slot.name;
     char lsn[LSN_TEXT_MAX];
-    lsn_format(task->lsn, lsn);
+    text_add(sql, "SELECT pg_replication_slot_advance(slot_name, target) FROM (VALUES ");
+    for (size_t i = 0; i < tasks->n; i++)
+        text_addf(sql, "%s('%s'::name, '%s'::pg_lsn)", i > 0 ? ", " : "", tasks->item[i].slot.name,
+                  lsn_format(tasks->item[i].lsn, lsn));
+    text_addf(sql,
+              ") AS wanted (slot_name, target) JOIN pg_replication_slots USING (slot_name)"
+              " WHERE NOT active AND %s < target",
+              tasks->item[0].slot.logical ? "confirmed_flush_lsn" : "restart_lsn");
+}
+
+void slot_sql_add(struct text *sql, const struct slot_tasks *tasks, const struct pg_facts *facts)
+{
+    const struct slot_task *task = &tasks->item[0];
+    const char *name = task->slot.name;
     switch (task->act) {
     case SLOT_CREATE:
         add_create(sql, &task->slot, facts);
@@ -36,10 +49,7 @@ void slot_sql_add(struct text *sql, const struct slot_task *task, const struct p
                   name);
         break;
     case SLOT_ADVANCE:
-        text_addf(sql,
-                  "SELECT pg_replication_slot_advance(slot_name, '%s') FROM pg_replication_slots"
-                  " WHERE slot_name = '%s' AND NOT active AND %s < '%s'",
-                  lsn, name, task->slot.logical ? "confirmed_flush_lsn" : "restart_lsn", lsn);
+        add_advance(sql, tasks);
         break;
     case SLOT_ADOPT:
         text_addf(sql,

@@ -4,9 +4,9 @@
 #include "base/text.h"
 #include "sidecar/postgres/slots/slot_rules.h"
 
-/* Appends the statement. ADOPT's only disconnects the consumer; slot_sql_adopt follows if it
- * returns a row. */
-void slot_sql_add(struct text *sql, const struct slot_task *task, const struct pg_facts *facts);
+/* Appends the statement for a batch: one task, or several ADVANCE or WAKE tasks. ADOPT's only disconnects the
+ * consumer; slot_sql_adopt follows if it returns a row. */
+void slot_sql_add(struct text *sql, const struct slot_tasks *tasks, const struct pg_facts *facts);
 /* A replication command, which waits until the slot is inactive. */
 void slot_sql_adopt(struct text *sql, const char *name);
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/list.h"
 #include "base/mem.h"
 #include "sidecar/postgres/context.h"
 #include "sidecar/postgres/datadir/files.h"
@@ -50,6 +51,11 @@ struct slot_upkeep *slot_upkeep_free(struct slot_upkeep *upkeep)
         return NULL;
     slot_runner_free(upkeep->runner);
     slots_free(upkeep->managed);
+    slot_specs_done(&upkeep->specs);
+    status_done(&upkeep->status);
+    status_done(&upkeep->seen);
+    status_done(&upkeep->published);
+    free(upkeep->tasks.item);
     free(upkeep);
     return NULL;
 }
@@ -84,17 +90,44 @@ static void track_slot(struct slot_upkeep *upkeep, const struct slot_scene *scen
                        const struct pg_slot_fact *slot)
 {
     const struct slot_spec *spec = slot_declared(scene, slot->name);
-    bool ignored = slot_fact_is_ignored(scene, slot);
     if (spec != NULL && scene->use_slots && slot_matches(spec, slot)) {
         slots_mark(upkeep->managed, slot->name);
         if (is_newly_seen(scene, slot))
             status_add_slot(&upkeep->seen, slot->name, scene->view->pg.position);
     } else if (spec == NULL && scene->config_known &&
-               (ignored || slots_is_members(scene->members, slot->name))) {
+               slots_is_members(scene->managed, slot->name) &&
+               (slot_fact_is_ignored(scene, slot) ||
+                slots_is_members(scene->members, slot->name))) {
         slots_forget(upkeep->managed, slot->name);
     }
-    if (spec != NULL || ignored)
-        slots_pin(upkeep->pg->slots, slot->name);
+}
+
+/* A declaration that was left out still keeps a member's slot from expiring. */
+static void pin_member_slots(struct slot_upkeep *upkeep, const struct slot_scene *scene)
+{
+    const json_t *entries = upkeep->pg->parts.settings->slots;
+    struct slot_member member;
+    for (size_t i = 0; slots_member_at(scene->members, i, scene->view->now, scene->ttl_s, &member);
+         i++) {
+        const struct pg_slot_fact *slot = slots_find(scene->facts, member.name);
+        bool left_out = json_object_get(entries, member.name) != NULL &&
+                        named_find(scene->specs->item, scene->specs->n, member.name) == NULL;
+        if (slot != NULL && (left_out || slot_declared(scene, member.name) != NULL ||
+                             slot_fact_is_ignored(scene, slot)))
+            slots_pin(upkeep->pg->slots, member.name);
+    }
+}
+
+/* A name matters only while it is declared or in /status. */
+static void prune_seen(struct slot_upkeep *upkeep, const struct slot_scene *scene)
+{
+    struct status *seen = &upkeep->seen;
+    size_t kept = 0;
+    for (size_t i = 0; i < seen->n_slots; i++)
+        if (slot_declared(scene, seen->slots[i].name) != NULL ||
+            status_slot_position(scene->status, seen->slots[i].name) != LSN_NONE)
+            seen->slots[kept++] = seen->slots[i];
+    seen->n_slots = kept;
 }
 
 static void track_slots(struct slot_upkeep *upkeep, const struct slot_scene *scene)
@@ -106,6 +139,8 @@ static void track_slots(struct slot_upkeep *upkeep, const struct slot_scene *sce
         return;
     for (size_t i = 0; i < scene->facts->n_slots; i++)
         track_slot(upkeep, scene, &scene->facts->slots[i]);
+    pin_member_slots(upkeep, scene);
+    prune_seen(upkeep, scene);
     slots_forget_absent(upkeep->managed, scene->facts);
     slots_save(upkeep->managed);
     if (role == SLOT_ROLE_STANDBY) {
@@ -155,13 +190,19 @@ void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
     update_parameters(postgres, &scene);
     slot_rules_plan(&scene, &upkeep->tasks);
     slot_runner_run(upkeep->runner, &scene, &upkeep->tasks);
+    if (upkeep->specs.excess > 0)
+        alarm_raise(
+            &postgres->alarms, ALARM_SLOT_FAILING,
+            "the setting \"slots\" has more than %d entries, so the last %zu are not created "
+            "and would not survive a failover. Remove entries with \"pgvigilctl edit-config\"",
+            LIMIT_PERMANENT_SLOTS, upkeep->specs.excess);
     if (postgres->slot_sync && view->pg.state == PG_UP && view->pg.in_recovery &&
         view_self_leads(view))
         slot_runner_end_sync(upkeep->runner);
     if (slot_role_of(&scene) == SLOT_ROLE_LEADER && settings->config != NULL)
         slot_rules_status(&scene, &upkeep->published);
     else if (view_self_leads(view))
-        upkeep->published = upkeep->status; /* nothing is known to have changed */
+        status_copy(&upkeep->published, &upkeep->status); /* nothing is known to have changed */
     view->pg.slot_files_due = slot_runner_wants_restart(upkeep->runner);
 }
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/list.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -33,8 +34,8 @@ struct slots {
     char *path;
     bool read;
     bool unsaved; /* the file differs from `made` */
-    size_t n;
-    struct owner owners[LIMIT_SLOTS];
+    size_t n, room;
+    struct owner *owners; /* sorted by name */
     struct source *work;
     slots_done_fn *done;
     void *arg;
@@ -48,24 +49,26 @@ static bool is_slot_name(const char *name)
     return name[0] != '\0' && name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_")] == '\0';
 }
 
-static struct owner *find(struct slots *slots, const char *name)
+static struct owner *find(const struct slots *slots, const char *name)
 {
-    for (size_t i = 0; i < slots->n; i++)
-        if (strcmp(slots->owners[i].name, name) == 0)
-            return &slots->owners[i];
-    return NULL;
+    return named_find(slots->owners, slots->n, name);
 }
 
-/* The owner of that name, made if need be; NULL: one too many. */
+/* The owner of that name, added if necessary. */
 static struct owner *owner_named(struct slots *slots, const char *name, struct mono now)
 {
     struct owner *owner = find(slots, name);
-    if (owner != NULL || slots->n == LIMIT_SLOTS)
+    if (owner != NULL)
         return owner;
-    owner = &slots->owners[slots->n++];
-    *owner = (struct owner){ .known_at = now };
-    text_copy(owner->name, sizeof(owner->name), name);
+    owner = named_add(slots->owners, slots->n, slots->room, name);
+    owner->known_at = now;
     return owner;
+}
+
+static void remove_owner(struct slots *slots, struct owner *owner)
+{
+    size_t after = (size_t)(&slots->owners[--slots->n] - owner);
+    memmove(owner, owner + 1, after * sizeof(*owner));
 }
 
 static bool is_expected(const struct owner *owner, struct mono now, int64_t ttl_s)
@@ -78,8 +81,6 @@ static void see(struct slots *slots, const char *member, struct mono now)
     char name[LIMIT_NAME];
     member_slot_name(member, name);
     struct owner *owner = owner_named(slots, name, now);
-    if (owner == NULL)
-        return;
     owner->known_at = now;
     owner->there = owner->seen = true;
     owner->gone = false;
@@ -129,7 +130,7 @@ void slots_see_members(struct slots *slots, const struct view *view, int64_t ttl
     }
     for (size_t i = slots->n; i-- > 0;)
         if (!slots->owners[i].made && !is_expected(&slots->owners[i], view->now, ttl_s))
-            slots->owners[i] = slots->owners[--slots->n];
+            remove_owner(slots, &slots->owners[i]);
 }
 
 void slots_see_retained(struct slots *slots, const struct view *view, const struct status *status)
@@ -138,11 +139,8 @@ void slots_see_retained(struct slots *slots, const struct view *view, const stru
     member_slot_name(view->self, own);
     for (size_t i = 0; i < status->n_retain; i++) {
         const char *name = status->retain[i];
-        struct owner *owner = is_slot_name(name) && strcmp(name, own) != 0
-                                  ? owner_named(slots, name, view->now)
-                                  : NULL;
-        if (owner != NULL)
-            owner->seen = true;
+        if (is_slot_name(name) && strcmp(name, own) != 0)
+            owner_named(slots, name, view->now)->seen = true;
     }
 }
 
@@ -169,10 +167,8 @@ bool slots_member_at(const struct slots *slots, size_t index, struct mono now, i
 
 static void remember(struct slots *slots, const char *name)
 {
-    struct owner *owner =
-        is_slot_name(name) ? owner_named(slots, name, loop_now(slots->loop)) : NULL;
-    if (owner != NULL)
-        owner->made = true;
+    if (is_slot_name(name))
+        owner_named(slots, name, loop_now(slots->loop))->made = true;
 }
 
 static void read_file(void *arg)
@@ -212,7 +208,11 @@ static void on_read(void *arg)
 static void write_file(void *arg)
 {
     struct slots_job *job = arg;
-    job->code = file_replace(job->path, text_str(&job->content), job->content.len, 0600, &job->err);
+    if (job->content.overflow)
+        job->code = err_set(&job->err, ERR_LIMIT, "%s: too many slots", job->path);
+    else
+        job->code =
+            file_replace(job->path, text_str(&job->content), job->content.len, 0600, &job->err);
 }
 
 static void on_written(void *arg)
@@ -253,6 +253,7 @@ struct slots *slots_free(struct slots *slots)
         return NULL;
     source_free(slots->work);
     free(slots->path);
+    free(slots->owners);
     free(slots);
     return NULL;
 }
@@ -287,10 +288,8 @@ void slots_save(struct slots *slots)
 
 bool slots_is_members(const struct slots *slots, const char *name)
 {
-    for (size_t i = 0; i < slots->n; i++)
-        if (strcmp(slots->owners[i].name, name) == 0)
-            return slots->owners[i].made;
-    return false;
+    const struct owner *owner = find(slots, name);
+    return owner != NULL && owner->made;
 }
 
 void slots_mark(struct slots *slots, const char *name)
@@ -307,7 +306,7 @@ void slots_forget(struct slots *slots, const char *name)
     slots->unsaved |= owner->made;
     owner->made = false;
     if (!owner->seen)
-        *owner = slots->owners[--slots->n];
+        remove_owner(slots, owner);
 }
 
 bool slots_drop_soon(struct slots *slots, const char *name)
@@ -322,10 +321,7 @@ bool slots_drop_soon(struct slots *slots, const char *name)
 
 const struct pg_slot_fact *slots_find(const struct pg_facts *facts, const char *name)
 {
-    for (size_t i = 0; i < facts->n_slots; i++)
-        if (strcmp(facts->slots[i].name, name) == 0)
-            return &facts->slots[i];
-    return NULL;
+    return named_find(facts->slots, facts->n_slots, name);
 }
 
 void slots_adopt(struct slots *slots, const struct pg_facts *facts)

@@ -16,6 +16,7 @@
 
 struct slots;
 
+/* What does not fit is left for the next plan. */
 struct slot_plan {
     size_t n_create;
     char create[LIMIT_MEMBERS][LIMIT_NAME];

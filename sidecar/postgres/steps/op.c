@@ -69,6 +69,7 @@ static void free_job(void *arg)
 {
     struct op_job *job = arg;
     conf_files_done(&job->files);
+    slot_files_done(&job->slot_files);
     if (job->text != NULL)
         explicit_bzero(job->text, strlen(job->text));
     free(job->text);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/list.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "settings/option.h"
@@ -22,6 +23,8 @@ struct retention {
     struct source *timer, *work;
     struct mono upkeep_at; /* the archive slot is not changed before */
     struct storage_usage usage;
+    struct slot_usage *slots; /* of `usage` */
+    size_t slots_room;
 };
 
 struct measure_job {
@@ -104,14 +107,17 @@ static uint64_t wal_keep_size(const struct postgres *postgres)
     return (uint64_t)mb << 20;
 }
 
-static void check_slot(struct retention *retention, const struct slot_usage *slot, bool ours)
+/* `keep_size` is wal_keep_size, or UINT64_MAX until a slot has needed it. */
+static void check_slot(struct retention *retention, const struct slot_usage *slot, bool ours,
+                       uint64_t *keep_size)
 {
     struct volume wal = retention->usage.wal;
     if (space_slot_pressure(wal, slot->retained, 0) ==
         SLOT_FINE) /* saves building the parameters */
         return;
-    enum slot_pressure pressure =
-        space_slot_pressure(wal, slot->retained, wal_keep_size(retention->pg));
+    if (*keep_size == UINT64_MAX)
+        *keep_size = wal_keep_size(retention->pg);
+    enum slot_pressure pressure = space_slot_pressure(wal, slot->retained, *keep_size);
     if (pressure != SLOT_FINE)
         alarm_raise(
             &retention->pg->alarms, ALARM_SLOT_RETENTION,
@@ -131,6 +137,8 @@ static bool check_slots(struct retention *retention, const struct pg_facts *fact
 {
     lsn_t end = facts->in_recovery ? facts->received : facts->location;
     bool holds = false;
+    uint64_t keep_size = UINT64_MAX;
+    retention->usage.slots = list_reserve(retention->slots, retention->slots_room, facts->n_slots);
     for (size_t i = 0; i < facts->n_slots; i++) {
         const struct pg_slot_fact *slot = &facts->slots[i];
         struct slot_usage *usage = &retention->usage.slots[retention->usage.n_slots++];
@@ -141,7 +149,7 @@ static bool check_slots(struct retention *retention, const struct pg_facts *fact
         usage->retained = reserves && slot->restart_lsn < end ? end - slot->restart_lsn : 0;
         holds |= (member && reserves && !slot->active && !facts->in_recovery) ||
                  (ours && usage->retained > retention->usage.wal.free / 8);
-        check_slot(retention, usage, ours);
+        check_slot(retention, usage, ours, &keep_size);
     }
     return holds;
 }
@@ -226,6 +234,7 @@ void retention_free(struct retention *retention)
     session_free(retention->session);
     source_free(retention->timer);
     source_free(retention->work);
+    free(retention->slots);
     free(retention);
 }
 

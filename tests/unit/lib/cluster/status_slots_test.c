@@ -1,19 +1,26 @@
 #include <check.h>
+#include <stdio.h>
 
 #include "cluster/status.h"
 #include "tests/unit/support/suite.h"
 
-START_TEST(positions_are_known_and_bounded)
+START_TEST(every_known_position_is_kept)
 {
-    struct status status = { .n_slots = 0 };
+    auto_status struct status status = { .n_slots = 0 }, copy = { .n_slots = 0 };
+    char name[LIMIT_NAME];
     status_add_slot(&status, "unreserved", LSN_NONE);
     ck_assert_uint_eq(status.n_slots, 0);
-    for (size_t i = 1; i < LIMIT_SLOTS; i++)
-        status_add_slot(&status, "other", 1);
-    status_add_slot(&status, "last", 2);
-    status_add_slot(&status, "too_many", 3);
-    ck_assert_uint_eq(status_slot_position(&status, "last"), 2);
-    ck_assert_uint_eq(status_slot_position(&status, "too_many"), LSN_NONE);
+    for (lsn_t lsn = 5000; lsn > 0; lsn--) {
+        snprintf(name, sizeof(name), "s%d", (int)lsn);
+        status_add_slot(&status, name, lsn);
+    }
+    status_add_retained(&status, "n1");
+    status_copy(&copy, &status);
+    status_done(&status);
+    ck_assert(copy.n_slots == 5000 && copy.n_retain == 1);
+    ck_assert_uint_eq(status_slot_position(&copy, "s1"), 1);
+    ck_assert_uint_eq(status_slot_position(&copy, "s4999"), 4999);
+    ck_assert_uint_eq(status_slot_position(&copy, "absent"), LSN_NONE);
 }
 END_TEST
 
@@ -21,7 +28,7 @@ int main(void)
 {
     Suite *suite = suite_create("status slots");
     TCase *tcase = tcase_create("positions");
-    tcase_add_test(tcase, positions_are_known_and_bounded);
+    tcase_add_test(tcase, every_known_position_is_kept);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

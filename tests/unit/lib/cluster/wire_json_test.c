@@ -499,7 +499,7 @@ START_TEST(status_there_and_back)
         "{\"optime\":83886080,\"slots\":{\"n2\":83886000},\"retain_slots\":[\"n3\"]}",
         "{\"optime\":0,\"pgvigil_slot_sync\":true}",
     };
-    struct status status;
+    auto_status struct status status = { .optime = LSN_NONE };
     auto_text struct text text = text_new(LIMIT_FILE);
     ck_assert_int_eq(status_from_json(both[_i], strlen(both[_i]), &status, &err), ERR_OK);
     status_write(&text, &status);
@@ -512,7 +512,7 @@ START_TEST(status_odd)
 {
     static const char json[] = "{\"slots\":{\"a\":-1,\"b\":\"x\",\"c\":1},\"retain_slots\":[1],"
                                "\"pgvigil_slot_sync\":1}";
-    struct status status;
+    auto_status struct status status = { .optime = LSN_NONE };
     ck_assert_int_eq(status_from_json("123", 3, &status, &err), ERR_OK);
     ck_assert_uint_eq(status.optime, 123);
     ck_assert_int_eq(status_from_json(json, strlen(json), &status, &err), ERR_OK);
@@ -521,20 +521,20 @@ START_TEST(status_odd)
 }
 END_TEST
 
-START_TEST(status_limits)
+START_TEST(long_status_is_read_whole)
 {
-    struct status status;
+    auto_status struct status status = { .optime = LSN_NONE };
     auto_text struct text json = text_new(LIMIT_FILE);
     text_addf(&json, "{\"optime\":1,\"slots\":{\"%064d\":1", 1);
-    for (int i = 0; i <= LIMIT_SLOTS; i++)
+    for (int i = 0; i < 5000; i++)
         text_addf(&json, ",\"s%d\":1", i);
     text_addf(&json, "},\"retain_slots\":[\"%064d\"", 1);
-    for (int i = 0; i <= LIMIT_SLOTS; i++)
+    for (int i = 0; i < 5000; i++)
         text_addf(&json, ",\"s%d\"", i);
     text_add(&json, "]}");
     ck_assert_int_eq(status_from_json(text_str(&json), json.len, &status, &err), ERR_OK);
-    ck_assert_uint_eq(status.n_slots, LIMIT_SLOTS);
-    ck_assert_uint_eq(status.n_retain, LIMIT_SLOTS);
+    ck_assert_uint_eq(status.n_slots, 5000);
+    ck_assert_uint_eq(status.n_retain, 5000);
 }
 END_TEST
 
@@ -613,7 +613,7 @@ static TCase *keys_case(void)
     tcase_add_test(tc, trace_covers_the_holding);
     tcase_add_loop_test(tc, status_there_and_back, 0, 2);
     tcase_add_test(tc, status_odd);
-    tcase_add_test(tc, status_limits);
+    tcase_add_test(tc, long_status_is_read_whole);
     tcase_add_loop_test(tc, status_refused, 0, 7);
     return tc;
 }

@@ -66,13 +66,14 @@ START_TEST(too_many)
     auto_json json_t *config = parsed("{\"slots\":{}}");
     char name[16];
     for (int i = 0; i <= LIMIT_PERMANENT_SLOTS; i++) {
-        ck_assert_int_eq(slot_settings_check(config, config, NULL), ERR_OK);
+        if (i == LIMIT_PERMANENT_SLOTS)
+            ck_assert_int_eq(slot_settings_check(config, config, NULL), ERR_OK);
         snprintf(name, sizeof(name), "s%d", i);
         json_object_set_new(json_object_get(config, "slots"), name, json_object());
     }
     ck_assert_int_eq(slot_settings_check(config, config, NULL), ERR_INVALID);
     slot_specs_read(json_object_get(config, "slots"), &specs, NULL);
-    ck_assert(specs.n == LIMIT_PERMANENT_SLOTS && specs.incomplete);
+    ck_assert(specs.n == LIMIT_PERMANENT_SLOTS && specs.incomplete && specs.excess == 1);
 }
 END_TEST
 

@@ -39,7 +39,7 @@ END_TEST
 START_TEST(slots_are_written_replaced_and_removed)
 {
     char data[] = "/tmp/pgvigil-slot-files-XXXXXX", slots[LIMIT_PATH], state[LIMIT_PATH];
-    struct slot_files files = { .n = 1, .item = { { .name = "cdc", .len = 1 } } };
+    struct slot_files files = { .n = 1, .item = &(struct slot_file){ .name = "cdc", .len = 1 } };
     bool empty;
     ck_assert_ptr_nonnull(mkdtemp(data));
     ck_assert_int_eq(dir_make(path_join(slots, data, "pg_replslot"), 0700, NULL), ERR_OK);
@@ -61,7 +61,8 @@ START_TEST(the_staged_snapshot_is_installed_with_its_slot)
 {
     char data[] = "/tmp/pgvigil-slot-files-XXXXXX", path[LIMIT_PATH];
     const lsn_t restart_lsn = 0x10900002A;
-    struct slot_files files = { .n = 1, .item = { synced_file(5) } };
+    struct slot_file file = synced_file(5);
+    struct slot_files files = { .n = 1, .item = &file };
     auto_text struct text text = text_new(100);
     memcpy(files.item[0].bytes + AT_RESTART_LSN, &restart_lsn, sizeof(restart_lsn));
     files.item[0].has_snapshot = true;

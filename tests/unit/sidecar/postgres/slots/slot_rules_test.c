@@ -1,9 +1,11 @@
 #include "sidecar/postgres/slots/slot_rules.h"
 
 #include <check.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/list.h"
 #include "tests/unit/support/suite.h"
 #include "json/json.h"
 
@@ -11,6 +13,8 @@ static struct loop *loop;
 static struct slots *members, *managed;
 static struct view view;
 static struct pg_facts facts;
+static struct pg_slot_fact existing[2 * LIMIT_PERMANENT_SLOTS];
+static struct slot_tasks tasks;
 static struct slot_specs specs;
 static struct status status, seen;
 static struct slot_scene scene;
@@ -45,11 +49,11 @@ static void setup(void)
                           .self = "a",
                           .pg = { .state = PG_UP, .in_recovery = true, .position = 1000 },
                           .store = { .leader_exists = true, .leader = "b" } };
-    facts = (struct pg_facts){
-        .server_version = 170005, .in_recovery = true, .streaming = true, .replayed = 1000
-    };
-    specs.n = 0;
-    specs.incomplete = false;
+    facts = (struct pg_facts){ .server_version = 170005,
+                               .in_recovery = true,
+                               .streaming = true,
+                               .replayed = 1000,
+                               .slots = existing };
     status = seen = (struct status){ .slot_sync = true };
     ignored = json_array();
     scene = (struct slot_scene){ .view = &view,
@@ -78,6 +82,9 @@ static void setup(void)
 static void teardown(void)
 {
     json_decref(ignored);
+    slot_specs_done(&specs);
+    status_done(&status);
+    status_done(&seen);
     slots_free(members);
     slots_free(managed);
     loop_free(loop);
@@ -94,7 +101,7 @@ static void lead(void)
 
 static struct slot_spec *declare(const char *name, bool logical)
 {
-    struct slot_spec *spec = &specs.item[specs.n++];
+    struct slot_spec *spec = named_add(specs.item, specs.n, specs.room, name);
     *spec = logical ? (struct slot_spec){ .logical = true, .database = "d", .plugin = "p" }
                     : (struct slot_spec){ .logical = false };
     text_copy(spec->name, LIMIT_NAME, name);
@@ -103,7 +110,7 @@ static struct slot_spec *declare(const char *name, bool logical)
 
 static struct pg_slot_fact *add_slot(const char *name, bool logical)
 {
-    struct pg_slot_fact *slot = &facts.slots[facts.n_slots++];
+    struct pg_slot_fact *slot = named_insert(existing, &facts.n_slots, sizeof(*slot), name);
     *slot = logical ? (struct pg_slot_fact){ .database = "d", .plugin = "p", .confirmed_lsn = 100 }
                     : (struct pg_slot_fact){ .physical = true };
     slot->restart_lsn = 100;
@@ -116,7 +123,6 @@ static const char *plan(void)
 {
     static const char *const acts[] = { "create", "drop", "advance", "adopt",   "seed",
                                         "wake",   "copy", "unload",  "complain" };
-    static struct slot_tasks tasks;
     static char words[256];
     auto_text struct text text = text_new(sizeof(words) - 1);
     slots_see_members(members, &view, scene.ttl_s);
@@ -157,7 +163,9 @@ END_TEST
 
 START_TEST(retained_member_is_learnt_from_status)
 {
-    status = (struct status){ .n_retain = 3, .retain = { "a", "c", "x'y" } };
+    status_add_retained(&status, "a");
+    status_add_retained(&status, "c");
+    status_add_retained(&status, "x'y");
     status_add_slot(&status, "a", 300);
     status_add_slot(&status, "c", 300);
     status_add_slot(&status, "x'y", 300);
@@ -191,7 +199,7 @@ START_TEST(leader_advances_for_a_cascading_member)
     slots_mark(members, "c");
     PLANS("advance c 500");
 
-    static struct status acknowledged;
+    auto_status struct status acknowledged = { .optime = LSN_NONE };
     status_add_slot(&acknowledged, "c", 600);
     scene.acknowledged = &acknowledged;
     PLANS("advance c 600");
@@ -250,7 +258,7 @@ END_TEST
 
 START_TEST(lost_logical_slot_is_not_replaced)
 {
-    struct status published;
+    auto_status struct status published = { .optime = LSN_NONE };
     lead();
     declare("cdc", true);
     status_add_slot(&status, "cdc", 300);
@@ -334,7 +342,7 @@ END_TEST
 
 START_TEST(status_has_patronis_form)
 {
-    struct status published = { .optime = 1000 };
+    auto_status struct status published = { .optime = 1000 };
     auto_text struct text text = text_new(1000);
     lead();
     add_peer("c");
@@ -348,8 +356,29 @@ START_TEST(status_has_patronis_form)
     slot_rules_status(&scene, &published);
     status_write(&text, &published);
     ck_assert_str_eq(text_str(&text),
-                     "{\"optime\":1000,\"slots\":{\"cdc\":100,\"c\":100,\"a\":1000,\"b\":100},"
+                     "{\"optime\":1000,\"slots\":{\"a\":1000,\"b\":100,\"c\":100,\"cdc\":100},"
                      "\"retain_slots\":[\"a\",\"b\"],\"pgvigil_slot_sync\":true}");
+}
+END_TEST
+
+START_TEST(every_declared_slot_is_planned_and_published)
+{
+    auto_status struct status published = { .optime = 1000 };
+    char name[LIMIT_NAME];
+    lead();
+    for (int i = 0; i < LIMIT_PERMANENT_SLOTS; i++) {
+        snprintf(name, sizeof(name), "by_hand_%04d", i);
+        add_slot(name, false);
+        snprintf(name, sizeof(name), "declared_%04d", i);
+        declare(name, i % 2 == 0);
+    }
+    plan();
+    ck_assert_uint_eq(tasks.n, LIMIT_PERMANENT_SLOTS);
+    for (size_t i = 0; i < specs.n; i++)
+        add_slot(specs.item[i].name, specs.item[i].logical)->failover = true;
+    PLANS("");
+    slot_rules_status(&scene, &published);
+    ck_assert_uint_eq(published.n_slots, LIMIT_PERMANENT_SLOTS + 1); /* and the leader's own */
 }
 END_TEST
 
@@ -371,6 +400,7 @@ int main(void)
     tcase_add_test(tcase, stale_failover_slot);
     tcase_add_test(tcase, standby_leader_has_physical_slots_only);
     tcase_add_test(tcase, status_has_patronis_form);
+    tcase_add_test(tcase, every_declared_slot_is_planned_and_published);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/list.h"
 #include "base/text.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "tests/unit/support/suite.h"
@@ -19,6 +20,7 @@ static struct loop *loop;
 static struct slots *slots;
 static struct view view;
 static struct pg_facts facts;
+static struct pg_slot_fact existing[LIMIT_MEMBERS];
 static enum err_code written;
 
 static void stop(void *arg)
@@ -43,7 +45,7 @@ static void setup(void)
     loop = loop_new();
     slots = slots_new(loop, path);
     view = (struct view){ .now = clock_mono() };
-    facts = (struct pg_facts){ .n_slots = 0 };
+    facts = (struct pg_facts){ .slots = existing };
     run(50);
 }
 
@@ -61,9 +63,14 @@ static void add_peer(const char *name, bool has_key)
     text_copy(peer->member.name, sizeof(peer->member.name), name);
 }
 
+static struct pg_slot_fact *slot_named(const char *name)
+{
+    return named_find(existing, facts.n_slots, name);
+}
+
 static void add_slot(const char *name, bool active)
 {
-    struct pg_slot_fact *slot = &facts.slots[facts.n_slots++];
+    struct pg_slot_fact *slot = named_insert(existing, &facts.n_slots, sizeof(*slot), name);
     *slot = (struct pg_slot_fact){ .active = active, .physical = true };
     text_copy(slot->name, sizeof(slot->name), name);
 }
@@ -174,7 +181,7 @@ START_TEST(test_drop)
     view.now = mono_add(view.now, 1800 * 1000 + 1);
     plan = look(1800);
     expect_drop(&plan, "node_2");
-    facts.slots[1].active = true;
+    slot_named("node_2")->active = true;
     plan = look(1800);
     expect_nothing(&plan);
 }
@@ -190,7 +197,7 @@ START_TEST(test_adopted)
     add_slot("archive", true);
     struct slot_plan plan = look(1800);
     slots_adopt(slots, &facts);
-    facts.slots[0].active = facts.slots[2].active = false;
+    slot_named("node_2")->active = slot_named("archive")->active = false;
     view.store.n_peers = 0;
     view.now = mono_add(view.now, 1800 * 1000 + 1);
     plan = look(1800);
@@ -233,13 +240,13 @@ START_TEST(test_lost_slot)
     add_peer("node-2", true);
     add_peer("node-3", true);
     add_slot("node_3", false); /* a person's */
-    facts.slots[0].lost = true;
+    slot_named("node_3")->lost = true;
     struct slot_plan plan = look(1800);
     make(&plan);
-    facts.slots[1].lost = facts.slots[1].active = true;
+    slot_named("node_2")->lost = slot_named("node_2")->active = true;
     plan = look(1800);
     expect_nothing(&plan);
-    facts.slots[1].active = false;
+    slot_named("node_2")->active = false;
     view.store.peers[0].has_key = false;
     view.now = mono_add(view.now, 1);
     plan = look(1800);
@@ -248,6 +255,7 @@ START_TEST(test_lost_slot)
     plan = look(1800);
     expect_drop(&plan, "node_2");
     slots_forget(slots, "node_2");
+    existing[0] = *slot_named("node_3");
     facts.n_slots = 1;
     plan = look(1800);
     expect_create(&plan, "node_2");

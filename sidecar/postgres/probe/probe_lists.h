@@ -1,0 +1,25 @@
+#pragma once
+/* The replication slots and WAL senders of one probe round. The lists are always complete: a slot that they
+ * lack does not exist. Only the server's max_replication_slots and max_wal_senders bound them. */
+#include "base/err.h"
+#include "sidecar/core/view.h"
+#include "sidecar/postgres/probe/facts.h"
+
+/* The storage that the lists in `struct pg_facts` point into. */
+struct probe_lists {
+    struct pg_slot_fact *slots;
+    size_t slots_room;
+    struct pg_walsender_fact *senders;
+    size_t senders_room;
+};
+
+void probe_lists_done(struct probe_lists *lists);
+
+/* `json` is a column of probe_main_sql. Errors: ERR_PROTOCOL. */
+enum err_code probe_lists_read_slots(struct probe_lists *lists, const char *json,
+                                     struct pg_facts *facts, struct err *err);
+/* After the slots and view->ssn_names. The view has room for few senders, so those of `members` come first,
+ * then those in synchronous_standby_names. Errors: ERR_PROTOCOL. */
+enum err_code probe_lists_read_senders(struct probe_lists *lists, const char *json,
+                                       const struct names *members, struct pg_facts *facts,
+                                       struct pg_view *view, struct err *err);
