@@ -150,10 +150,11 @@ static void warn_local_parameters(const json_t *file, struct text *warnings)
 
 static void warn_slots(const struct settings *settings, struct text *warnings)
 {
-    struct slot_specs specs;
+    struct slot_specs specs = { .n = 0 };
     slot_specs_read(settings->slots, &specs, warnings);
     if (specs.n > 0 && !settings->use_slots)
         text_add(warnings, "config: slots: ignored: postgresql.use_slots is off\n");
+    slot_specs_done(&specs);
 }
 
 static bool parameter_is(const json_t *parameters, const char *name, const char *value)

@@ -468,6 +468,7 @@ void postgres_fill(struct postgres *postgres, struct view *view)
     restore_watch_update(postgres, view);
     upstream_address_see_members(postgres, view);
     declared_see(postgres->declared, view);
+    probe_see_members(postgres->probe, &view->store);
     slots_see_members(postgres->slots, view, postgres->parts.settings->member_slots_ttl_s);
     slots_adopt(postgres->slots, &probe_state(postgres->probe)->facts);
     slot_upkeep_run(postgres->slot_upkeep, view);
