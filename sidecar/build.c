@@ -11,6 +11,7 @@
 #include "sidecar/act/history_key.h"
 #include "sidecar/config/tls_files.h"
 #include "sidecar/etcd_member/etcd_argv.h"
+#include "sidecar/postgres/context.h"
 #include "sidecar/sidecar_internal.h"
 
 enum { DEAD_PEER_MS = 5000 };
@@ -159,7 +160,8 @@ static bool history_value(void *arg, struct text *to)
 {
     const struct sidecar *sidecar = arg;
     size_t max = (size_t)live_settings_get(sidecar->settings)->max_timelines_history;
-    history_key_value(sidecar->cluster, &sidecar->view, max, to);
+    const char *file = probe_history_file(sidecar->postgres->probe);
+    history_key_value(sidecar->cluster, &sidecar->view, file, max, to);
     return true;
 }
 

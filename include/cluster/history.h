@@ -19,7 +19,9 @@ struct history_entry {
     char leader[LIMIT_NAME]; /* who led after it; "" when not known */
 };
 
-/* About 40 kB: keep it on the heap. */
+enum { HISTORY_ROWS_MAX = 5000 }; /* of the key, which must fit into one etcd request */
+
+/* The end of the history, with switch points as in struct timeline. About 50 kB: keep it on the heap. */
 struct history {
     size_t n;
     struct history_entry entries[LIMIT_TIMELINES]; /* oldest first; too many: the newest are kept */
@@ -37,5 +39,9 @@ enum err_code history_from_json(const char *bytes, size_t len, struct history *r
                                 struct err *err);
 /* The newest `max` entries, 0: all. New reference. */
 json_t *history_to_json(const struct history *history, size_t max);
+/* Extends `rows`, a result of history_to_json(), back through the history file `text`, up to `max` rows
+ * (0: HISTORY_ROWS_MAX). Rows of `old`, the present value of the key or NULL, keep their time and
+ * leader. Returns how many entries did not fit. */
+size_t history_extend(json_t *rows, const char *text, const char *old, size_t max);
 /* The cluster's timeline: last entry + 1; 1 when there is none. (The missing key stands for 0.) */
 uint32_t history_timeline(const struct history *history);

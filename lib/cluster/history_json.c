@@ -120,12 +120,46 @@ static enum err_code read_row(struct history *history, const json_t *row, struct
     return ERR_OK;
 }
 
+/* Where the newest LIMIT_TIMELINES rows begin; 0: there are no more than those. The key is read after
+ * each change in etcd, and this costs far less than parsing all of it. */
+static size_t newest_rows(const char *bytes, size_t len)
+{
+    size_t begins[LIMIT_TIMELINES], rows = 0, depth = 0;
+    bool quoted = false;
+    for (size_t i = 0; i < len; i++) {
+        if (bytes[i] == '"')
+            quoted = !quoted;
+        else if (quoted)
+            i += bytes[i] == '\\';
+        else if (bytes[i] == ']')
+            depth--;
+        else if (bytes[i] == '[' && depth++ == 1)
+            begins[rows++ % LIMIT_TIMELINES] = i;
+    }
+    return rows > LIMIT_TIMELINES ? begins[rows % LIMIT_TIMELINES] : 0;
+}
+
+/* Patroni copies the history file as it is. */
+static void settle(struct history *history)
+{
+    struct timeline_entry entries[LIMIT_TIMELINES];
+    for (size_t i = 0; i < history->n; i++)
+        entries[i] = (struct timeline_entry){ history->entries[i].tli, history->entries[i].lsn };
+    timeline_settle(entries, history->n);
+    for (size_t i = 0; i < history->n; i++)
+        history->entries[i].lsn = entries[i].switch_at;
+}
+
 enum err_code history_from_json(const char *bytes, size_t len, struct history *ret_history,
                                 struct err *err)
 {
     auto_json json_t *rows = NULL;
     auto_free struct history *history = mem_struct(struct history);
-    enum err_code code = json_parse(bytes, len, KEY_HISTORY, &rows, err);
+    auto_text struct text newest = text_new(len + 2);
+    size_t from = newest_rows(bytes, len);
+    text_add(&newest, from > 0 ? "[" : "");
+    text_add_bytes(&newest, bytes + from, len - from);
+    enum err_code code = json_parse(text_str(&newest), newest.len, KEY_HISTORY, &rows, err);
     if (code == ERR_OK && !is_kind(rows, JSON_ARRAY))
         code = err_set(err, ERR_PROTOCOL, "history: not an array");
     if (code != ERR_OK)
@@ -135,6 +169,7 @@ enum err_code history_from_json(const char *bytes, size_t len, struct history *r
         if (code != ERR_OK)
             return code;
     }
+    settle(history);
     *ret_history = *history;
     return ERR_OK;
 }
@@ -163,6 +198,45 @@ json_t *history_to_json(const struct history *history, size_t max)
         json_array_append_new(rows, row);
     }
     return rows;
+}
+
+static json_int_t cell(const json_t *rows, size_t row, size_t column)
+{
+    return json_integer_value(json_array_get(json_array_get(rows, row), column));
+}
+
+/* `known` is the part of `old` that has not been passed yet; both go back in time. */
+static json_t *older_row(struct timeline_entry entry, const char *line, const json_t *old,
+                         size_t *known)
+{
+    char reason[LIMIT_REASON];
+    while (*known > 0 && cell(old, *known - 1, 0) > entry.tli)
+        --*known;
+    if (*known > 0 && cell(old, *known - 1, 0) == entry.tli &&
+        cell(old, *known - 1, 1) == (json_int_t)entry.switch_at)
+        return json_incref(json_array_get(old, *known - 1));
+    copy_reason(line, reason);
+    return json_pack("[I,I,o]", (json_int_t)entry.tli, (json_int_t)entry.switch_at,
+                     safe_string(reason));
+}
+
+size_t history_extend(json_t *rows, const char *text, const char *old, size_t max)
+{
+    auto_json json_t *old_rows = old != NULL ? json_loads(old, 0, NULL) : NULL;
+    size_t known = json_array_size(old_rows), left_out = 0;
+    max = max == 0 || max > HISTORY_ROWS_MAX ? HISTORY_ROWS_MAX : max;
+    for (size_t at = strlen(text); at-- > 0;) {
+        struct timeline_entry pair[2] = { [1] = { .switch_at = (lsn_t)cell(rows, 0, 1) } };
+        if ((at > 0 && text[at - 1] != '\n') || !timeline_parse_line(text + at, &pair[0]) ||
+            pair[0].tli >= cell(rows, 0, 0))
+            continue;
+        timeline_settle(pair, 2);
+        if (json_array_size(rows) < max)
+            json_array_insert_new(rows, 0, older_row(pair[0], text + at, old_rows, &known));
+        else
+            left_out++;
+    }
+    return left_out;
 }
 
 uint32_t history_timeline(const struct history *history)

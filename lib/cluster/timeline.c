@@ -26,9 +26,10 @@ static bool take_lsn(const char *at, lsn_t *ret_lsn)
 }
 
 /* `<tli> <lsn> <reason>`, the reason is free text. */
-static bool take_entry(const char *line, struct timeline_entry *ret)
+bool timeline_parse_line(const char *line, struct timeline_entry *ret)
 {
     char *end;
+    line = skip_blanks(line);
     if (*line < '0' || *line > '9')
         return false;
     unsigned long long tli = strtoull(line, &end, 10);
@@ -41,15 +42,21 @@ static bool take_entry(const char *line, struct timeline_entry *ret)
     return true;
 }
 
-/* Timelines and switch points only ever grow, and the file is about the timelines before its own. */
+/* Timelines only ever grow, and the file is about the timelines before its own. */
 static bool follows(const struct timeline *so_far, const struct timeline_entry *entry)
 {
     if (entry->tli >= so_far->tli)
         return false;
-    if (so_far->n == 0)
-        return true;
-    const struct timeline_entry *last = &so_far->entries[so_far->n - 1];
-    return entry->tli > last->tli && entry->switch_at >= last->switch_at;
+    return so_far->n == 0 || entry->tli > so_far->entries[so_far->n - 1].tli;
+}
+
+/* PostgreSQL searches a history from its end (tliOfPointInHistory), so a later entry overrides the
+ * earlier ones from its switch point on. */
+void timeline_settle(struct timeline_entry *entries, size_t n)
+{
+    for (size_t i = n; i-- > 1;)
+        if (entries[i - 1].switch_at > entries[i].switch_at)
+            entries[i - 1].switch_at = entries[i].switch_at;
 }
 
 static enum err_code add_line(struct timeline *timeline, const char *line, struct err *err)
@@ -58,7 +65,7 @@ static enum err_code add_line(struct timeline *timeline, const char *line, struc
     line = skip_blanks(line);
     if (*line == '\0' || *line == '\n' || *line == '#')
         return ERR_OK;
-    if (!take_entry(line, &entry))
+    if (!timeline_parse_line(line, &entry))
         return err_set(err, ERR_PROTOCOL, "history of timeline %u: invalid entry: %.60s",
                        timeline->tli, line);
     if (!follows(timeline, &entry))
@@ -84,6 +91,7 @@ enum err_code timeline_parse(uint32_t tli, const char *text, struct timeline *re
         if (line != NULL)
             line++;
     }
+    timeline_settle(timeline.entries, timeline.n);
     *ret = timeline;
     return ERR_OK;
 }
@@ -125,6 +133,11 @@ bool timeline_equal(const struct timeline *a, const struct timeline *b)
 {
     struct common common = common_entries(a, b);
     return a->tli == b->tli && common.a == a->n && common.b == b->n;
+}
+
+bool timeline_comparable(const struct timeline *a, const struct timeline *b)
+{
+    return timeline_divergence(a, b) != LSN_NONE;
 }
 
 bool timeline_contains(const struct timeline *timeline, const struct timeline *point, lsn_t lsn)

@@ -4,12 +4,13 @@
 
 #include "base/clean.h"
 #include "base/clock.h"
+#include "base/log.h"
 #include "cluster/history.h"
 #include "cluster/keys.h"
 #include "json/json.h"
 
-void history_key_value(const struct cluster *cluster, const struct view *view, size_t max,
-                       struct text *to)
+void history_key_value(const struct cluster *cluster, const struct view *view, const char *file,
+                       size_t max, struct text *to)
 {
     const struct timeline *timeline = &view->pg.timeline;
     struct history *history = calloc(2, sizeof(*history));
@@ -28,6 +29,12 @@ void history_key_value(const struct cluster *cluster, const struct view *view, s
     char at[CLOCK_ISO_MAX];
     history_merge(history, old, clock_iso(clock_wall(), at), view->self);
     auto_json json_t *json = history_to_json(history, max);
+    size_t left_out =
+        file != NULL ? history_extend(json, file, cluster_value(cluster, KEY_HISTORY), max) : 0;
+    if (left_out > 0 && (max == 0 || max > HISTORY_ROWS_MAX))
+        log_warn("/history holds at most %d rows and omits the oldest %zu timelines; set "
+                 "max_timelines_history to silence this warning",
+                 HISTORY_ROWS_MAX, left_out);
     json_write(to, json);
     free(history);
 }

@@ -40,6 +40,9 @@ char *datadir_config(const struct place *place);
 enum err_code datadir_history(const struct place *place, uint32_t tli, struct timeline *ret,
                               struct err *err);
 
+/* The text of that file; heap; NULL: it cannot be read. Blocks. */
+char *datadir_history_file(const struct place *place, uint32_t tli);
+
 /* Where the files in <data>/pg_wal end that recovery needs from the checkpoint on: the beginning of the
  * first one that is not there. Blocks. Errors: as datadir_history. */
 enum err_code datadir_wal_end(const struct place *place, const struct controldata *control,

@@ -4,9 +4,12 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/mem.h"
 #include "base/text.h"
+#include "cluster/history.h"
 #include "cluster/timeline.h"
 #include "tests/unit/support/suite.h"
+#include "json/json.h"
 
 /* A history in the short form "1@100 2@200 >3" is built by hand below. */
 static struct timeline make(uint32_t tli, uint32_t n, const uint64_t (*entries)[2])
@@ -92,7 +95,6 @@ static const struct {
     { 3, "4\t0/1\ty\n" },            /* a later one */
     { 3, "2\t0/1\ty\n1\t0/2\ty\n" }, /* numbers go down */
     { 3, "1\t0/1\ty\n1\t0/2\ty\n" }, /* twice */
-    { 3, "1\t0/2\ty\n2\t0/1\ty\n" }, /* positions go down */
 };
 
 START_TEST(refuses_other_files)
@@ -306,6 +308,56 @@ START_TEST(last_resorts)
 }
 END_TEST
 
+/* Recovery followed timeline 2, and reached its target on timeline 1. */
+START_TEST(decreasing_switch_points)
+{
+    struct timeline restored, child, root = ROOT(1), second = TIMELINE(2, { 1, 0x60 });
+    ck_assert_int_eq(timeline_parse(3, "1\t0/60\tx\n\n2\t0/50\tx\n", &restored, NULL), ERR_OK);
+    ck_assert_int_eq(timeline_parse(4, "1\t0/60\tx\n2\t0/50\tx\n3\t0/55\tx\n", &child, NULL),
+                     ERR_OK);
+    ck_assert(timeline_contains(&restored, &root, 0x50));
+    ck_assert(!timeline_contains(&restored, &root, 0x51));
+    ck_assert(!timeline_contains(&restored, &second, 0x60));
+    ck_assert_uint_eq(timeline_divergence(&restored, &second), 0x50);
+    ck_assert(timeline_contains(&child, &restored, 0x55));
+    ck_assert(!timeline_contains(&child, &restored, 0x56));
+    ck_assert_uint_eq(timeline_divergence(&child, &restored), 0x55);
+}
+END_TEST
+
+START_TEST(a_fork_before_the_entries_is_unknown)
+{
+    struct timeline newest = after_promotions(1500, 1), recent = after_promotions(1400, 1);
+    struct timeline old = after_promotions(1000, 1), root = ROOT(1);
+    ck_assert(timeline_comparable(&newest, &recent));
+    ck_assert(timeline_contains(&newest, &recent, (lsn_t)1400 * 16));
+    ck_assert(!timeline_comparable(&newest, &old));
+    ck_assert(!timeline_comparable(&root, &newest));
+}
+END_TEST
+
+START_TEST(the_key_has_every_row)
+{
+    static const char old[] = "[[1,16,\"a \\\"[\",\"then\",\"n1\"],[2,7,\"other\"]]";
+    auto_text struct text file = text_new(LIMIT_FILE), key = text_new(LIMIT_FILE);
+    auto_free struct history *history = mem_struct(struct history);
+    for (int i = 1; i <= 1000; i++)
+        text_addf(&file, "%d\t0/%X\treason %d\n\n", i, i == 5 ? 0xFFFFFF : i * 16, i);
+    ck_assert_int_eq(history_from_file(1001, text_str(&file), history, NULL), ERR_OK);
+    auto_json json_t *rows = history_to_json(history, 0);
+    ck_assert_uint_eq(history_extend(rows, text_str(&file), old, 900), 100);
+    ck_assert_uint_eq(history_extend(rows, text_str(&file), old, 0), 0);
+    ck_assert_uint_eq(json_array_size(rows), 1000);
+    ck_assert_str_eq(json_string_value(json_array_get(json_array_get(rows, 0), 4)), "n1");
+    ck_assert_str_eq(json_string_value(json_array_get(json_array_get(rows, 1), 2)), "reason 2");
+    ck_assert_int_eq(json_integer_value(json_array_get(json_array_get(rows, 4), 1)), 96);
+    json_write(&key, rows);
+    ck_assert_int_eq(history_from_json(text_str(&key), key.len, history, NULL), ERR_OK);
+    ck_assert_uint_eq(history->entries[0].tli, 1001 - LIMIT_TIMELINES);
+    ck_assert_uint_eq(history_timeline(history), 1001);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("timeline");
@@ -323,6 +375,9 @@ int main(void)
     tcase_add_test(tc, total_order);
     tcase_add_loop_test(tc, cascade, 0, 6);
     tcase_add_test(tc, last_resorts);
+    tcase_add_test(tc, decreasing_switch_points);
+    tcase_add_test(tc, a_fork_before_the_entries_is_unknown);
+    tcase_add_test(tc, the_key_has_every_row);
     suite_add_tcase(suite, tc);
     return suite_run(suite);
 }
