@@ -145,17 +145,27 @@ char *datadir_config(const struct place *place)
     return NULL;
 }
 
-enum err_code datadir_history(const struct place *place, uint32_t tli, struct timeline *ret,
-                              struct err *err)
+static enum err_code read_history(const struct place *place, uint32_t tli, struct text *text,
+                                  struct err *err)
 {
     char name[64];
     char path[LIMIT_PATH];
-    auto_text struct text text = text_new(LIMIT_FILE);
-    if (tli == 1)
-        return timeline_parse(1, "", ret, err);
     snprintf(name, sizeof(name), "pg_wal/%08X.history", tli);
-    enum err_code code = file_read(path_join(path, place->data, name), &text, err);
+    return tli == 1 ? ERR_OK : file_read(path_join(path, place->data, name), text, err);
+}
+
+enum err_code datadir_history(const struct place *place, uint32_t tli, struct timeline *ret,
+                              struct err *err)
+{
+    auto_text struct text text = text_new(TIMELINE_FILE_MAX);
+    enum err_code code = read_history(place, tli, &text, err);
     return code == ERR_OK ? timeline_parse(tli, text_str(&text), ret, err) : code;
+}
+
+char *datadir_history_file(const struct place *place, uint32_t tli)
+{
+    auto_text struct text text = text_new(TIMELINE_FILE_MAX);
+    return read_history(place, tli, &text, NULL) == ERR_OK ? text_take(&text) : NULL;
 }
 
 /* Of two timelines that share a segment the later one's file holds all of it. */

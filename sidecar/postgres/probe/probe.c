@@ -30,6 +30,7 @@ struct history_job {
     struct place place;
     uint32_t tli;
     struct timeline timeline;
+    char *file;
     enum err_code code;
     struct err err;
 };
@@ -43,6 +44,7 @@ struct probe {
     struct session *replication;
     struct source *timer;
     struct source *history;
+    char *history_file;
     bool running;
     uint64_t child;
     bool busy;
@@ -108,6 +110,7 @@ struct probe *probe_free(struct probe *probe)
     source_free(probe->history);
     probe_lists_done(&probe->lists);
     probe_lists_done(&probe->round_lists);
+    free(probe->history_file);
     free(probe);
     return NULL;
 }
@@ -290,6 +293,20 @@ static void read_history(void *arg)
 {
     struct history_job *job = arg;
     job->code = datadir_history(&job->place, job->tli, &job->timeline, &job->err);
+    if (job->code == ERR_OK && job->timeline.n == LIMIT_TIMELINES)
+        job->file = datadir_history_file(&job->place, job->tli);
+}
+
+static void free_history_job(void *arg)
+{
+    struct history_job *job = arg;
+    free(job->file);
+    free(job);
+}
+
+const char *probe_history_file(const struct probe *probe)
+{
+    return probe->history_file;
 }
 
 static void on_history(void *arg)
@@ -299,6 +316,8 @@ static void on_history(void *arg)
     probe->history = source_free(probe->history);
     if (job->code == ERR_OK) {
         probe->round.next.view.timeline = job->timeline;
+        free(probe->history_file);
+        probe->history_file = job->file;
         take_over(probe);
     } else {
         const struct session_answer answer = { .code = ERR_PROTOCOL, .err = &job->err };
@@ -319,7 +338,7 @@ static void ask_history(struct probe *probe)
     job->probe = probe;
     job->place = *probe->place;
     job->tli = probe->round.timeline;
-    probe->history = loop_work(probe->loop, read_history, on_history, free, job);
+    probe->history = loop_work(probe->loop, read_history, on_history, free_history_job, job);
 }
 
 /* ---- questions ---- */

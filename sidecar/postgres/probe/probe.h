@@ -49,6 +49,8 @@ struct probe *probe_new(struct loop *loop, const struct config *const *config,
                         const struct place *place, probe_changed_fn *changed, void *arg);
 struct probe *probe_free(struct probe *probe);
 const struct probe_state *probe_state(const struct probe *probe);
+/* The server's history file, if it may have more entries than the view; else NULL. */
+const char *probe_history_file(const struct probe *probe);
 
 /* A postmaster runs, or may run (`child` tells one from the next): ask. Otherwise: close and forget. */
 void probe_set_running(struct probe *probe, bool running, uint64_t child);

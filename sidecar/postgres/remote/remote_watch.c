@@ -51,13 +51,14 @@ static void end_question(struct postgres *postgres, enum err_code code, const st
     postgres_changed(postgres);
 }
 
-/* "<file name>|<content>" */
+/* "<file name>|<content>". Of a long reply the output has the end, which begins inside a line. */
 static void on_history(void *arg, const struct tool_result *result)
 {
     struct postgres *postgres = arg;
     struct timeline *timeline = &postgres->remote.coming.timeline;
     struct err err = { .code = ERR_OK };
-    const char *bar = strchr(result->output, '|');
+    bool cut = strlen(result->output) > LIMIT_PROCESS_OUTPUT / 2;
+    const char *bar = strchr(result->output, cut ? '\n' : '|');
     enum err_code code = tool_verdict(result, "psql", &err);
     if (code == ERR_OK)
         code = bar != NULL ? timeline_parse(timeline->tli, bar + 1, timeline, &err)
