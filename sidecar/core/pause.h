@@ -9,6 +9,12 @@
 /* A request needs this member's stopped server to be started, although the cluster is paused. */
 bool pause_start_is_requested(const struct view *view);
 
+/* L8, I2: no server runs on this data directory, and an administrator is no longer free to start one. */
+bool pause_may_clear_mark(const struct view *view);
+
+/* This standby streams from the last leader, whose sidecar is down: that server was started by hand. */
+bool pause_last_leader_runs(const struct view *view);
+
 /* For a paused leader whose server is down: carries out or refuses a failover request. False: there is none. */
 bool pause_answer_failover(const struct view *view, struct decision *decision);
 

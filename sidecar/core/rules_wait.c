@@ -3,6 +3,7 @@
 
 #include "sidecar/core/cascade.h"
 #include "sidecar/core/history.h"
+#include "sidecar/core/pause.h"
 #include "sidecar/core/remote.h"
 #include "sidecar/core/rules.h"
 #include "sidecar/core/sync.h"
@@ -92,7 +93,7 @@ bool rule_lift(const struct view *view, struct decision *decision)
 static bool was_lifted_here(const struct view *view)
 {
     const struct lease_holder *holder = &view->store.holder;
-    if (view->guard.tree_alive || view->pg.unmanaged || view_other_leads(view))
+    if (!pause_may_clear_mark(view) || view_other_leads(view))
         return false;
     bool same_process = holder->lease_id != 0 && (holder->lease_id == view->lease.id ||
                                                   holder->lease_id == view->lease.tried);
@@ -100,9 +101,8 @@ static bool was_lifted_here(const struct view *view)
                             view->pg.dir == DATA_DIR_VALID);
 }
 
-/* L8: "until the last leader itself has seen the pause end, nobody takes the key". What is down runs
- * without a deadline no longer, pause or not: said before anything is started there, which would take the
- * trace of it away (a person's failover goes through in pause). */
+/* L8: until the last leader itself has seen the pause end, nobody takes the key. The mark of a server that is
+ * down is cleared before the guard starts one, which would change what the data directory last ran as. */
 bool rule_lift_over(const struct view *view, struct decision *decision)
 {
     const struct lease_holder *holder = &view->store.holder;

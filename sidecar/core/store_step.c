@@ -171,13 +171,21 @@ static enum err_code adopt_key(const struct build *b)
     return ERR_OK;
 }
 
-/* L8. Written even if the mark is there: the new revision fails a delayed end of an earlier suspension. */
+/* L8. Written even if the mark is there: the new revision fails a delayed end of an earlier suspension.
+ * Without the key, the record keeps the lease that the other members would wait for (L7). */
 static enum err_code mark_lifted(const struct build *b)
 {
-    expect_leadership(b);
-    txn_expect(b->txn, TXN_HOLDER, TXN_MOD_REVISION, b->store->holder.mod_revision);
-    txn_expect(b->txn, TXN_CONFIG, TXN_MOD_REVISION, b->store->config_mod_revision);
-    txn_put_holder(b->txn, b->op->lease, TXN_LIFTED);
+    const struct store_view *store = b->store;
+    bool leads = b->lease->owns_key;
+    if (!leads && (b->view->guard.tree_alive || !store->holder.exists || view_other_leads(b->view)))
+        return refuse(b, "this member does not hold the leader key");
+    if (leads)
+        expect_leadership(b);
+    else
+        txn_expect(b->txn, TXN_LEADER, TXN_CREATE_REVISION, store->leader_create_revision);
+    txn_expect(b->txn, TXN_HOLDER, TXN_MOD_REVISION, store->holder.mod_revision);
+    txn_expect(b->txn, TXN_CONFIG, TXN_MOD_REVISION, store->config_mod_revision);
+    txn_put_holder(b->txn, leads ? b->op->lease : store->holder.lease_id, TXN_LIFTED);
     return ERR_OK;
 }
 
@@ -346,7 +354,7 @@ static const struct {
     [STEP_TAKE_KEY] = { take_key, false },
     [STEP_GUARD_DEADLINE] = { repeat_deadline, false },
     [STEP_ADOPT_KEY] = { adopt_key, false },
-    [STEP_MARK_LIFTED] = { mark_lifted, true },
+    [STEP_MARK_LIFTED] = { mark_lifted, false },
     [STEP_CLEAR_LIFTED] = { clear_lifted, false },
     [STEP_RELEASE_KEY] = { release_key, true },
     [STEP_REVOKE_LEASE] = { revoke_lease, false },

@@ -17,20 +17,23 @@
 #define FIND_RESTORE_COMMAND                                                                       \
     EACH_SERVER_PROCESS("startup", "grep -lx \"PPid:.$pid\" /proc/[0-9]*/status")
 
-/* Defines `runs`, which is true while the process in postmaster.pid is a server on this data directory. The
- * file holds a negative number in single-user mode. */
-#define READ_POSTMASTER_PID                                                                        \
-    "exec 2>/dev/null; read -r first <\"$0/postmaster.pid\"; pid=${first#-};"                      \
-    " runs() { [ \"/proc/$pid/cwd\" -ef \"$0\" ] &&"                                               \
-    " grep -qxE 'postgres|postmaster' \"/proc/$pid/comm\"; }; runs || exit 0;"
+/* Defines `servers`, which sets $pids to the server processes on this data directory and is true if there are
+ * any. postmaster.pid would not show backends that have outlived their postmaster. */
+#define DEFINE_SERVERS                                                                             \
+    "exec 2>/dev/null; servers() { pids=; for p in /proc/[0-9]*; do"                               \
+    " [ $p/cwd -ef \"$0\" ] && read -r name <$p/comm &&"                                           \
+    " case $name in *postgres | postmaster) pids=\"$pids ${p#/proc/} \";; esac;"                   \
+    " done; [ -n \"$pids\" ]; }; [ -e /proc/self/cwd ] || exit 1; servers || exit 0;"
 
-/* Prints the postmaster's process ID, or nothing. */
-#define FIND_POSTMASTER READ_POSTMASTER_PID " echo $pid"
+/* Prints their process IDs, or nothing. */
+#define FIND_POSTMASTER DEFINE_SERVERS " echo $pids"
 
-/* The same, and stops it: a fast shutdown, and an immediate one after 20 s. */
+/* The same, and stops them: a fast shutdown, and an immediate one after 20 s or without a postmaster.
+ * postmaster.pid holds a negative number in single-user mode. */
 #define STOP_POSTMASTER                                                                            \
-    READ_POSTMASTER_PID                                                                            \
-    " [ \"$first\" = \"$pid\" ] ||"                                                                \
+    DEFINE_SERVERS                                                                                 \
+    " read -r first <\"$0/postmaster.pid\"; pid=${first#-}; n=199;"                                \
+    " case $pids in *\" $pid \"*) [ \"$first\" = \"$pid\" ] ||"                                    \
     " { echo \"process $pid is a single-user session; exit it first\"; exit 1; };"                 \
-    " echo $pid; kill -INT $pid; n=0; while runs; do n=$((n + 1));"                                \
-    " [ $n = 200 ] && kill -QUIT $pid; sleep 0.1; done"
+    " kill -INT $pid; n=0;; esac; echo $pids; while servers; do n=$((n + 1));"                     \
+    " [ $n -ge 200 ] && kill -QUIT $pids; sleep 0.1; done"

@@ -4,13 +4,23 @@
 #include "sidecar/postgres/processes.h"
 #include "sidecar/postgres/steps/op.h"
 
-enum { ASK_EVERY_MS = 1000, ASK_MS = 3000 };
+enum {
+    ASK_EVERY_MS = 1000,
+    ASK_MS = 3000,
+    FIRST_ASK_MS = 200, /* a takeover needs the guard's one command first */
+    VALID_MS = 5000,
+};
 
 static void set_running(struct postgres *postgres, bool running)
 {
-    if (running == postgres->unmanaged.running)
+    struct unmanaged *unmanaged = &postgres->unmanaged;
+    unmanaged->valid_until = mono_add(loop_now(postgres->parts.loop), VALID_MS);
+    if (!unmanaged->known)
+        postgres_changed(postgres);
+    unmanaged->known = true;
+    if (running == unmanaged->running)
         return;
-    postgres->unmanaged.running = running;
+    unmanaged->running = running;
     if (running)
         log_warn("a PostgreSQL server that the guard did not start is running on %s",
                  postgres->place.data);
@@ -20,27 +30,42 @@ static void set_running(struct postgres *postgres, bool running)
 static void on_found(void *arg, const struct tool_result *result)
 {
     struct postgres *postgres = arg;
-    if (result->code == ERR_OK && result->exit_code == 0)
+    bool childless = guard_client_status(postgres->parts.guard)->child == GUARD_CHILD_NONE;
+    if (childless && result->code == ERR_OK && result->exit_code == 0)
         set_running(postgres, result->output[0] != '\0');
+    else
+        postgres->unmanaged.known = false;
     postgres->unmanaged.tool = tool_call_free(postgres->unmanaged.tool);
+}
+
+/* A server that was found counts as running until a check finds none. A long command of a step holds up
+ * the checks, and must not be interrupted for that. */
+static void fill(struct postgres *postgres, struct view *view)
+{
+    struct unmanaged *unmanaged = &postgres->unmanaged;
+    const struct probe_state *probe = probe_state(postgres->probe);
+    bool answers = unmanaged->running && probe->queryable;
+    if (!mono_before(view->now, unmanaged->valid_until) && !tools_busy(postgres->tools))
+        unmanaged->known = false;
+    if (unmanaged->known || unmanaged->running)
+        view->pg.unmanaged = fact_of(unmanaged->running);
+    if (answers)
+        view->pg.unmanaged_primary = fact_of(!probe->view.in_recovery);
+    view->pg.streaming = answers && probe->view.streaming;
 }
 
 void unmanaged_update(struct postgres *postgres, struct view *view)
 {
     struct unmanaged *unmanaged = &postgres->unmanaged;
-    const struct probe_state *probe = probe_state(postgres->probe);
     if (postgres->state != PG_DOWN) {
-        unmanaged->tool = tool_call_free(unmanaged->tool);
-        unmanaged->running = false;
+        tool_call_free(unmanaged->tool);
+        *unmanaged = (struct unmanaged){ .ask_at = mono_add(view->now, FIRST_ASK_MS) };
         return;
     }
-    bool answers = unmanaged->running && probe->queryable;
-    view->pg.unmanaged = unmanaged->running;
-    view->pg.unmanaged_primary = answers && !probe->view.in_recovery;
-    view->pg.streaming = answers && probe->view.streaming;
-    /* A step's own tools, such as single-user recovery, write postmaster.pid too. */
-    if (!view->policy.pause || !postgres->usable || mono_before(view->now, unmanaged->ask_at) ||
-        unmanaged->tool != NULL || tools_busy(postgres->tools))
+    fill(postgres, view);
+    /* A step's own tools, such as single-user recovery, are servers on the directory too. */
+    if (!postgres->usable || mono_before(view->now, unmanaged->ask_at) || unmanaged->tool != NULL ||
+        tools_busy(postgres->tools))
         return;
     unmanaged->ask_at = mono_add(view->now, ASK_EVERY_MS);
     const char *const args[] = { "-c", FIND_POSTMASTER, postgres->place.data, NULL };
@@ -59,9 +84,9 @@ static void after_stop(struct pg_op *op, const struct tool_result *result)
         op_fail_with(op, err.code, &err);
         return;
     }
-    if (result->output[0] != '\0' || op->pg->unmanaged.running)
+    if (result->output[0] != '\0')
         postgres_data_changed(op->pg);
-    op->pg->unmanaged.running = false;
+    set_running(op->pg, false);
     op_done(op);
 }
 

@@ -385,6 +385,7 @@ static void fill_pg(struct sim *sim, int i)
     const struct pg *pg = &node->seen;
     bool up = pg->state == PG_UP;
     view->state = pg->state;
+    view->unmanaged = pg->state == PG_DOWN ? FACT_FALSE : FACT_UNKNOWN;
     bool looked_at = node->tool == 0 && sim->now_us - pg->since_us > MS(25);
     view->dir = looked_at || pg->state != PG_DOWN ? pg->dir : DATA_DIR_UNKNOWN;
     view->system_id = pg->system_id;

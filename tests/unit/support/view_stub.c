@@ -52,6 +52,7 @@ static void running(struct view *view, bool in_recovery)
 
 static void down(struct view *view)
 {
+    view->pg.unmanaged = FACT_FALSE;
     view->guard.tree_alive = false;
     view->guard.has_deadline = false;
     view->guard.lease_id = view->guard.create_revision = 0;

@@ -550,9 +550,11 @@ START_TEST(last_leader_comes_back_down)
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.lease.tried = 555;
     DECIDES(&view, "lift-over", ACT_UNLIFT);
-    view.policy.pause = true; /* before a failover lets it start as a standby */
+    view.policy.pause = true;
+    DECIDES(&view, "pause", ACT_WAIT);
+    view.orders.restart = true; /* before it starts as a standby */
     DECIDES(&view, "lift-over", ACT_UNLIFT);
-    view.store.holder.lifted = false;
+    view.store.holder.lifted = view.orders.restart = false;
     DECIDES(&view, "pause", ACT_WAIT);
 }
 END_TEST

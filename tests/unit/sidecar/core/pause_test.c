@@ -19,7 +19,8 @@ static void pass_check(struct view *view)
 {
     pause_observe(view);
     PLANS(view, ACT_STOP_UNMANAGED, "stop unmanaged server");
-    view->pg.unmanaged = view->pg.unmanaged_primary = false;
+    view->pg.unmanaged = FACT_FALSE;
+    view->pg.unmanaged_primary = FACT_UNKNOWN;
     pause_learn(view, ACT_STOP_UNMANAGED);
     pause_observe(view);
 }
@@ -27,8 +28,10 @@ static void pass_check(struct view *view)
 static void started_by_hand(struct view *view, bool primary)
 {
     paused(view, primary ? view_of_lost_postmaster : view_of_stopped);
-    view->pg.unmanaged = true;
-    view->pg.unmanaged_primary = view->store.holder.lifted = primary;
+    view->pg.unmanaged = FACT_TRUE;
+    view->pg.unmanaged_primary = fact_of(primary);
+    view->store.holder.lifted = primary;
+    text_into(view->store.holder.name, primary ? "a" : "b");
     pause_observe(view);
 }
 
@@ -39,7 +42,7 @@ START_TEST(no_check_without_a_pause)
     pause_observe(&view);
     DECIDES(&view, "release-to-successor", ACT_RELEASE);
     paused(&view, view_of_leader);
-    ck_assert(!view.memory.pause.unchecked);
+    ck_assert(!view.memory.pause.exposed);
 }
 END_TEST
 
@@ -48,10 +51,14 @@ START_TEST(checks_before_the_key_is_released)
 {
     struct view view;
     paused(&view, view_of_lost_postmaster);
-    DECIDES(&view, "pause", ACT_WAIT);
+    PLANS(&view, ACT_LIFT, "record fencing suspension");
     view.policy.pause = false;
     view.guard.connected = false;
-    DECIDES(&view, "guard-away", ACT_WAIT);
+    view.guard.gone = true;
+    DECIDES(&view, "stop-unmanaged", ACT_WAIT);
+    view_ask_failover(&view, "", "b");
+    DECIDES(&view, "release-without-guard", ACT_RELEASE);
+    view.store.failover.exists = view.guard.gone = false;
     view.guard.connected = view.guard.tree_alive = true;
     view.pg.state = PG_STARTING;
     DECIDES(&view, "starting", ACT_WAIT);
@@ -104,7 +111,7 @@ START_TEST(unmanaged_primary_outlives_etcd)
     view.lease.owns_key = view.store.leader_exists = view.store.holder.exists = false;
     DECIDES(&view, "pause", ACT_WAIT);
     view.store.holder.exists = view.store.holder.released = true;
-    DECIDES(&view, "pause", ACT_WAIT);
+    DECIDES(&view, "stop-unmanaged", ACT_STOP_UNMANAGED);
 }
 END_TEST
 
@@ -114,10 +121,10 @@ START_TEST(unmanaged_standby)
     started_by_hand(&view, false);
     struct decision decision = DECIDES(&view, "pause", ACT_WAIT);
     SAYS(decision, "started by hand");
-    view.pg.unmanaged_primary = true;
-    view.memory.pause.unchecked = false; /* started again after a check */
+    view.pg.unmanaged_primary = FACT_TRUE;
+    view.memory.pause.checked = true; /* started again after a check */
     DECIDES(&view, "stop-unmanaged", ACT_STOP_UNMANAGED);
-    view.pg.unmanaged_primary = false;
+    view.pg.unmanaged_primary = FACT_FALSE;
     view_ask_failover(&view, "b", "a");
     DECIDES(&view, "pause", ACT_WAIT);
     view.store.leader_exists = false;
@@ -207,6 +214,85 @@ START_TEST(promoted_by_hand)
 }
 END_TEST
 
+/* A new sidecar process of the last leader, whose key has expired. */
+static void restarted_sidecar(struct view *view)
+{
+    view_of_stopped(view);
+    view->store.leader_exists = view->pg.in_recovery = false;
+    view->pg.was_primary = true;
+    view->store.holder =
+        (struct lease_holder){ .exists = true, .lease_id = 555, .lifted = true, .name = "a" };
+}
+
+START_TEST(mark_stays_in_pause_whatever_the_check_says)
+{
+    struct view view;
+    paused(&view, restarted_sidecar);
+    view.pg.unmanaged = (enum fact)_i;
+    DECIDES(&view, "pause", ACT_WAIT);
+    view.orders.restart = true;
+    pass_check(&view);
+    DECIDES(&view, "lift-over", ACT_UNLIFT);
+}
+END_TEST
+
+/* The process has never seen the pause. */
+START_TEST(mark_is_cleared_only_after_a_check)
+{
+    struct view view;
+    restarted_sidecar(&view);
+    view.pg.unmanaged = (enum fact)_i;
+    pass_check(&view);
+    DECIDES(&view, "lift-over", ACT_UNLIFT);
+    view.pg.unmanaged = FACT_UNKNOWN;
+    ck_assert(!pause_may_clear_mark(&view));
+    DECIDES(&view, "stop-unmanaged", ACT_STOP_UNMANAGED);
+}
+END_TEST
+
+START_TEST(last_leader_marks_without_the_key)
+{
+    struct view view;
+    paused(&view, restarted_sidecar);
+    view.store.holder.released = true;
+    PLANS(&view, ACT_LIFT, "record fencing suspension");
+    text_into(view.store.holder.name, "b");
+    DECIDES(&view, "pause", ACT_WAIT);
+    view.pg.unmanaged = view.pg.unmanaged_primary = FACT_TRUE;
+    DECIDES(&view, "stop-unmanaged", ACT_STOP_UNMANAGED); /* a standby that was promoted by hand */
+    text_into(view.store.sync.leader, "a");
+    DECIDES(&view, "pause", ACT_LIFT);
+    view.store.reachable = false;
+    DECIDES(&view, "stop-unmanaged", ACT_STOP_UNMANAGED);
+}
+END_TEST
+
+START_TEST(outside_a_pause_only_a_server_that_answers_is_stopped)
+{
+    struct view view;
+    view_of_stopped(&view);
+    view.pg.unmanaged = FACT_TRUE;
+    pause_observe(&view);
+    DECIDES(&view, "start-standby", ACT_START_STANDBY);
+    view.pg.unmanaged_primary = FACT_TRUE;
+    DECIDES(&view, "stop-unmanaged", ACT_STOP_UNMANAGED);
+}
+END_TEST
+
+START_TEST(no_race_while_the_last_leader_streams_without_its_sidecar)
+{
+    struct view view;
+    view_of_leaderless(&view);
+    text_into(view.store.holder.name, "b");
+    text_into(view.pg.upstream, "b");
+    view.pg.streaming = true;
+    view_edit_peer(&view, "b")->has_key = false;
+    ck_assert(DECIDES(&view, "race", ACT_WAIT).refuses);
+    view.pg.streaming = false;
+    DECIDES(&view, "race", ACT_TAKE);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/pause");
@@ -221,6 +307,11 @@ int main(void)
     tcase_add_test(tests, failover_from_a_stopped_leader);
     tcase_add_test(tests, only_the_last_leader_reclaims_the_key);
     tcase_add_test(tests, promoted_by_hand);
+    tcase_add_loop_test(tests, mark_stays_in_pause_whatever_the_check_says, 0, 3);
+    tcase_add_loop_test(tests, mark_is_cleared_only_after_a_check, 0, 3);
+    tcase_add_test(tests, last_leader_marks_without_the_key);
+    tcase_add_test(tests, outside_a_pause_only_a_server_that_answers_is_stopped);
+    tcase_add_test(tests, no_race_while_the_last_leader_streams_without_its_sidecar);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -56,7 +56,7 @@ START_TEST(pause)
     SAYS(decision, "no leader: the cluster is paused");
     view_of_lost_postmaster(&view);
     view.policy.pause = true;
-    DECIDES(&view, "pause", ACT_WAIT);
+    DECIDES(&view, "pause", ACT_LIFT);
     view_of_stopped(&view);
     view.policy.pause = true;
     DECIDES(&view, "pause", ACT_WAIT);
@@ -221,7 +221,7 @@ START_TEST(fallback_in_pause)
     view_of_lost_postmaster(&view);
     view.policy.pause = true;
     view.pg.start_failures = 1;
-    DECIDES(&view, "pause", ACT_WAIT);
+    DECIDES(&view, "pause", ACT_LIFT);
     view.pg.fallback_due = true;
     DECIDES(&view, "restart-in-place", ACT_START_PRIMARY);
 }
