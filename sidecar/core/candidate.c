@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "sidecar/core/failsafe.h"
+#include "sidecar/core/pause.h"
 #include "sidecar/core/rules.h"
 #include "sidecar/core/vote.h"
 
@@ -203,6 +204,9 @@ static const char *refusal(const struct view *view)
         return "the previous leader has not seen the pause end and may still be running "
                "without fencing; make sure that it is down, then run "
                "\"pgvigilctl failover --candidate MEMBER\"";
+    if (pause_last_leader_runs(view) && !asked_for_now(view))
+        return "the previous leader's server is running without its sidecar; start that sidecar, "
+               "or stop the server";
     if (restored_unseen(view))
         return "this member was restored without a leader and /failsafe does not list it; start "
                "the previous leader, or run \"pgvigilctl failover --candidate MEMBER\"";
@@ -305,7 +309,7 @@ void candidate_prepare_vote(const struct view *view, struct decision *decision)
     if (decision->action != ACT_WAIT || !vote_is_wanted(view) || view->pg.upstream[0] == '\0')
         return;
     if ((view->policy.pause && !view_failover_due(view)) || hindrance(view, text) != NULL ||
-        barred_by_lift(view))
+        barred_by_lift(view) || pause_last_leader_runs(view))
         return;
     decision->refuses = false;
     (void)say(decision, ACT_FOLLOW, "no leader: disconnecting from %s in order to vote",

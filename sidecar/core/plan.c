@@ -91,7 +91,7 @@ static void plan_retake(struct plan *plan, const struct view *view)
 static void plan_lift(struct plan *plan, const struct view *view)
 {
     add(plan, STEP_MARK_LIFTED, QUICK_MS);
-    if (!view->pg.unmanaged)
+    if (view->guard.tree_alive)
         add(plan, STEP_GUARD_LIFT, QUICK_MS);
 }
 

@@ -94,7 +94,9 @@ struct cascade_memory {
 
 /* About manual operations in pause (core/pause.h). */
 struct pause_memory {
-    bool unchecked;  /* PostgreSQL was down in pause: an unmanaged server may run */
+    bool exposed;    /* PostgreSQL was down in pause: an unmanaged server may run, */
+    bool checked;    /* unless it was stopped, or none was found, when none could start any more */
+    bool leaderless; /* nobody has held the leader key since the cluster was paused */
     bool stays_down; /* the key was released for a server that was already down */
     bool reclaims;   /* the last leader was asked to restart, and may acquire the key in pause */
     struct mono restart_until; /* an unmanaged primary is not replaced by a standby before */

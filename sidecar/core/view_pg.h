@@ -9,6 +9,7 @@
 #include "cluster/lsn.h"
 #include "cluster/sync_state.h"
 #include "cluster/timeline.h"
+#include "sidecar/core/fact.h"
 
 /* The data directory, looked at only while no postmaster runs on it. */
 enum data_dir {
@@ -57,9 +58,9 @@ struct pg_view {
                           once nothing is left to archive; else LSN_NONE */
     bool rewinding;    /* PG_DOWN: a pg_rewind began here and did not end: only a clone may go on */
     bool restoring;    /* PG_DOWN: a new cluster's restored data have not come to their end */
-    bool unmanaged;    /* PG_DOWN: a server that is not the guard's child runs (core/pause.h), */
-    bool unmanaged_primary;  /* and answers as a primary */
-    unsigned start_failures; /* starts in a row that ended before the server answered */
+    enum fact unmanaged; /* PG_DOWN: a server that is not the guard's child runs (core/pause.h), */
+    enum fact unmanaged_primary; /* and is a primary; unknown unless it answers */
+    unsigned start_failures;     /* starts in a row that ended before the server answered */
     bool fallback_due; /* the last start failed, and a fallback configuration is yet to be tried */
     struct mono state_since;
     char upstream[LIMIT_NAME]; /* standby: member that primary_conninfo names; "" none */

@@ -30,6 +30,9 @@
       .max = sizeof(((parent *)NULL)->member) / sizeof(((parent *)NULL)->member[0]) }
 #define END { .name = NULL }
 
+static const char *const facts[] = {
+    [FACT_UNKNOWN] = "unknown", [FACT_FALSE] = "false", [FACT_TRUE] = "true"
+};
 static const char *const data_dirs[] = { [DATA_DIR_UNKNOWN] = "unknown",
                                          [DATA_DIR_EMPTY] = "empty",
                                          [DATA_DIR_FRESH] = "fresh",
@@ -84,8 +87,8 @@ static const struct field pg_fields[] = {
     AT(struct pg_view, FIELD_LSN, position),
     AT(struct pg_view, FIELD_BOOL, clean_stop),
     AT(struct pg_view, FIELD_BOOL, was_primary),
-    AT(struct pg_view, FIELD_BOOL, unmanaged),
-    AT(struct pg_view, FIELD_BOOL, unmanaged_primary),
+    WORD_AT(struct pg_view, unmanaged, facts),
+    WORD_AT(struct pg_view, unmanaged_primary, facts),
     AT(struct pg_view, FIELD_BOOL, wal_read),
     AT(struct pg_view, FIELD_LSN, wal_whole),
     AT(struct pg_view, FIELD_BOOL, end_sought),
@@ -346,7 +349,9 @@ static const struct field cascade_fields[] = {
 };
 
 static const struct field pause_fields[] = {
-    AT(struct pause_memory, FIELD_BOOL, unchecked),
+    AT(struct pause_memory, FIELD_BOOL, exposed),
+    AT(struct pause_memory, FIELD_BOOL, checked),
+    AT(struct pause_memory, FIELD_BOOL, leaderless),
     AT(struct pause_memory, FIELD_BOOL, stays_down),
     AT(struct pause_memory, FIELD_BOOL, reclaims),
     AT(struct pause_memory, FIELD_MONO, restart_until),
