@@ -180,6 +180,7 @@ ctl_verb_fn ctl_verb_show_config;
 ctl_verb_fn ctl_verb_edit_config;
 ctl_verb_fn ctl_verb_recover_quorum;
 ctl_verb_fn ctl_verb_accept;
+ctl_verb_fn ctl_verb_relocate;
 ctl_verb_fn ctl_verb_rollout;
 ctl_verb_fn ctl_verb_version;
 

@@ -56,6 +56,8 @@ static const struct {
       "Rebuild etcd after permanent loss of quorum (may lose commits; asks first)" },
     { "accept", ctl_verb_accept, "MEMBER [--dead OTHER]…",
       "Allow promotion after etcd was restored or replaced", true },
+    { "relocate", ctl_verb_relocate, "copy|moved [--dead MEMBER]… [--timeout S]",
+      "Start members whose volumes were copied or moved to other addresses", true },
     { "rollout", ctl_verb_rollout, "[REVISION] [--wait] [--timeout S]",
       "Show the progress of a Kubernetes rollout; exits with 1 until it is complete", true },
     { "remove", ctl_verb_remove, "CLUSTER [-f FORMAT] [--dead MEMBER]",

@@ -33,6 +33,7 @@ static const struct {
     { "edit-config", " set pg apply replace quiet " },
     { "recover-quorum", " member " },
     { "accept", " dead " },
+    { "relocate", " dead timeout " },
     { "rollout", " wait timeout " },
 };
 
@@ -70,7 +71,8 @@ const char *ctl_usage_error(const struct ctl_args *args)
         return removal_error(args);
     if (args->wait && args->scheduled != NULL && strcmp(args->scheduled, "now") != 0)
         return "--wait cannot be combined with --scheduled";
-    if (strcmp(args->verb, "rollout") == 0 && args->timeout != NULL && !is_seconds(args->timeout))
+    if ((strcmp(args->verb, "rollout") == 0 || strcmp(args->verb, "relocate") == 0) &&
+        args->timeout != NULL && !is_seconds(args->timeout))
         return "--timeout: expected a number of seconds";
     if ((strcmp(args->verb, "doctor") == 0 || strcmp(args->verb, "backup") == 0) &&
         args->timeout != NULL &&

@@ -12,7 +12,9 @@
 #include "sidecar/arguments.h"
 #include "sidecar/config/cpu_limit.h"
 #include "sidecar/core/decide.h"
+#include "sidecar/relocation/hold.h"
 #include "sidecar/replay/replay.h"
+#include "sidecar/rest_settings.h"
 #include "sidecar/sidecar.h"
 #include "sidecar/state/state_dir.h"
 #include "json/json.h"
@@ -76,6 +78,22 @@ static const char *guard_path(char *buffer, size_t size)
     return "pgvigil-guard";
 }
 
+/* What must be settled before any part of the sidecar exists. ERR_CANCELLED: it was stopped meanwhile. */
+static enum err_code prepare(struct config *config, struct err *err)
+{
+    struct listen_address at;
+    enum err_code code = state_dir_claim(config, err);
+    if (code == ERR_OK)
+        code = parse_listen(config->restapi.listen, &at, err);
+    if (code != ERR_OK)
+        return code;
+    const struct api_settings rest = api_settings_of(config, &at);
+    struct loop *loop = loop_new();
+    code = hold_until_placed(loop, config, &rest, err);
+    loop_free(loop);
+    return code;
+}
+
 static int run(const struct arguments *args)
 {
     struct config *config;
@@ -98,10 +116,12 @@ static int run(const struct arguments *args)
     log_info("start: pgvigil-sidecar " PGVIGIL_VERSION " for cluster %s%s", config->scope,
              args->witness ? ", as witness" : "");
 
-    if (state_dir_claim(config, &err) != ERR_OK) {
-        log_error("start: %s", err.text);
+    enum err_code code = prepare(config, &err);
+    if (code != ERR_OK) {
+        if (code != ERR_CANCELLED)
+            log_error("start: %s", err.text);
         config_free(config);
-        return EXIT_FAILURE;
+        return code == ERR_CANCELLED ? EXIT_SUCCESS : EXIT_FAILURE;
     }
     char guard[LIMIT_PATH];
     const struct sidecar_options options = { .config_path = args->file,

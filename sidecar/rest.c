@@ -2,6 +2,7 @@
 #include "base/clock.h"
 #include "sidecar/api/accept_members.h"
 #include "sidecar/api/control_failsafe.h"
+#include "sidecar/relocation/progress.h"
 #include "sidecar/report/member_key.h"
 #include "sidecar/rest_settings.h"
 #include "sidecar/sidecar_internal.h"
@@ -81,6 +82,7 @@ static void new_controls(struct sidecar *sidecar)
     control_store_install(sidecar->control_store, &sidecar->control);
     if (sidecar->etcd_member != NULL)
         etcd_member_install(sidecar->etcd_member, &sidecar->control);
+    progress_install(&sidecar->machine, &sidecar->control);
     if (sidecar->options.witness)
         return;
     sidecar->control_local = control_local_new(&(struct control_local_spec){

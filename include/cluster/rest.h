@@ -27,4 +27,5 @@
 #define REST_MEMBERS REST_PGVIGIL "/members/" /* + member name */
 #define REST_OVERVIEW REST_PGVIGIL "/overview"
 #define REST_POOLER REST_PGVIGIL "/pooler"
+#define REST_RELOCATE REST_PGVIGIL "/relocate"
 #define REST_VIEWS REST_PGVIGIL "/views"

@@ -188,6 +188,7 @@ struct config {
     char *etcd_socket;     /* pgvigil.guard.etcd_socket */
     char *state_dir;       /* a default is provisional until state_dir_claim has run */
     char *roles_file;      /* pgvigil.roles_file; NULL: none */
+    bool check_addresses;  /* pgvigil.check_addresses (E7) */
     bool cpu_limited;      /* pgvigil.cpu_limited: the margin of L3 is 1 s */
     json_t *tree;          /* everything as read, secrets included: never print it */
 };

@@ -421,6 +421,20 @@ static struct reply judge_recover(const json_t *body)
     return reply_order(API_ETCD_RECOVER);
 }
 
+static struct reply judge_relocate(const struct request *request)
+{
+    static const char *const keys[] = { "as", "check", NULL };
+    const char *as = json_string_value(json_object_get(request->json, "as"));
+    struct reply refusal;
+    if (has_unknown_key(request, keys, &refusal))
+        return refusal;
+    if (!text_equal(as, "copy") && !text_equal(as, "moved"))
+        return reply_text(400, "as must be \"copy\" or \"moved\"");
+    if (is_given(request->json, "check") && !json_is_true(json_object_get(request->json, "check")))
+        return reply_text(400, "check must be true or false");
+    return reply_order(API_RELOCATE);
+}
+
 struct reply api_pgvigil_post(const struct api_state *state, const struct request *request)
 {
     static const char *const accept[] = { "dead", "force", NULL };
@@ -431,6 +445,8 @@ struct reply api_pgvigil_post(const struct api_state *state, const struct reques
         return has_unknown_key(request, accept, &refusal) ? refusal : reply_order(API_ACCEPT);
     if (strcmp(request->path, REST_ETCD_RECOVER) == 0)
         return has_unknown_key(request, recover, &refusal) ? refusal : judge_recover(request->json);
+    if (strcmp(request->path, REST_RELOCATE) == 0)
+        return judge_relocate(request);
     return reply_html(501, "Unsupported method");
 }
 

@@ -25,6 +25,7 @@
     X(FAILSAFE, "failsafe")           /* L6: a primary asks for our acknowledgement */             \
     X(ACCEPT, "accept")               /* S6: a person accepts this store */                        \
     X(ETCD_RECOVER, "recover quorum") /* E4 */                                                     \
+    X(RELOCATE, "relocate")           /* E7 */                                                     \
     X(BACKUP, "backup")               /* POST /pgvigil/backup */                                   \
     X(DETAILS, "details")             /* GET /patroni?details=1 */                                 \
     X(OVERVIEW, "overview")           /* GET /pgvigil/overview */                                  \

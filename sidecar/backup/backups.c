@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/backup.h"
+#include "settings/parameters.h"
 #include "sidecar/backup/mailbox.h"
 #include "sidecar/core/archive_clock.h"
 #include "sidecar/postgres/context.h"
@@ -129,6 +130,20 @@ json_t *backups_report(const struct backups *backups)
     return backups->report;
 }
 
+static void add_isolation_alarm(const struct backups *backups, struct alarms *alarms)
+{
+    const struct settings *settings = backups->pg->parts.settings;
+    bool archives = parameters_find(settings->parameters, "archive_command") != NULL ||
+                    parameters_find(settings->parameters, "archive_library") != NULL;
+    if (!settings->isolated || !view_self_leads(backups->view) ||
+        (backups->mailbox == NULL && !archives))
+        return;
+    alarm_raise(alarms, backups->mailbox != NULL ? ALARM_BACKUP_FAILING : ALARM_ARCHIVE_FAILING,
+                "WAL is not archived and no backups are taken because this cluster is an isolated "
+                "copy. Give it an archive of its own, then run \"pgvigilctl edit-config -s "
+                "isolated=null\" and \"pgvigilctl restart --pending\"");
+}
+
 void backups_add_alarms(const struct backups *backups, struct alarms *alarms)
 {
     json_t *verification = json_object_get(backups->report, "verification");
@@ -136,6 +151,7 @@ void backups_add_alarms(const struct backups *backups, struct alarms *alarms)
     const char *label = text_at(verification, "backup"), *why = text_at(verification, "message");
     if (failure != NULL)
         alarm_raise(alarms, ALARM_BACKUP_FAILING, "%s", failure);
+    add_isolation_alarm(backups, alarms);
     if (is_primary(backups) && json_is_false(json_object_get(verification, "ok")))
         alarm_raise(alarms, ALARM_BACKUP_VERIFY_FAILED,
                     "the test restore of backup %s failed: %s. Run \"pgvigilctl backup --type "
@@ -288,6 +304,10 @@ void backups_update(struct backups *backups)
     }
     if (!view->store.loaded || view->store.initialize == 0)
         return;
+    /* E7: without a role, pgvigil-backup does not even read the repository. */
+    if (backups->role == NULL &&
+        (backups->pg->parts.settings->isolated || !view->store.config_exists))
+        return;
     const struct archive_ledger *ledger = archiver_ledger(backups->pg->archiver);
     bool leads = view->pg.state == PG_UP && view_is_primary(view) && view_self_leads(view) &&
                  view->pg.system_id == view->store.initialize;
@@ -328,6 +348,8 @@ static void on_request(void *arg, const struct api_order *order, struct api_pend
     auto_json json_t *body = json_deep_copy(order->body);
     if (backups->mailbox == NULL)
         api_pending_reply(pending, 404, BACKUP_DISABLED);
+    else if (backups->pg->parts.settings->isolated)
+        api_pending_reply(pending, 412, "no backups are taken while the setting isolated is on");
     else if (obstacle(backups) != NULL)
         api_pending_reply(pending, 412, obstacle(backups));
     else if (!is_primary(backups))

@@ -296,6 +296,17 @@ static enum err_code set_aside(const struct places *places, struct err *err)
     return sync_dir(places->etcd_data, err);
 }
 
+enum err_code member_disk_give_up(const struct config *config, struct err *err)
+{
+    struct places places;
+    char path[LIMIT_PATH];
+    find_places(config, &places);
+    (void)snprintf(path, sizeof(path), "%.*s/member", PATH_ROOM, places.etcd_data);
+    bool absent = access(path, F_OK) != 0 && errno == ENOENT;
+    enum err_code code = absent ? ERR_OK : set_aside(&places, err);
+    return code == ERR_OK ? forget_marks(&places, err) : code;
+}
+
 /* --- in the pool --- */
 
 static void job_work(void *arg)

@@ -40,5 +40,7 @@ const struct member_disk_facts *member_disk_facts(const struct member_disk *disk
 /* Does nothing while busy. `mark` for MARK only. */
 void member_disk_run(struct member_disk *disk, enum member_disk_job kind,
                      const struct member_mark *mark);
+/* E7: moves etcd's data aside, if there is any, and removes the marks. Blocks. */
+enum err_code member_disk_give_up(const struct config *config, struct err *err);
 /* For tests: the same without pool. */
 void member_disk_scan(const struct config *config, struct member_disk_facts *ret_facts);

@@ -1,0 +1,30 @@
+#pragma once
+/* The steps of "pgvigilctl relocate" (E7). Each can be repeated after an interruption. */
+#include "base/instant.h"
+#include "ctl/ctl.h"
+
+struct relocate {
+    struct ctl *ctl;
+    const char *as; /* "copy" or "moved" */
+    struct mono deadline;
+    char former_primary[LIMIT_NAME]; /* preferred among equals; "": not known */
+    struct text waiting_for;         /* as last printed */
+};
+
+/* ctl/relocate_call.c */
+/* The member's reply to a check. New reference; NULL with the cause in `why`. */
+json_t *relocate_check(const struct relocate *relocate, const char *api_url, struct text *why);
+/* True for a status below 300; otherwise the cause is in `why`. */
+bool relocate_post(struct ctl *ctl, const char *api_url, const char *path, const json_t *body,
+                   struct text *why);
+/* The body of a successful GET. New reference, or NULL. */
+json_t *relocate_get(struct ctl *ctl, const char *api_url, const char *path);
+bool relocate_flag(const json_t *facts, const char *key);
+
+/* Repeats `step` until it is done or fails, and prints what it waits for. False: an error was printed. */
+enum relocate_step { RELOCATE_WAITS, RELOCATE_DONE, RELOCATE_FAILED };
+typedef enum relocate_step relocate_step_fn(struct relocate *relocate, void *arg, struct text *why);
+bool relocate_await(struct relocate *relocate, relocate_step_fn *step, void *arg);
+
+/* ctl/relocate_lead.c: makes the member with the most WAL the leader, then accepts the others. */
+bool relocate_choose_leader(struct relocate *relocate);

@@ -1,0 +1,188 @@
+/* The first leader of a copy. Volumes are copied at different moments, so neither the former roles nor /sync
+ * tell which has the most WAL. Each member replays its own to the end, and cannot lead until accepted (S6). */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/clock.h"
+#include "cluster/rest.h"
+#include "ctl/relocate.h"
+
+enum { REGISTER_MS = 20000 }; /* a member that has not registered by then is probably held */
+
+static bool is_dead(const struct ctl_args *args, const char *name)
+{
+    for (size_t i = 0; i < args->n_dead; i++)
+        if (strcmp(args->dead[i], name) == 0)
+            return true;
+    return false;
+}
+
+/* Each registered member's facts with its api_url, by name. New reference; NULL: see `why`. */
+static json_t *survey(const struct relocate *relocate, struct text *why)
+{
+    struct ctl_cluster cluster;
+    struct err err;
+    if (ctl_cluster_load(relocate->ctl, &cluster, &err) != ERR_OK) {
+        text_add(why, err.text);
+        return NULL;
+    }
+    auto_json json_t *entries = json_incref(json_object_get(cluster.cluster, "members"));
+    auto_json json_t *members = json_object();
+    ctl_cluster_done(&cluster);
+    size_t i;
+    json_t *entry;
+    json_array_foreach (entries, i, entry) {
+        json_t *facts = relocate_check(relocate, ctl_text(entry, "api_url"), why);
+        if (facts == NULL)
+            return NULL;
+        json_object_set(facts, "api_url", json_object_get(entry, "api_url"));
+        json_object_set_new(members, ctl_text(entry, "name"), facts);
+    }
+    return take(members);
+}
+
+static const json_t *first_with(json_t *members, const char *flag)
+{
+    const char *name;
+    json_t *facts;
+    json_object_foreach (members, name, facts)
+        if (relocate_flag(facts, flag) && !relocate_flag(facts, "empty"))
+            return facts;
+    return NULL;
+}
+
+/* A data member of the original that has not registered; NULL: none. */
+static const char *missing_member(const struct ctl_args *args, json_t *members)
+{
+    const char *name;
+    json_t *facts, *former;
+    size_t i;
+    json_object_foreach (members, name, facts) {
+        json_array_foreach (json_object_get(facts, "members"), i, former) {
+            const char *other = json_string_value(former);
+            if (other != NULL && json_object_get(members, other) == NULL && !is_dead(args, other))
+                return other;
+        }
+    }
+    return NULL;
+}
+
+static int compare_by(const json_t *a, const json_t *b, const char *key)
+{
+    json_int_t x = json_integer_value(json_object_get(a, key));
+    json_int_t y = json_integer_value(json_object_get(b, key));
+    return x < y ? -1 : x > y;
+}
+
+/* The former primary wins a tie, because it has the logical slots. Members come in the order of their names. */
+static bool is_better(const struct relocate *relocate, const json_t *a, const json_t *b)
+{
+    int order = compare_by(a, b, "timeline");
+    if (order == 0)
+        order = compare_by(a, b, "wal_end");
+    if (order == 0)
+        order = relocate_flag(b, "nofailover") - relocate_flag(a, "nofailover");
+    return order != 0 ? order > 0 : strcmp(ctl_text(a, "name"), relocate->former_primary) == 0;
+}
+
+/* NULL: not known yet; see `why`. */
+static const json_t *newest(const struct relocate *relocate, json_t *members, struct text *why)
+{
+    const json_t *best = NULL;
+    const char *name;
+    json_t *facts;
+    json_object_foreach (members, name, facts) {
+        if (relocate_flag(facts, "empty") || is_dead(&relocate->ctl->args, name))
+            continue;
+        if (json_object_get(facts, "wal_end") == NULL) {
+            text_addf(why, "waiting for %s to replay its WAL (--dead %s goes on without it)", name,
+                      name);
+            return NULL;
+        }
+        if (best == NULL || is_better(relocate, facts, best))
+            best = facts;
+    }
+    if (best == NULL)
+        text_add(why, "waiting for a member with data to register");
+    return best;
+}
+
+static bool accept_member(struct ctl *ctl, const json_t *facts, struct text *why)
+{
+    json_t *dead = json_array();
+    for (size_t i = 0; i < ctl->args.n_dead; i++)
+        json_array_append_new(dead, json_string(ctl->args.dead[i]));
+    auto_json json_t *body = json_pack("{s:o}", "dead", dead);
+    return relocate_post(ctl, ctl_text(facts, "api_url"), REST_ACCEPT, body, why);
+}
+
+static enum relocate_step accept_newest(struct relocate *relocate, json_t *members,
+                                        struct mono registered_by, struct text *why)
+{
+    const char *missing = missing_member(&relocate->ctl->args, members);
+    if (missing != NULL && mono_before(clock_mono(), registered_by)) {
+        text_addf(why, "waiting for %s to register", missing);
+        return RELOCATE_WAITS;
+    }
+    if (missing != NULL) {
+        text_addf(why,
+                  "%s may have the newest data, and has not registered. Run \"pgvigilctl relocate "
+                  "%s\" on it too or, if it is not part of this cluster, repeat the command with "
+                  "--dead %s",
+                  missing, relocate->as, missing);
+        return RELOCATE_FAILED;
+    }
+    const json_t *best = newest(relocate, members, why);
+    const char *name = ctl_text(best, "name");
+    if (relocate_flag(best, "nofailover")) {
+        text_addf(why,
+                  "%s has the newest data but is tagged nofailover. Remove the tag and repeat the "
+                  "command, or accept the loss with --dead %s",
+                  name, name);
+        return RELOCATE_FAILED;
+    }
+    if (best != NULL && accept_member(relocate->ctl, best, why))
+        text_addf(why, "%s has the newest data", name);
+    return RELOCATE_WAITS;
+}
+
+static enum relocate_step accept_others(struct relocate *relocate, json_t *members,
+                                        struct text *why)
+{
+    const char *name;
+    json_t *facts;
+    json_object_foreach (members, name, facts) {
+        if (!relocate_flag(facts, "detached"))
+            continue;
+        if (accept_member(relocate->ctl, facts, why))
+            text_addf(why, "waiting for %s to join", name);
+        return RELOCATE_WAITS;
+    }
+    return RELOCATE_DONE;
+}
+
+static enum relocate_step step(struct relocate *relocate, void *arg, struct text *why)
+{
+    const struct mono *registered_by = arg;
+    auto_json json_t *members = survey(relocate, why);
+    if (members == NULL)
+        return RELOCATE_WAITS;
+    const json_t *leader = first_with(members, "leads"), *chosen = first_with(members, "accepted");
+    if (leader == NULL && chosen == NULL)
+        return accept_newest(relocate, members, *registered_by, why);
+    if (leader == NULL) {
+        text_addf(why, "waiting for %s to become the leader", ctl_text(chosen, "name"));
+        return RELOCATE_WAITS;
+    }
+    enum relocate_step result = accept_others(relocate, members, why);
+    if (result == RELOCATE_DONE)
+        printf("Success: %s is the leader.\n", ctl_text(leader, "name"));
+    return result;
+}
+
+bool relocate_choose_leader(struct relocate *relocate)
+{
+    struct mono registered_by = mono_add(clock_mono(), REGISTER_MS);
+    return relocate_await(relocate, step, &registered_by);
+}

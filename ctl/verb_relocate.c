@@ -1,0 +1,214 @@
+/* relocate (E7): an administrator says whether members that start at new addresses have moved or are a copy.
+ * Only this member and the configured etcd members are addressed, never what the copied data names. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/clock.h"
+#include "cluster/rest.h"
+#include "ctl/relocate.h"
+#include "settings/config.h"
+
+enum { DEFAULT_TIMEOUT_S = 600 };
+
+/* Appends the member's facts, with its api_url. False: an error was printed. */
+static bool add_member(struct relocate *relocate, json_t *members, const char *api_url)
+{
+    auto_text struct text why = text_new(LIMIT_LOG_LINE);
+    json_t *facts = relocate_check(relocate, api_url, &why);
+    if (facts == NULL) {
+        ctl_fail("%s. Every member must run, with an empty volume if it has no copy",
+                 text_str(&why));
+        return false;
+    }
+    json_object_set_new(facts, "api_url", json_string(api_url));
+    json_array_append_new(members, facts);
+    if (relocate_flag(facts, "was_primary"))
+        (void)text_copy(relocate->former_primary, LIMIT_NAME, ctl_text(facts, "name"));
+    if (ctl_text(facts, "refused")[0] == '\0')
+        return true;
+    ctl_fail("%s: %s", ctl_text(facts, "name"), ctl_text(facts, "refused"));
+    return false;
+}
+
+/* This member comes first: it refuses if the configuration still names members of the original. */
+static bool survey(struct relocate *relocate, json_t *members)
+{
+    const struct config *config = relocate->ctl->config;
+    const struct config_managed_etcd *managed = &config->managed;
+    auto_text struct text own = text_new(2 * LIMIT_URL);
+    for (size_t i = 0; i < managed->n; i++)
+        if (text_equal(managed->members[i].name, managed->name))
+            text_add(&own, managed->members[i].api_url);
+    if (own.len == 0)
+        text_addf(&own, "%s://%s", config_rest_scheme(config), config->restapi.connect_address);
+    if (!add_member(relocate, members, text_str(&own)))
+        return false;
+    const json_t *self = json_array_get(members, 0);
+    if (relocate_flag(self, "held") && !relocate_flag(self, "rebuilds"))
+        return true;
+    for (size_t i = 0; i < managed->n; i++)
+        if (!text_equal(managed->members[i].name, managed->name) &&
+            !add_member(relocate, members, managed->members[i].api_url))
+            return false;
+    return true;
+}
+
+static bool any(const json_t *members, const char *flag)
+{
+    for (size_t i = 0; i < json_array_size(members); i++)
+        if (relocate_flag(json_array_get(members, i), flag))
+            return true;
+    return false;
+}
+
+/* The former address may be another one of the held member itself. */
+static bool original_runs(struct ctl *ctl, const json_t *facts)
+{
+    const char *api_url = ctl_text(facts, "api_url"), *former = ctl_text(facts, "former");
+    auto_text struct text url = text_new(2 * LIMIT_URL);
+    text_addf(&url, "%.*s://%s", (int)strcspn(api_url, ":"), api_url, former);
+    auto_json json_t *status =
+        former[0] != '\0' ? relocate_get(ctl, text_str(&url), REST_PATRONI) : NULL;
+    const json_t *identity = json_object_get(status, "patroni");
+    if (!text_equal(ctl_text(identity, "name"), ctl_text(facts, "name")) ||
+        !text_equal(ctl_text(identity, "scope"), ctl->scope) ||
+        text_equal(ctl_text(json_object_get(status, "pgvigil"), "rule"), "address-changed"))
+        return false;
+    ctl_fail(
+        "%s still runs at %s, so it has not moved. Stop it there for good, or run \"pgvigilctl "
+        "relocate copy\"",
+        ctl_text(facts, "name"), former);
+    return true;
+}
+
+static bool confirm(const struct relocate *relocate, const json_t *members)
+{
+    bool copy = strcmp(relocate->as, "copy") == 0;
+    size_t i;
+    json_t *facts;
+    json_array_foreach (members, i, facts) {
+        if (!relocate_flag(facts, "held"))
+            continue;
+        if (!copy && original_runs(relocate->ctl, facts))
+            return false;
+        printf("%s is now at %s.\n", ctl_text(facts, "name"), ctl_text(facts, "api_url"));
+    }
+    puts(
+        copy
+            ? "The copy becomes a cluster of its own. Its etcd data is moved aside; PostgreSQL's\n"
+              "data and the settings are kept."
+            : "The member must never run at its former address again. If it did, two members would\n"
+              "have one identity and write to one archive.");
+    if (relocate->ctl->args.force || ctl_confirm("Are you sure you want to continue?"))
+        return true;
+    ctl_fail("Aborted");
+    return false;
+}
+
+static bool declare(struct relocate *relocate, const json_t *members)
+{
+    auto_json json_t *body = json_pack("{s:s}", "as", relocate->as);
+    size_t i;
+    json_t *facts;
+    json_array_foreach (members, i, facts) {
+        auto_text struct text why = text_new(LIMIT_LOG_LINE);
+        if (relocate_flag(facts, "held") &&
+            !relocate_post(relocate->ctl, ctl_text(facts, "api_url"), REST_RELOCATE, body, &why)) {
+            ctl_fail("%s", text_str(&why));
+            return false;
+        }
+    }
+    return true;
+}
+
+static enum relocate_step start_members(struct relocate *relocate, void *arg, struct text *why)
+{
+    size_t i;
+    json_t *before;
+    json_array_foreach ((json_t *)arg, i, before) {
+        auto_text struct text ignored = text_new(LIMIT_LOG_LINE);
+        auto_json json_t *facts = relocate_check(relocate, ctl_text(before, "api_url"), &ignored);
+        if (!json_is_false(json_object_get(facts, "held"))) {
+            text_addf(why, "waiting for %s to start", ctl_text(before, "name"));
+            return RELOCATE_WAITS;
+        }
+    }
+    return RELOCATE_DONE;
+}
+
+/* E4: a new cluster is requested only when every member has reported that it has no etcd data. */
+static enum relocate_step form_etcd(struct relocate *relocate, void *arg, struct text *why)
+{
+    const struct config_managed_etcd *managed = &relocate->ctl->config->managed;
+    const struct config_member *founder = NULL;
+    size_t voters = 0, blank = 0;
+    (void)arg;
+    for (size_t i = 0; i < managed->n; i++) {
+        auto_json json_t *word =
+            relocate_get(relocate->ctl, managed->members[i].api_url, REST_ETCD);
+        voters += relocate_flag(word, "voter");
+        blank += json_is_false(json_object_get(word, "data")) && !relocate_flag(word, "founds") &&
+                 !relocate_flag(word, "running");
+        if (founder == NULL && relocate_flag(word, "pgdata"))
+            founder = &managed->members[i];
+    }
+    if (voters == managed->n)
+        return RELOCATE_DONE;
+    auto_json json_t *body = json_object();
+    if (blank < managed->n || founder == NULL ||
+        relocate_post(relocate->ctl, founder->api_url, REST_ETCD_RECOVER, body, why))
+        text_addf(why, "waiting for the new etcd cluster: %zu of %zu members vote", voters,
+                  managed->n);
+    return RELOCATE_WAITS;
+}
+
+static int run(struct relocate *relocate)
+{
+    auto_json json_t *members = json_array();
+    if (!survey(relocate, members))
+        return CTL_FAILED;
+    bool held = any(members, "held"),
+         rebuilds = any(members, "rebuilds") || any(members, "detached");
+    if (!held && !rebuilds) {
+        puts("No member is waiting at a new address: nothing to do.");
+        return CTL_OK;
+    }
+    if (held && !(confirm(relocate, members) && declare(relocate, members) &&
+                  relocate_await(relocate, start_members, members)))
+        return CTL_FAILED;
+    if (!rebuilds) {
+        puts("Success: the member has started at its new address.");
+        return CTL_OK;
+    }
+    if (!relocate_await(relocate, form_etcd, NULL) || !relocate_choose_leader(relocate))
+        return CTL_FAILED;
+    if (strcmp(relocate->as, "copy") == 0)
+        puts(
+            "WAL archiving, backups and subscriptions are off in the copy. Once they no longer point\n"
+            "at the original's, run \"pgvigilctl edit-config -s isolated=null\" and\n"
+            "\"pgvigilctl restart --pending\".");
+    return CTL_OK;
+}
+
+int ctl_verb_relocate(struct ctl *ctl)
+{
+    const struct ctl_args *args = &ctl->args;
+    /* In a cluster named "copy", the word has been taken for the cluster's name. */
+    const char *as = args->n_names == 1 ? args->names[0] : args->n_names == 0 ? ctl->scope : NULL;
+    if (!text_equal(as, "copy") && !text_equal(as, "moved")) {
+        ctl_fail("relocate requires either \"copy\" or \"moved\"");
+        return CTL_USAGE;
+    }
+    if (ctl->config == NULL || ctl->etcd == NULL ||
+        (ctl->config->managed.name == NULL && ctl->config->restapi.connect_address == NULL))
+        return ctl_fail("relocate needs -c with the configuration of a member at its new address");
+    int64_t timeout_s = args->timeout != NULL ? strtol(args->timeout, NULL, 10) : DEFAULT_TIMEOUT_S;
+    struct relocate relocate = { .ctl = ctl,
+                                 .as = as,
+                                 .deadline = mono_add(clock_mono(), timeout_s * 1000),
+                                 .waiting_for = text_new(LIMIT_LOG_LINE) };
+    int status = run(&relocate);
+    text_done(&relocate.waiting_for);
+    return status;
+}

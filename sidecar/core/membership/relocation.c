@@ -1,0 +1,79 @@
+#include "sidecar/core/membership/relocation.h"
+
+#include <string.h>
+#include <strings.h>
+
+#include "base/text.h"
+
+static size_t host_length(const char *address)
+{
+    const char *colon = strrchr(address, ':');
+    return colon != NULL ? (size_t)(colon - address) : strlen(address);
+}
+
+static bool is_numeric(const char *address)
+{
+    return address[0] == '[' || strspn(address, "0123456789.") >= host_length(address);
+}
+
+static bool is_loopback(const char *address)
+{
+    return (is_numeric(address) && text_starts_with(address, "127.")) ||
+           text_starts_with(address, "[::1]:") || text_starts_with(address, "localhost:");
+}
+
+static bool has_changed(const char *former, const char *now, bool in_pod)
+{
+    if (former[0] == '\0' || now[0] == '\0' || strcasecmp(former, now) == 0)
+        return false;
+    return !(in_pod && is_numeric(former) && is_numeric(now));
+}
+
+/* Only its own address tells a copy: the original also sees other members move. */
+bool relocation_is_needed(const struct addresses *former, const struct addresses *now, bool in_pod)
+{
+    bool peer_identifies =
+        former->peer[0] != '\0' && now->peer[0] != '\0' && !is_loopback(now->peer);
+    return has_changed(former->peer, now->peer, false) ||
+           (!peer_identifies && has_changed(former->rest, now->rest, in_pod));
+}
+
+/* A managed member on loopback is another one on every machine, unless the copy is on the same. */
+static bool is_private(const struct addresses *former, const struct addresses *now, size_t at)
+{
+    return !now->external && is_loopback(now->etcd[at]) && !is_loopback(now->rest) &&
+           strcasecmp(former->rest, now->rest) != 0;
+}
+
+const char *relocation_shared_etcd(const struct addresses *former, const struct addresses *now)
+{
+    if (now->external && strcmp(former->prefix, now->prefix) != 0)
+        return NULL;
+    for (size_t i = 0; i < now->n; i++)
+        for (size_t j = 0; j < former->n; j++)
+            if (strcasecmp(now->etcd[i], former->etcd[j]) == 0 && !is_private(former, now, i))
+                return now->etcd[i];
+    return NULL;
+}
+
+bool relocation_rebuilds(const struct addresses *former, const struct addresses *now,
+                         enum relocation as)
+{
+    if (as == RELOCATION_COPY)
+        return true;
+    return !now->external && now->n > 1 && relocation_shared_etcd(former, now) == NULL;
+}
+
+static bool extends(const char *name, const char *full)
+{
+    size_t len = host_length(name);
+    return strncasecmp(name, full, len) == 0 && (full[len] == '.' || full[len] == ':');
+}
+
+bool relocation_clearly_differs(const char *one, const char *other)
+{
+    if (is_numeric(one) != is_numeric(other))
+        return false;
+    return strcmp(one + host_length(one), other + host_length(other)) != 0 ||
+           !(extends(one, other) || extends(other, one));
+}

@@ -1,0 +1,326 @@
+#include "sidecar/relocation/hold.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "http/own_address.h"
+#include "sidecar/api/details.h"
+#include "sidecar/etcd_member/formation.h"
+#include "sidecar/guard_client/guard_client_identity.h"
+#include "sidecar/postgres/datadir/files.h"
+#include "sidecar/relocation/address_record.h"
+#include "sidecar/relocation/detach.h"
+#include "sidecar/relocation/former.h"
+#include "json/json.h"
+
+enum {
+    LOOKUP_MS = 1000,
+    REPLY_MS = 200,          /* for the last reply to leave before the server closes */
+    CERTIFICATES_MS = 10000, /* they may be issued for the new names after the start */
+};
+
+enum hold_state {
+    HOLD_NONE,
+    HOLD_CHANGED, /* the configured address is not the recorded one */
+    HOLD_FOREIGN, /* it is, but it no longer belongs to this machine */
+    HOLD_STOPPED, /* by a signal */
+};
+
+struct hold {
+    struct loop *loop;
+    const struct config *config;
+    const struct api_settings *rest;
+    enum hold_state is;
+    struct addresses former, now;
+    struct own_address *lookup;
+    struct source *end, *certificates; /* NULL unless the server runs */
+    struct api_server *server;
+    struct api_control control;
+    struct api_state state;
+    struct decision decision;
+    char formation[FORMATION_MAX + 1];
+};
+
+/* --- is the member where it was? --- */
+
+static const char *own_of(const struct addresses *addresses)
+{
+    return addresses->peer[0] != '\0' ? addresses->peer : addresses->rest;
+}
+
+static void release(struct hold *hold)
+{
+    hold->is = HOLD_NONE;
+    if (hold->end != NULL)
+        source_arm_in(hold->end, REPLY_MS);
+}
+
+static void on_lookup(void *arg, const char *address, const struct err *err)
+{
+    struct hold *hold = arg;
+    (void)err;
+    if (address == NULL)
+        return;
+    (void)text_copy(hold->now.local, sizeof(hold->now.local), address);
+    if (hold->is == HOLD_FOREIGN)
+        release(hold);
+}
+
+/* After a failure the look-up goes on, because an interface or DNS may come up late. */
+static bool is_local(struct hold *hold, const char *host)
+{
+    own_address_free(hold->lookup);
+    hold->lookup = own_address_start(hold->loop, host, on_lookup, hold);
+    own_address_wait(hold->lookup, LOOKUP_MS);
+    return hold->now.local[0] != '\0';
+}
+
+/* A held member never starts PostgreSQL, so a server under this instance's guard has passed the check. */
+static bool postgres_runs(const struct config *config)
+{
+    char path[LIMIT_PATH];
+    const struct guard_instance instance = { .data_dir = config->postgresql.data_dir,
+                                             .prefix = config->prefix,
+                                             .scope = config->scope };
+    const char *socket = config->postgres_socket != NULL
+                             ? config->postgres_socket
+                             : path_join(path, config->state_dir, "guard.sock");
+    return instance.data_dir != NULL && guard_serves(socket, &instance) == GUARD_SERVES_THIS;
+}
+
+/* An address that never was this machine's, as behind NAT, proves nothing. Nor does a pod's: its name
+ * resolves to the previous pod for a while. */
+static enum hold_state judge(struct hold *hold)
+{
+    const struct addresses *former = &hold->former;
+    bool in_pod = getenv("KUBERNETES_SERVICE_HOST") != NULL;
+    bool known =
+        hold->config->check_addresses && former_find(hold->config, &hold->now, &hold->former);
+    bool changed = known && relocation_is_needed(former, &hold->now, in_pod);
+    bool was_local = known && !changed && former->local[0] != '\0' &&
+                     strcmp(own_of(former), own_of(&hold->now)) == 0;
+    char host[LIMIT_URL];
+    int port;
+    bool foreign = !in_pod && !(was_local && is_local(hold, former->local)) &&
+                   config_split_address(own_of(&hold->now), 0, host, &port) &&
+                   !is_local(hold, host) && was_local;
+    if ((!changed && !foreign) || postgres_runs(hold->config))
+        return HOLD_NONE;
+    return changed ? HOLD_CHANGED : HOLD_FOREIGN;
+}
+
+/* --- POST /pgvigil/relocate --- */
+
+static void refuse(const struct hold *hold, enum relocation as, struct text *why)
+{
+    const char *shared = relocation_shared_etcd(&hold->former, &hold->now);
+    if (hold->is != HOLD_CHANGED)
+        text_add(why, hold->is == HOLD_FOREIGN ? alarm_first(&hold->state.alarms)
+                                               : "the sidecar is starting or stopping; try again");
+    else if (as == RELOCATION_COPY && shared != NULL && hold->now.external)
+        text_addf(
+            why,
+            "the copy would use the original's keys, %s in the etcd at %s; set another scope, "
+            "namespace or etcd on each member of the copy, and restart their sidecars",
+            hold->now.prefix, shared);
+    else if (as == RELOCATION_COPY && shared != NULL)
+        text_addf(why,
+                  "pgvigil.etcd.members still lists %s, a member of the original; list only the "
+                  "copy's own members, and restart the sidecar",
+                  shared);
+}
+
+static void reply_facts(const struct hold *hold, enum relocation as, const struct text *why,
+                        struct api_pending *pending)
+{
+    char path[LIMIT_PATH];
+    const char *data = hold->config->postgresql.data_dir;
+    bool was_primary = data != NULL && !file_exists(path_join(path, data, "standby.signal"));
+    auto_json json_t *facts = json_pack(
+        "{s:s,s:b,s:s*,s:s*,s:b,s:b}", "name", hold->config->name, "held", true, "refused",
+        why->len > 0 ? text_str(why) : NULL, "former",
+        text_equal(hold->former.rest, FORMER_UNKNOWN) ? NULL : hold->former.rest, "rebuilds",
+        relocation_rebuilds(&hold->former, &hold->now, as), "was_primary", was_primary);
+    auto_text struct text body = text_new(LIMIT_HTTP_BODY);
+    json_write_python(&body, facts);
+    api_pending_reply(pending, 200, text_str(&body));
+}
+
+/* The former addresses are recorded first, because detaching removes the evidence of an older version. The
+ * new ones come last, so a crash in between leaves the member held. */
+static enum err_code carry_out(struct hold *hold, enum relocation as, struct err *err)
+{
+    enum err_code code = address_record_write(hold->config, &hold->former, err);
+    if (code == ERR_OK && relocation_rebuilds(&hold->former, &hold->now, as))
+        code = detach_volumes(hold->config, as, err);
+    return code == ERR_OK ? address_record_write(hold->config, &hold->now, err) : code;
+}
+
+static void on_relocate(void *arg, const struct api_order *order, struct api_pending *pending)
+{
+    struct hold *hold = arg;
+    bool copy = text_equal(json_string_value(json_object_get(order->body, "as")), "copy");
+    enum relocation as = copy ? RELOCATION_COPY : RELOCATION_MOVED;
+    auto_text struct text why = text_new(LIMIT_LOG_LINE);
+    struct err err;
+    refuse(hold, as, &why);
+    if (json_is_true(json_object_get(order->body, "check"))) {
+        reply_facts(hold, as, &why, pending);
+    } else if (why.len > 0) {
+        api_pending_reply(pending, 409, text_str(&why));
+    } else if (carry_out(hold, as, &err) != ERR_OK) {
+        api_pending_reply(pending, 500, err.text);
+    } else {
+        log_warn("relocate: an administrator declared that this member %s",
+                 copy ? "is a copy" : "has moved");
+        api_pending_reply(pending, 202, "starting");
+        release(hold);
+    }
+}
+
+/* --- the wait --- */
+
+static void raise_alarm(struct hold *hold)
+{
+    struct alarms *alarms = &hold->state.alarms;
+    bool by_peer = hold->former.peer[0] != '\0' && hold->now.peer[0] != '\0' &&
+                   strcmp(hold->former.peer, hold->now.peer) != 0;
+    if (hold->is == HOLD_CHANGED)
+        alarm_raise(alarms, ALARM_ADDRESS_CHANGED,
+                    "this member's volumes were last used at %s and it is now at %s, so etcd and "
+                    "PostgreSQL are not started. Run \"pgvigilctl relocate copy\" if they are a "
+                    "copy, or \"pgvigilctl relocate moved\" if the member no longer runs at the "
+                    "former address",
+                    by_peer ? hold->former.peer : hold->former.rest,
+                    by_peer ? hold->now.peer : hold->now.rest);
+    else
+        alarm_raise(alarms, ALARM_ADDRESS_CHANGED,
+                    "the configured address %s no longer belongs to this machine, so etcd and "
+                    "PostgreSQL are not started. On a cloned machine, configure the clone's own "
+                    "addresses, restart the sidecar and run \"pgvigilctl relocate copy\". "
+                    "Otherwise restore the address or its DNS entry",
+                    own_of(&hold->now));
+    log_with(LOG_LEVEL_WARN,
+             (struct log_fields){ .alarm = alarm_name(ALARM_ADDRESS_CHANGED), .outcome = "raised" },
+             "alarm %s: %s", alarm_name(ALARM_ADDRESS_CHANGED), alarm_first(alarms));
+}
+
+static void on_details(void *arg, const struct api_order *order, struct api_pending *pending)
+{
+    const struct hold *hold = arg;
+    const struct details_input input = { .state = &hold->state,
+                                         .config = hold->config,
+                                         .now = loop_now(hold->loop) };
+    auto_json json_t *status = details_status(&input);
+    auto_text struct text body = text_new(LIMIT_HTTP_BODY);
+    (void)order;
+    json_write_python(&body, status);
+    api_pending_reply(pending, 200, text_str(&body));
+}
+
+/* GET /pgvigil/etcd says nothing of the disk, so no other member bootstraps meanwhile (E1). */
+static void describe(struct hold *hold)
+{
+    const struct config *config = hold->config;
+    auto_text struct text formation = text_new(FORMATION_MAX);
+    if (config->managed.name != NULL)
+        formation_write_starting(&formation, config->managed.name);
+    (void)text_copy(hold->formation, sizeof(hold->formation), text_str(&formation));
+    hold->decision = (struct decision){ .action = ACT_WAIT,
+                                        .rule = "address-changed",
+                                        .reason = "not started because its address has changed" };
+    hold->state.scope = config->scope;
+    hold->state.name = config->name;
+    hold->state.witness = config->postgresql.data_dir == NULL;
+    hold->state.decision = &hold->decision;
+    hold->state.postgres.state = MEMBER_STOPPED;
+    hold->state.etcd =
+        (struct api_etcd){ .managed = config->managed.name != NULL, .formation = hold->formation };
+    hold->control.ops[API_RELOCATE] = (struct api_op){ on_relocate, hold };
+    hold->control.ops[API_DETAILS] = (struct api_op){ on_details, hold };
+}
+
+static const struct api_state *state_of(void *arg)
+{
+    const struct hold *hold = arg;
+    return &hold->state;
+}
+
+static void on_end(void *arg)
+{
+    loop_stop(arg);
+}
+
+static void on_signal(void *arg, int signum)
+{
+    struct hold *hold = arg;
+    if (signum == SIGHUP) {
+        log_warn("reload: the sidecar must be restarted while its address is in question");
+        return;
+    }
+    hold->is = HOLD_STOPPED;
+    loop_stop(hold->loop);
+}
+
+static void on_certificates(void *arg)
+{
+    struct hold *hold = arg;
+    struct err err;
+    if (api_server_reload(hold->server, hold->rest, &err) != ERR_OK)
+        log_debug("reload: %s", err.text);
+    source_arm_in(hold->certificates, CERTIFICATES_MS);
+}
+
+static enum err_code serve(struct hold *hold, struct err *err)
+{
+    const struct api_server_spec spec = { .loop = hold->loop,
+                                          .settings = *hold->rest,
+                                          .state = state_of,
+                                          .state_arg = hold,
+                                          .control = &hold->control };
+    auto_source struct source *term = loop_signal(hold->loop, SIGTERM, on_signal, hold);
+    auto_source struct source *interrupt = loop_signal(hold->loop, SIGINT, on_signal, hold);
+    auto_source struct source *hup = loop_signal(hold->loop, SIGHUP, on_signal, hold);
+    describe(hold);
+    enum err_code code = api_server_new(&spec, &hold->server, err);
+    if (code != ERR_OK)
+        return code;
+    api_server_set_plaintext(hold->server, API_PLAINTEXT_READS);
+    hold->end = loop_timer(hold->loop, on_end, hold->loop);
+    hold->certificates = loop_timer(hold->loop, on_certificates, hold);
+    if (hold->rest->certfile != NULL)
+        source_arm_in(hold->certificates, CERTIFICATES_MS);
+    loop_run(hold->loop);
+    hold->end = source_free(hold->end);
+    hold->certificates = source_free(hold->certificates);
+    hold->server = api_server_free(hold->server);
+    return hold->is == HOLD_NONE ? ERR_OK : err_set(err, ERR_CANCELLED, "shutdown requested");
+}
+
+enum err_code hold_until_placed(struct loop *loop, const struct config *config,
+                                const struct api_settings *rest, struct err *err)
+{
+    auto_free struct hold *hold = mem_struct(struct hold);
+    enum err_code code = ERR_OK;
+    struct err minor;
+    hold->loop = loop;
+    hold->config = config;
+    hold->rest = rest;
+    addresses_of_config(config, &hold->now);
+    hold->is = judge(hold);
+    if (hold->is != HOLD_NONE) {
+        if (detach_backup_agent(config, &minor) != ERR_OK)
+            log_warn("backup: %s; stop pgvigil-backup on this machine", minor.text);
+        raise_alarm(hold);
+        code = serve(hold, err);
+    }
+    own_address_free(hold->lookup);
+    /* A full or read-only volume must not keep the sidecar from starting. */
+    if (code == ERR_OK && address_record_write(config, &hold->now, &minor) != ERR_OK)
+        log_warn("state: could not record this member's addresses: %s", minor.text);
+    return code;
+}
