@@ -9,6 +9,8 @@ static const struct known_alarm {
     enum level level;
     const char *remedy;
 } known[] = {
+    { "address-changed", "alarms", LEVEL_CRITICAL,
+      "Run \"pgvigilctl relocate copy\" or \"pgvigilctl relocate moved\"" },
     { "version-mismatch", "alarms", LEVEL_CRITICAL,
       "Restore the previous PostgreSQL image or packages" },
     { "start-failed", "alarms", LEVEL_CRITICAL, "Correct the cause in the PostgreSQL log" },

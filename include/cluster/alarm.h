@@ -6,6 +6,7 @@
 
 /* Most urgent first, and a cause before its consequence: the key "alarm" in REST shows only the first. */
 #define ALARM_CODES(X)                                                                             \
+    X(ADDRESS_CHANGED, "address-changed")                                                          \
     X(VERSION_MISMATCH, "version-mismatch")                                                        \
     X(START_FAILED, "start-failed")                                                                \
     X(CONFIG_REJECTED, "config-rejected")                                                          \

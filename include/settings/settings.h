@@ -29,6 +29,7 @@ struct settings {
     int64_t synchronous_node_count;
     bool failsafe_mode;
     bool pause;
+    bool isolated; /* a copy, which must not use the original's archive or remote servers (E7) */
     int64_t member_slots_ttl_s;
     json_t *slots; /* both as stored, or NULL; settings/slots.h reads them */
     json_t *ignore_slots;

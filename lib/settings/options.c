@@ -181,6 +181,10 @@ static const struct option rows[] = {
                     "instance already uses it or has an external guard"),
     ENV_ROW("pgvigil.roles_file", OPTION_TEXT, roles_file, "ROLES_FILE",
             .help = "file of [roles and databases](roles.md) that the primary keeps in place"),
+    FILE_ROW("pgvigil.check_addresses", OPTION_BOOL, check_addresses, .fallback = "true",
+             .help = "wait for `pgvigilctl relocate` if this member's address has changed. Turn it "
+                     "off only if the address changes routinely; a copy of the volumes can then "
+                     "damage the original"),
     ENV_ROW("pgvigil.cpu_limited", OPTION_BOOL, cpu_limited, "CPU_LIMITED", .fallback = "false",
             .help = "set if the container has a CPU limit; raises the fencing margin to 1 s. "
                     "A limit on the sidecar's own cgroup is detected automatically"),
@@ -386,6 +390,9 @@ static const struct option rows[] = {
               .help = "block commits while no synchronous standby is available"),
     STORE_ROW("synchronous_node_count", OPTION_INT, synchronous_node_count, .min = 1,
               .max = LIMIT_MEMBERS - 1, .fallback = "1", .help = "number of synchronous standbys"),
+    STORE_ROW("isolated", OPTION_BOOL, isolated, .fallback = "false",
+              .help = "turn off WAL archiving, `restore_command`, backups, subscriptions and "
+                      "`standby_cluster`. `pgvigilctl relocate copy` sets it"),
     STORE_ROW("failsafe_mode", OPTION_BOOL, failsafe_mode, .fallback = "false",
               .help = "keep the primary running during an etcd outage as long as every member "
                       "acknowledges it"),

@@ -284,6 +284,19 @@ static void put_backup(struct building *building, const struct config *config)
     put(building, "restore_command", restore);
 }
 
+/* E7: a copy has the original's system identifier, archive and subscription slots. */
+static void put_isolation(struct building *building)
+{
+    static const char *const commands[] = { "archive_command", "restore_command",
+                                            "archive_cleanup_command", "recovery_end_command" };
+    if (!building->settings->isolated)
+        return;
+    for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++)
+        put(building, commands[i], "");
+    put(building, "archive_mode", "off");
+    put(building, "max_logical_replication_workers", "0");
+}
+
 static void put_fixed(struct building *building, const struct config *config)
 {
     char seconds[32], host[LIMIT_URL], number[16];
@@ -339,6 +352,7 @@ void parameters_build(const struct settings *settings, const struct config *conf
     put_users(&building, settings->parameters);
     put_recovery(&building, settings->recovery_conf);
     put_recovery(&building, node->remote);
+    put_isolation(&building);
     put_fixed(&building, config);
 
     ret_parameters->n = json_object_size(values);

@@ -170,6 +170,8 @@ static enum err_code build(struct settings *settings, const json_t *store, json_
     if (!json_is_object(tree))
         return err_set(err, ERR_INVALID, "config: expected a mapping of settings");
     rename_aliases(tree);
+    if (json_is_true(json_object_get(tree, "isolated")))
+        (void)json_object_del(tree, "standby_cluster");
     option_check_unknown(option_table(), tree, OPTION_STORE, "config", warnings);
     settings->store_parameters = object_at(tree, "postgresql", "parameters");
     warn_local_parameters(file, warnings);
