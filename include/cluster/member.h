@@ -49,7 +49,9 @@ struct member {
     bool checkpoint_pending; /* checkpoint_after_promote: false */
     bool pending_restart;
     bool pause;
-    bool votes;     /* pgvigil_votes: it is in quorum mode, and votes in a leader race (S9) */
+    bool votes;    /* pgvigil_votes: it is in quorum mode, and votes in a leader race (S9) */
+    bool stalled;  /* pgvigil_stalled: it leads, and its PostgreSQL makes no progress (H1) */
+    bool verified; /* pgvigil_verified: its leader is stalled, and it has just passed a self-test */
     bool streaming; /* replication_state is "streaming" */
     bool has_receive_lsn;
     lsn_t xlog_location; /* primary: LSN_NONE when not known */

@@ -88,6 +88,10 @@ static enum err_code read_flags(struct json_reader reader, struct member *member
         code = json_opt_bool(reader, "pause", false, &member->pause, err);
     if (code == ERR_OK)
         code = json_opt_bool(reader, "pgvigil_votes", false, &member->votes, err);
+    if (code == ERR_OK)
+        code = json_opt_bool(reader, "pgvigil_stalled", false, &member->stalled, err);
+    if (code == ERR_OK)
+        code = json_opt_bool(reader, "pgvigil_verified", false, &member->verified, err);
     if (code != ERR_OK)
         return code;
     member->checkpoint_pending = !checkpoint_done; /* absence means done (trap 5) */
@@ -189,6 +193,8 @@ json_t *member_to_json(const struct member *member, const json_t *extras)
         json_object_set_new(object, "timeline", json_integer(member->timeline));
     put_mark(object, "pause", member->pause);
     put_mark(object, "pgvigil_votes", member->votes);
+    put_mark(object, "pgvigil_stalled", member->stalled);
+    put_mark(object, "pgvigil_verified", member->verified);
     if (extras != NULL)
         json_object_update(object, (json_t *)(uintptr_t)extras);
     return object;

@@ -382,6 +382,10 @@ static const struct option rows[] = {
               .fallback = "0",
               .help = "time allowed for before_stop and, in synchronous mode, for the primary's "
                       "shutdown in a handover; 0 means 10 and 20 seconds"),
+    STORE_ROW("primary_stall_timeout", OPTION_DURATION, primary_stall_timeout_s, .min = -1,
+              .max = 86400, .fallback = "-1",
+              .help = "time within which a synchronous standby replaces a primary that runs but "
+                      "makes no progress; -1 means three times ttl, and 0 only raises the alarm"),
     STORE_ROW("synchronous_mode", OPTION_CHOICE, synchronous_mode, .choices = "off|on|quorum",
               .fallback = "off",
               .help = "whether commits wait for a synchronous standby; on in a new cluster; "

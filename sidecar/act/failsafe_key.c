@@ -77,7 +77,9 @@ void failsafe_key_set_round(struct failsafe_round *round, const struct cluster *
 {
     struct failsafe_list list = { .usable = false };
     struct names others;
-    if (view_is_primary(view) && failsafe_others(view, &others))
+    /* G1: promises would keep the others from replacing a server that has been killed. */
+    if (view_is_primary(view) && view->pg.stall.killed_since.ms == 0 &&
+        failsafe_others(view, &others))
         fill_list(cluster, self, &others, &list);
     failsafe_round_set(round, &list);
 }

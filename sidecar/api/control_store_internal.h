@@ -32,6 +32,7 @@ struct store_op {
     size_t n_asked;
     size_t n_answered;
     bool good;             /* one candidate at least could be promoted */
+    bool leader_stalled;   /* seen while waiting */
     struct mono failed_at; /* since when it looks failed; MONO_NEVER: it does not */
 };
 

@@ -10,6 +10,7 @@
 #include "cluster/tags_json.h"
 #include "control_store_internal.h"
 #include "etcd/kv.h"
+#include "sidecar/core/stall.h"
 #include "json/json.h"
 
 static const char *action_of(const struct store_op *op)
@@ -62,6 +63,16 @@ static bool is_promoting(const struct api_state *state)
     return leader != NULL && leader->member.role == MEMBER_ROLE_REPLICA;
 }
 
+/* The lease of a leader whose processes cannot be killed has to expire first (G1). */
+static void allow_for_stall(struct store_op *op, const struct view *view, struct mono now)
+{
+    const struct peer *leader = view_peer(view, op->old_leader);
+    if (op->leader_stalled || !(leader != NULL ? leader->member.stalled : stall_of_leader(view)))
+        return;
+    op->leader_stalled = true;
+    op->until = mono_max(op->until, mono_add(now, 3 * view->policy.ttl_ms));
+}
+
 static void on_poll(void *arg)
 {
     struct store_op *op = arg;
@@ -73,6 +84,7 @@ static void on_poll(void *arg)
         /* The checkpoint before a handover can take minutes; its steps have their own deadlines. */
         if (text_equal(state->running, action_name(ACT_HANDOVER)))
             op->until = mono_max(op->until, mono_add(now, state->view->policy.ttl_ms));
+        allow_for_stall(op, state->view, now);
         if (moved && (!is_promoting(state) || !mono_before(now, op->until))) {
             end_with_success(op, store->leader);
             return;

@@ -3,11 +3,13 @@
 #include <string.h>
 
 #include "sidecar/api/routes.h"
+#include "sidecar/core/stall.h"
 #include "json/json.h"
 
 /* What the rows ask for, found once. */
 struct facts {
     bool holds_lock;
+    bool serves;   /* and PostgreSQL is not stalled */
     bool writable; /* and PostgreSQL is running as a primary */
     bool standby_leader;
     bool running;
@@ -26,12 +28,12 @@ static bool is_leader(const struct facts *facts)
 
 static bool is_standby_leader(const struct facts *facts)
 {
-    return facts->holds_lock && facts->standby_leader;
+    return facts->serves && facts->standby_leader;
 }
 
 static bool is_primary(const struct facts *facts)
 {
-    return facts->holds_lock && facts->writable;
+    return facts->serves && facts->writable;
 }
 
 static bool is_replica(const struct facts *facts)
@@ -41,7 +43,7 @@ static bool is_replica(const struct facts *facts)
 
 static bool is_readable(const struct facts *facts)
 {
-    return facts->holds_lock || facts->standby_ok;
+    return facts->serves || facts->standby_ok;
 }
 
 static bool is_running(const struct facts *facts)
@@ -61,7 +63,7 @@ static bool is_async(const struct facts *facts)
 
 static bool is_readable_sync(const struct facts *facts)
 {
-    return facts->fresh && (facts->holds_lock || (facts->sync && facts->standby_ok));
+    return facts->fresh && (facts->serves || (facts->sync && facts->standby_ok));
 }
 
 static bool is_quorum(const struct facts *facts)
@@ -71,7 +73,7 @@ static bool is_quorum(const struct facts *facts)
 
 static bool is_readable_quorum(const struct facts *facts)
 {
-    return (facts->fresh && facts->holds_lock) || is_quorum(facts);
+    return (facts->fresh && facts->serves) || is_quorum(facts);
 }
 
 enum match {
@@ -216,9 +218,14 @@ static bool store_is_fresh(const struct api_state *state, struct mono now)
     return view->store.age_ms + mono_diff(now, view->now) <= view->policy.ttl_ms;
 }
 
+static bool is_stalled(const struct api_state *state)
+{
+    return state->view != NULL && stall_find(state->view).blocks;
+}
+
 static bool is_up(const struct api_state *state)
 {
-    return !state->witness && api_postgres_state(state) == MEMBER_RUNNING;
+    return !state->witness && api_postgres_state(state) == MEMBER_RUNNING && !is_stalled(state);
 }
 
 int health_status(const struct api_state *state, const struct request *request)
@@ -226,6 +233,7 @@ int health_status(const struct api_state *state, const struct request *request)
     bool running = is_up(state);
     struct facts facts = {
         .holds_lock = api_holds_lock(state, request->now),
+        .serves = api_holds_lock(state, request->now) && !is_stalled(state),
         .writable = state->postgres.role == MEMBER_ROLE_PRIMARY &&
                     (state->postgres.state == MEMBER_RUNNING || state->postgres.unmonitored),
         .standby_leader = state->postgres.role == MEMBER_ROLE_STANDBY_LEADER,
@@ -285,7 +293,7 @@ struct reply api_readiness(const struct api_state *state, const struct request *
         return reply_bare(503);
     if (state->witness)
         return reply_bare(200);
-    if (alarm_active(&state->alarms, ALARM_PROBE_FAILING))
+    if (alarm_active(&state->alarms, ALARM_PROBE_FAILING) || is_stalled(state))
         return reply_bare(503);
     bool ready = api_holds_lock(state, request->now) || replica_is_ready(state, request);
     return reply_bare(ready ? 200 : 503);

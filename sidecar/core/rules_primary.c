@@ -6,6 +6,7 @@
 #include "sidecar/core/quorum.h"
 #include "sidecar/core/remote.h"
 #include "sidecar/core/rules.h"
+#include "sidecar/core/stall.h"
 #include "sidecar/core/sync.h"
 
 static bool leading(const struct view *view)
@@ -13,10 +14,12 @@ static bool leading(const struct view *view)
     return view->pg.state == PG_UP && !view->pg.in_recovery && view_self_leads(view);
 }
 
-/* A standby leader hands over as a primary does. */
+/* A standby leader hands over as a primary does, and so does a stalled leader that cannot be queried. */
 static bool may_hand_over(const struct view *view)
 {
-    return leading(view) || remote_self_leads(view);
+    bool promoting = view->pg.in_recovery && !view->policy.standby_cluster;
+    return leading(view) || remote_self_leads(view) ||
+           (view_self_leads(view) && stall_of_leader(view) && !promoting);
 }
 
 bool rule_finish_bootstrap(const struct view *view, struct decision *decision)
@@ -152,6 +155,9 @@ bool rule_sync_shrink(const struct view *view, struct decision *decision)
     if (!sync_is_covered(view))
         return say(decision, ACT_SYNC_SHRINK,
                    "synchronous_standby_names does not include all standbys in /sync");
+    /* H1: the fault may be here, and then the standby is the successor. */
+    if (stall_is_suspected(view))
+        return false;
     char why[LIMIT_REASON];
     struct names keep = view->policy.sync_quorum ? quorum_keep(view, why) : sync_keep(view, why);
     /* Strict mode keeps the last one and blocks (S5), unless somebody else can take its place or it
@@ -205,7 +211,7 @@ static bool grow_quorum(const struct view *view, struct decision *decision)
 /* S2: "grow SSN first, then /sync", by way of the name that nobody has. */
 bool rule_sync_grow(const struct view *view, struct decision *decision)
 {
-    if (!leading(view) || !view->policy.sync_on)
+    if (!leading(view) || !view->policy.sync_on || stall_is_suspected(view))
         return false;
     if (mono_diff(view->now, view->memory.grow_failed_at) < SYNC_GROW_RETRY_MS)
         return false;

@@ -1,0 +1,83 @@
+/* H1: PostgreSQL runs, but makes no progress. */
+#include "sidecar/core/rules.h"
+#include "sidecar/core/stall.h"
+#include "sidecar/core/vote.h"
+
+/* A checkpoint and a fast shutdown would only run into their deadlines. */
+static bool cannot_stop_cleanly(const struct view *view, struct stall stall)
+{
+    return stall.blocks ||
+           mono_is_so_for(stall.since, view->now, stall_patience_ms(view, stall.cause)) ||
+           mono_is_so_for(view->pg.stall.checkpoint_ignored_since, view->now,
+                          view->policy.ttl_ms / 2);
+}
+
+/* Without a synchronous standby, only if no commit can complete and the candidate has all earlier ones. */
+static bool kill_loses_nothing(const struct view *view, struct stall stall, const char *candidate)
+{
+    const struct walsender *sender = view_walsender(view, candidate);
+    return stall_standbys_have_all(view) || (stall.cause == STALL_WAL && view->pg.state == PG_UP &&
+                                             sender != NULL && sender->flush >= view->pg.position);
+}
+
+/* The plan of a release kills PostgreSQL first. */
+static bool release(struct decision *decision, struct stall stall, const char *why,
+                    const char *successor)
+{
+    decision->preempts = true;
+    return say(decision, ACT_RELEASE, "%s; %s %s", stall_text(stall.cause), why, successor);
+}
+
+/* A request without a leader is a failover, which accepts the loss of asynchronous commits. */
+static bool answer_request(const struct view *view, struct stall stall, struct decision *decision)
+{
+    struct decision answer = *decision;
+    if (!rule_failover_request_done(view, &answer) && !rule_switchover(view, &answer))
+        return false;
+    bool accepts_loss = view->store.failover.leader[0] == '\0' && stall.blocks;
+    bool possible = answer.action == ACT_HANDOVER && vote_can_elect(view);
+    if (possible && (accepts_loss || kill_loses_nothing(view, stall, answer.peer))) {
+        *decision = answer;
+        return release(decision, stall, "a handover was requested to", answer.peer);
+    }
+    if (!stall.blocks || view->pg.state == PG_STOPPING)
+        return false; /* the usual handover may still succeed, and has its deadlines */
+    *decision = answer;
+    decision->preempts = true;
+    if (answer.action != ACT_HANDOVER)
+        return true;
+    return say(decision, ACT_CLEAR_FAILOVER, "switchover is not possible: %s, and %s",
+               stall_text(stall.cause),
+               possible ? "the candidate may lack acknowledged commits; to accept that, run "
+                          "\"pgvigilctl failover\""
+                        : "too few voters in /sync are running");
+}
+
+static bool as_leader(const struct view *view, struct stall stall, struct decision *decision)
+{
+    const struct peer *ready = view_ready_successor(view), *working = stall_successor(view);
+    if (view->guard.stop_requested) /* otherwise the grace period is the bound (G2) */
+        return ready != NULL && stall_standbys_have_all(view) && vote_can_elect(view) &&
+               release(decision, stall,
+                       "shutdown was requested; ready to take over:", ready->member.name);
+    if (answer_request(view, stall, decision))
+        return true;
+    if (!stall.blocks || working == NULL ||
+        !mono_is_so_for(stall.since, view->now, stall_patience_ms(view, stall.cause)))
+        return false;
+    return release(decision, stall, "ready to take over:", working->member.name);
+}
+
+/* After the kill for a restart, the rules for a crash apply. */
+bool rule_stalled(const struct view *view, struct decision *decision)
+{
+    struct stall stall = stall_find(view);
+    if (!view->guard.tree_alive || view_is_inert(view) || view->pg.stall.killed_since.ms != 0 ||
+        !view->clear_head || !cannot_stop_cleanly(view, stall))
+        return false;
+    if (view->store.reachable && view_self_leads(view) && as_leader(view, stall, decision))
+        return true;
+    if (!view->orders.restart || view->guard.stop_requested)
+        return false;
+    return say(decision, ACT_FENCE, "a restart was requested, and %s", stall_text(stall.cause));
+}

@@ -1,0 +1,213 @@
+#include "sidecar/core/stall.h"
+
+#include <stdio.h>
+
+#include "sidecar/core/sync.h"
+
+enum {
+    SUSPECT_MS = 400,   /* below SYNC_RETURN_MS */
+    VERIFIED_MS = 2000, /* how long a passed test counts */
+    TAKEOVER_MS = 2000, /* from the kill to the end of renewals, plus a promotion */
+};
+
+int64_t stall_test_interval_ms(const struct policy *policy)
+{
+    return policy->ttl_ms * 3 / 10;
+}
+
+/* ---- finding a stall ---- */
+
+static void consider(struct stall *found, const struct view *view, struct stall stall,
+                     int64_t after_ms)
+{
+    if (!mono_is_so_for(stall.since, view->now, after_ms))
+        return;
+    bool older = stall.blocks == found->blocks && mono_before(stall.since, found->since);
+    if (found->cause == STALL_NONE || older || (stall.blocks && !found->blocks))
+        *found = stall;
+}
+
+/* A primary can commit for a long time without its data volume, if WAL is on another. PostgreSQL's test
+ * write calls fsync seven times, so by itself it says little about a primary on a slow disk. */
+static void consider_disk(struct stall *found, const struct view *view, struct mono since,
+                          int64_t alone_ms)
+{
+    const struct pg_view *pg = &view->pg;
+    bool starts = pg->state == PG_STARTING && pg->timeline.tli == 0; /* it has never answered */
+    int64_t after_ms = view->policy.ttl_ms / 2;
+    if (pg->in_recovery || starts)
+        consider(found, view, (struct stall){ STALL_DISK, since, true }, after_ms);
+    consider(found, view, (struct stall){ STALL_DISK, since, false }, alone_ms);
+    if (since.ms != 0 && pg->stall.clients_since.ms != 0)
+        consider(found, view,
+                 (struct stall){ STALL_DISK, mono_max(since, pg->stall.clients_since), true },
+                 view->policy.ttl_ms * 7 / 10);
+}
+
+/* Each threshold is what remains of one ttl after the time that it takes to notice that cause. */
+struct stall stall_find(const struct view *view)
+{
+    const struct stall_facts *facts = &view->pg.stall;
+    int64_t ttl_ms = view->policy.ttl_ms;
+    struct stall found = { .cause = STALL_NONE };
+    consider(&found, view, (struct stall){ STALL_KILLED, facts->killed_since, true }, ttl_ms / 2);
+    if (found.cause != STALL_NONE)
+        return found;
+    consider(&found, view, (struct stall){ STALL_WAL, facts->wal_since, true }, ttl_ms * 7 / 10);
+    consider(&found, view, (struct stall){ STALL_CONNECT, facts->connect_since, true }, ttl_ms / 2);
+    consider(&found, view, (struct stall){ STALL_STREAM, facts->stream_since, true }, 0);
+    consider_disk(&found, view, facts->disk_since, ttl_ms / 2);
+    consider_disk(&found, view, facts->fsync_since, stall_patience_ms(view, STALL_WAL));
+    return found;
+}
+
+bool stall_is_suspected(const struct view *view)
+{
+    const struct stall_facts *facts = &view->pg.stall;
+    return mono_is_so_for(facts->wal_since, view->now, SUSPECT_MS) ||
+           mono_is_so_for(facts->connect_since, view->now, SUSPECT_MS) ||
+           mono_is_so_for(facts->disk_since, view->now, SUSPECT_MS) ||
+           (facts->clients_since.ms != 0 &&
+            mono_is_so_for(facts->fsync_since, view->now, SUSPECT_MS));
+}
+
+/* If the processes cannot be killed, the lease has to expire (G1), and that
+ * must also fit in primary_stall_timeout. */
+int64_t stall_patience_ms(const struct view *view, enum stall_cause cause)
+{
+    const struct policy *policy = &view->policy;
+    int64_t unnoticed_ms = cause == STALL_WAL ? 0 : stall_test_interval_ms(policy);
+    int64_t left_ms = policy->stall_timeout_ms - policy->ttl_ms - TAKEOVER_MS - unnoticed_ms;
+    return left_ms > policy->ttl_ms ? left_ms : policy->ttl_ms;
+}
+
+/* ---- standbys ---- */
+
+bool stall_of_leader(const struct view *view)
+{
+    return view->lease.owns_key && view->guard.tree_alive && stall_find(view).blocks;
+}
+
+bool stall_wants_verification(const struct view *view)
+{
+    const struct peer *leader = view_peer(view, view->store.leader);
+    return view->pg.state == PG_UP && view->pg.in_recovery && view_other_leads(view) &&
+           leader != NULL && leader->member.stalled;
+}
+
+/* After a stall of both members, the leader gets its full time again: it may be about to recover too. */
+bool stall_is_verified(const struct view *view)
+{
+    const struct stall_facts *facts = &view->pg.stall;
+    bool passed =
+        facts->verified_at.ms != 0 && mono_diff(view->now, facts->verified_at) < VERIFIED_MS;
+    bool steady = facts->stalled_at.ms == 0 ||
+                  mono_diff(view->now, facts->stalled_at) >= stall_patience_ms(view, STALL_WAL);
+    return stall_wants_verification(view) && passed && steady && !stall_is_suspected(view);
+}
+
+/* S4: once /sync has been reset, nobody else could be promoted. */
+bool stall_bars_promotion(const struct view *view)
+{
+    return view->pg.in_recovery && stall_find(view).blocks &&
+           (!view->lease.owns_key || view_ready_successor(view) != NULL);
+}
+
+void stall_show(const struct view *view, struct member *member)
+{
+    member->stalled = stall_of_leader(view);
+    member->verified = stall_is_verified(view);
+    if (stall_bars_promotion(view))
+        tags_forbid_failover(&member->tags);
+}
+
+/* ---- the successor ---- */
+
+/* Its key could be the last one of a sidecar that has died since, so it must also respond. */
+static bool works(const struct peer *peer)
+{
+    return peer->has_key && peer->member.verified && peer->answered;
+}
+
+/* S1. A leader that is in recovery has acknowledged nothing. */
+bool stall_standbys_have_all(const struct view *view)
+{
+    if (!sync_in_force(&view->store.sync))
+        return view->pg.in_recovery;
+    return view->pg.state != PG_UP || view->pg.in_recovery || sync_is_covered(view);
+}
+
+/* S9: a voter has to write its configuration in order to vote. */
+static bool enough_voters_work(const struct view *view)
+{
+    const struct sync_state *sync = &view->store.sync;
+    int working = 0;
+    for (size_t i = 0; i < view->store.n_peers; i++) {
+        const struct peer *peer = &view->store.peers[i];
+        working += works(peer) && names_has(&sync->standbys, peer->member.name);
+    }
+    return sync->quorum == 0 || working > sync->quorum;
+}
+
+static const struct peer *working_successor(const struct view *view)
+{
+    for (size_t i = 0; i < view->store.n_peers; i++)
+        if (works(&view->store.peers[i]) && view_peer_is_ready(view, &view->store.peers[i]))
+            return &view->store.peers[i];
+    return NULL;
+}
+
+/* Why a stalled leader stays; NULL: it can be replaced. */
+static const char *why_it_stays(const struct view *view)
+{
+    if (view->policy.pause)
+        return "the cluster is paused; to replace it, run \"pgvigilctl failover\"";
+    if (view->policy.stall_timeout_ms == 0)
+        return "primary_stall_timeout is 0; to replace it, run \"pgvigilctl failover\"";
+    if (!stall_standbys_have_all(view))
+        return "the standbys may lack acknowledged commits; to accept that, run \"pgvigilctl "
+               "failover\"";
+    if (sync_in_force(&view->store.sync) && view->store.sync.standbys.n == 0)
+        return "there is no synchronous standby; to accept the loss of commits, stop this member "
+               "and run \"pgvigilctl failover\"";
+    if (working_successor(view) == NULL || !enough_voters_work(view))
+        return "the standbys have not shown yet that they can take over";
+    return NULL;
+}
+
+/* ---- words ---- */
+
+static const char *const cause_texts[] = {
+    [STALL_NONE] = "the checkpoint makes no progress",
+    [STALL_WAL] = "PostgreSQL cannot write WAL",
+    [STALL_CONNECT] = "the postmaster accepts no connections",
+    [STALL_DISK] = "a test write on the data, WAL or state volume does not finish",
+    [STALL_STREAM] = "a WAL sender or receiver process is not running",
+    [STALL_KILLED] = "PostgreSQL was killed, but some of its processes do not exit",
+};
+
+const char *stall_text(enum stall_cause cause)
+{
+    return cause_texts[cause];
+}
+
+void stall_raise_alarm(struct alarms *alarms, const struct view *view)
+{
+    struct stall stall = stall_find(view);
+    char outlook[LIMIT_REASON] = "Check the node and its storage";
+    if (stall.cause == STALL_NONE)
+        return;
+    if (stall.cause != STALL_KILLED && stall_of_leader(view)) {
+        const char *why = why_it_stays(view);
+        (void)snprintf(outlook, sizeof(outlook), "This leader %s%s",
+                       why != NULL ? "is not replaced: " : "is replaced unless it recovers",
+                       why != NULL ? why : "");
+    }
+    alarm_raise(alarms, ALARM_POSTGRES_STALLED, "%s%s. %s", cause_texts[stall.cause],
+                stall.blocks ? ", so this member cannot serve" : "", outlook);
+}
+
+const struct peer *stall_successor(const struct view *view)
+{
+    return why_it_stays(view) == NULL ? working_successor(view) : NULL;
+}

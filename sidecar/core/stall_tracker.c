@@ -1,0 +1,32 @@
+#include "sidecar/core/stall_tracker.h"
+
+/* A working WAL sender or receiver exits when its peer is silent. One that is still there later is not
+ * running, so the fault is on this member. */
+static void track_stream(struct stall_tracker *tracker, struct stall_facts *facts,
+                         const struct stall_sample *sample, struct mono at, int64_t ttl_ms)
+{
+    bool same = sample->stream != 0 && sample->stream == tracker->last.stream;
+    mono_keep_since(&tracker->stream_since, same && sample->stream_timeout_ms > 0, at);
+    bool outlived =
+        mono_is_so_for(tracker->stream_since, at, sample->stream_timeout_ms + ttl_ms / 2);
+    facts->stream_since = outlived ? tracker->stream_since : (struct mono){ 0 };
+}
+
+void stall_track(struct stall_tracker *tracker, struct stall_facts *facts,
+                 const struct stall_sample *sample, struct mono at, int64_t ttl_ms)
+{
+    bool stands = sample->position == tracker->last.position;
+    mono_keep_since(&facts->wal_since, stands && sample->wal_waits, at);
+    mono_keep_since(&facts->clients_since, stands && sample->clients_wait, at);
+    mono_keep_since(&tracker->io_since, stands && sample->io_waits, at);
+    mono_keep_since(&facts->checkpoint_ignored_since, sample->checkpoint_ignored, at);
+    mono_keep_since(&tracker->sync_since, sample->checkpoint_syncs, at);
+    track_stream(tracker, facts, sample, at, ttl_ms);
+    tracker->last = *sample;
+}
+
+void stall_track_reset(struct stall_tracker *tracker, struct stall_facts *facts)
+{
+    const struct stall_sample nothing = { .position = tracker->last.position };
+    stall_track(tracker, facts, &nothing, (struct mono){ 0 }, 0);
+}

@@ -1,0 +1,32 @@
+#pragma once
+/* Turns the probe's samples into the stall facts that SQL can show (design H1). Pure. */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "cluster/lsn.h"
+#include "sidecar/core/stall_facts.h"
+
+struct stall_sample {
+    lsn_t position;          /* flushed on a primary, received on a standby */
+    bool wal_waits;          /* a process waits to write WAL or to finish a commit */
+    bool io_waits;           /* any process waits for I/O */
+    bool clients_wait;       /* a client waits for I/O or for a standby */
+    bool checkpoint_ignored; /* see struct stall_facts */
+    bool checkpoint_syncs;
+    /* Identifies the last message of the synchronous WAL senders while commits wait for them, or of a
+     * standby's idle WAL receiver; 0: there is no such process. */
+    int64_t stream;
+    int64_t stream_timeout_ms; /* after which a working one exits; 0: never */
+};
+
+struct stall_tracker {
+    struct stall_sample last;
+    struct mono io_since;     /* processes wait for I/O, and the position is the same */
+    struct mono sync_since;   /* the checkpointer is in fsync */
+    struct mono stream_since; /* `stream` is the same */
+};
+
+void stall_track(struct stall_tracker *tracker, struct stall_facts *facts,
+                 const struct stall_sample *sample, struct mono at, int64_t ttl_ms);
+/* There was progress, or the server is shutting down: earlier samples no longer count. */
+void stall_track_reset(struct stall_tracker *tracker, struct stall_facts *facts);

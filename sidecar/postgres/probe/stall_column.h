@@ -1,0 +1,30 @@
+#pragma once
+/* The column of the probe's query from which a stall is recognized (core/stall_tracker.h). */
+#include "sidecar/core/stall_tracker.h"
+
+/* `rec` is pg_is_in_recovery(). The spelling of wait events changed in PostgreSQL 17. A WAL receiver reports
+ * none while it writes. The checkpointer prepares WAL files ahead of time, and holds no lock meanwhile. */
+#define STALL_COLUMN_SQL                                                                              \
+    "(SELECT json_build_array("                                                                       \
+    "  bool_or(CASE WHEN rec THEN backend_type = 'walreceiver'"                                       \
+    "    AND coalesce(wait_event_type, 'IO') IN ('IO', 'LWLock')"                                     \
+    "   ELSE lower(wait_event) IN ('walwrite', 'walsync', 'walinsert', 'walbufmapping',"              \
+    "    'procarraygroupupdate', 'xactgroupupdate')"                                                  \
+    "    OR (lower(wait_event) LIKE 'walinit%' AND backend_type <> 'checkpointer')"                   \
+    "    OR (backend_xid IS NOT NULL AND wait_event IN ('ProcArray', 'ControlFile')) END),"           \
+    "  bool_or(wait_event_type = 'IO'),"                                                              \
+    "  bool_or(backend_type = 'client backend'"                                                       \
+    "   AND (wait_event_type = 'IO' OR wait_event = 'SyncRep')),"                                     \
+    "  bool_or(wait_event IN ('CheckpointerMain', 'CheckpointWriteDelay')) AND bool_or("              \
+    "   application_name = 'pgvigil_steps' AND wait_event IN ('CheckpointStart', 'CheckpointDone'))," \
+    "  bool_or(backend_type = 'checkpointer' AND wait_event LIKE '%Sync'),"                           \
+    "  CASE WHEN bool_or(wait_event = 'WalReceiverMain') THEN (SELECT"                                \
+    "    hashtext(concat(pid, last_msg_receipt_time)) FROM pg_stat_get_wal_receiver()"                \
+    "    WHERE pid IS NOT NULL)"                                                                      \
+    "   WHEN bool_or(wait_event = 'SyncRep') THEN (SELECT sum(hashtext(concat(pid, reply_time)))"     \
+    "    FROM pg_stat_get_wal_senders() WHERE sync_priority > 0) END,"                                \
+    "  (extract(epoch FROM current_setting(CASE WHEN rec THEN 'wal_receiver_timeout'"                 \
+    "   ELSE 'wal_sender_timeout' END)::interval) * 1000)::bigint)"                                   \
+    " FROM pg_stat_get_activity(NULL))"
+
+struct stall_sample stall_column_read(const char *text, lsn_t position);

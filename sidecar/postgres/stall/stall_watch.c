@@ -1,0 +1,282 @@
+#include "sidecar/postgres/stall/stall_watch.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "sidecar/core/stall.h"
+#include "sidecar/core/stall_tracker.h"
+#include "sidecar/postgres/context.h"
+#include "sidecar/postgres/stall/connect_check.h"
+#include "sidecar/postgres/stall/disk_check.h"
+
+enum {
+    TICK_MS = 200,     /* between cycles while something is outstanding */
+    SILENT_MS = 1500,  /* the probe is normally answered at least once a second */
+    VERIFY_MS = 500,   /* between the tests of a standby whose leader is stalled */
+    ANSWER_MS = 60000, /* a backend that waits for the disk stays, so a query is rarely repeated */
+};
+
+/* A transactional message makes a commit record and touches no table. */
+static const char commit_sql[] = "SELECT pg_logical_emit_message(true, 'pgvigil', 'stall')";
+/* The one way to make PostgreSQL itself call fsync without WAL. The slot ends with the session. */
+static const char fsync_sql[] =
+    "SELECT pg_create_physical_replication_slot('pgvigil_test_' || pg_backend_pid(), false, true)";
+
+struct stall_watch {
+    struct postgres *pg;
+    struct source *tick;
+    struct connect_check connect;
+    struct disk_check disk;
+    struct session *commit, *fsync;
+    struct policy policy; /* of the last cycle */
+    bool verifies;        /* stall_wants_verification */
+
+    /* Of the postmaster that runs now. */
+    struct stall_run {
+        int64_t guard_ms;
+        uint64_t child;
+        struct stall_facts facts;
+        struct stall_tracker tracker;
+        struct mono sampled_at;
+        size_t n_walsenders;
+        lsn_t received; /* the sum of the positions that the standbys publish */
+        struct mono connect_at, disk_at, fsync_at, commit_at; /* no test before */
+        bool committed; /* a test commit was made during these waits for I/O */
+    } run;
+};
+
+static struct mono now_of(const struct stall_watch *watch)
+{
+    return loop_now(watch->pg->parts.loop);
+}
+
+static void ask(struct stall_watch *watch, struct session *session, const char *sql,
+                session_done_fn *done)
+{
+    const struct session_query query = {
+        .sql = sql, .deadline = mono_add(now_of(watch), ANSWER_MS), .done = done, .arg = watch
+    };
+    session_query(session, &query);
+}
+
+static bool is_silent(const struct stall_watch *watch)
+{
+    struct mono answered_at = probe_state(watch->pg->probe)->answered_at;
+    struct mono since = answered_at.ms == MONO_NEVER.ms ? watch->pg->state_since : answered_at;
+    return mono_diff(now_of(watch), since) > SILENT_MS;
+}
+
+/* ---- the test commit ---- */
+
+/* An error is an answer of a working server, or shows that there is none. */
+static void on_committed(void *arg, const struct session_answer *answer)
+{
+    struct stall_watch *watch = arg;
+    if (answer->code != ERR_TIMEOUT && is_silent(watch))
+        stall_track_reset(&watch->run.tracker, &watch->run.facts);
+    watch->run.commit_at = mono_add(now_of(watch), SILENT_MS);
+    session_close(watch->commit);
+}
+
+/* If the probe gets no answer, only a commit can tell a slow server from a stalled one. If processes wait
+ * for I/O and no client writes, one commit gives the samples something to show. */
+static void test_commit(struct stall_watch *watch)
+{
+    struct stall_run *run = &watch->run;
+    struct mono now = now_of(watch);
+    const struct probe_state *probe = probe_state(watch->pg->probe);
+    bool standby = probe->answered ? probe->view.in_recovery : watch->pg->role.standby;
+    bool waits = mono_is_so_for(run->tracker.io_since, now, watch->policy.ttl_ms / 4);
+    bool silent = is_silent(watch);
+    run->committed &= run->tracker.last.io_waits;
+    if (standby || watch->pg->state == PG_STOPPING || mono_before(now, run->commit_at))
+        return;
+    if (silent)
+        mono_keep_since(&run->facts.wal_since, true, now);
+    bool useful = silent || (waits && !run->committed && run->facts.wal_since.ms == 0);
+    if (!useful || session_busy(watch->commit))
+        return;
+    run->committed = true;
+    ask(watch, watch->commit, commit_sql, on_committed);
+}
+
+/* ---- test writes ---- */
+
+/* Without a free replication slot (53400, 55000), the new session and our own writes must do. */
+static void on_synced(void *arg, const struct session_answer *answer)
+{
+    struct stall_watch *watch = arg;
+    if (answer->code == ERR_OK || strcmp(answer->sqlstate, "53400") == 0 ||
+        strcmp(answer->sqlstate, "55000") == 0)
+        watch->run.facts.verified_at = now_of(watch);
+    if (answer->code != ERR_TIMEOUT)
+        watch->run.facts.fsync_since = (struct mono){ 0 };
+    session_close(watch->fsync);
+    postgres_changed(watch->pg);
+}
+
+static void on_disk_checked(void *arg, bool passed)
+{
+    struct stall_watch *watch = arg;
+    struct mono now = now_of(watch);
+    bool due = watch->pg->state == PG_UP && !mono_before(now, watch->run.fsync_at);
+    if (!passed || !(watch->verifies || due) || session_busy(watch->fsync))
+        return;
+    watch->run.fsync_at = mono_add(now, watch->policy.ttl_ms);
+    mono_keep_since(&watch->run.facts.fsync_since, true, now_of(watch));
+    ask(watch, watch->fsync, fsync_sql, on_synced);
+}
+
+static bool doubts_disk(const struct stall_watch *watch)
+{
+    const struct stall_run *run = &watch->run;
+    struct mono now = now_of(watch);
+    int64_t after_ms = watch->policy.ttl_ms / 4;
+    return run->facts.fsync_since.ms != 0 || mono_is_so_for(run->tracker.io_since, now, after_ms) ||
+           mono_is_so_for(run->tracker.sync_since, now, after_ms) ||
+           (watch->pg->state != PG_UP && mono_diff(now, watch->pg->state_since) > after_ms);
+}
+
+static void test_disk(struct stall_watch *watch)
+{
+    struct mono now = now_of(watch);
+    if (watch->disk.write != NULL || mono_before(now, watch->run.disk_at) ||
+        !(watch->verifies || doubts_disk(watch)))
+        return;
+    watch->run.disk_at =
+        mono_add(now, watch->verifies ? VERIFY_MS : stall_test_interval_ms(&watch->policy));
+    disk_check_begin(&watch->disk);
+}
+
+/* ---- observing ---- */
+
+static void test_connect(struct stall_watch *watch)
+{
+    struct mono now = now_of(watch);
+    /* A full listen queue is tried again at once. */
+    bool queued = watch->connect.attempts[0].source != NULL || watch->connect.since.ms == 0;
+    if (queued && mono_before(now, watch->run.connect_at))
+        return;
+    watch->run.connect_at = mono_add(now, stall_test_interval_ms(&watch->policy));
+    connect_check_begin(&watch->connect, watch->pg->parts.loop, &watch->pg->place);
+}
+
+static void take_sample(struct stall_watch *watch)
+{
+    struct stall_run *run = &watch->run;
+    const struct probe_state *probe = probe_state(watch->pg->probe);
+    if (!probe->answered || probe->viewed_at.ms == run->sampled_at.ms) {
+        /* After an error, for example during a shutdown, the last sample no longer counts. */
+        bool refused = !probe->answered || mono_before(probe->viewed_at, probe->answered_at);
+        if (refused && !is_silent(watch) && !session_busy(watch->commit))
+            stall_track_reset(&run->tracker, &run->facts);
+        return;
+    }
+    run->sampled_at = probe->viewed_at;
+    stall_track(&run->tracker, &run->facts, &probe->stall, probe->viewed_at, watch->policy.ttl_ms);
+    /* Before a standby is blamed for not reconnecting. */
+    if (probe->view.n_walsenders < run->n_walsenders)
+        run->connect_at = probe->viewed_at;
+    run->n_walsenders = probe->view.n_walsenders;
+}
+
+static void follow_guard(struct stall_watch *watch, const struct guard_status *guard)
+{
+    struct stall_run *run = &watch->run;
+    bool same = run->guard_ms == guard->guard_since.ms && run->child == guard->children;
+    if (!same || guard->child != GUARD_CHILD_RUNNING) {
+        struct mono killed_since = run->facts.killed_since;
+        connect_check_end(&watch->connect);
+        session_close(watch->commit);
+        session_close(watch->fsync);
+        *run = (struct stall_run){ .guard_ms = guard->guard_since.ms,
+                                   .child = guard->children,
+                                   .facts.killed_since = killed_since };
+    }
+    bool lingers = guard->connected && guard->child == GUARD_CHILD_DYING && !guard->exiting;
+    mono_keep_since(&run->facts.killed_since, lingers, now_of(watch));
+}
+
+static bool is_outstanding(const struct stall_watch *watch)
+{
+    const struct stall_facts *facts = &watch->run.facts;
+    return watch->verifies || watch->connect.since.ms != 0 || watch->disk.since.ms != 0 ||
+           facts->wal_since.ms != 0 || facts->fsync_since.ms != 0;
+}
+
+static void on_tick(void *arg)
+{
+    struct stall_watch *watch = arg;
+    if (is_outstanding(watch))
+        postgres_changed(watch->pg);
+}
+
+void stall_watch_probed(struct stall_watch *watch)
+{
+    const struct guard_status *guard = guard_client_status(watch->pg->parts.guard);
+    follow_guard(watch, guard);
+    if (guard->child != GUARD_CHILD_RUNNING || watch->policy.ttl_ms == 0)
+        return;
+    take_sample(watch);
+    test_connect(watch);
+    test_commit(watch);
+    test_disk(watch);
+    if (is_outstanding(watch) && !source_armed(watch->tick))
+        source_arm_loosely(watch->tick, TICK_MS, TICK_MS);
+}
+
+/* A primary that does not answer the sidecar may still serve clients, and then its standbys receive WAL. */
+static void see_standbys(struct stall_watch *watch, const struct view *view)
+{
+    lsn_t received = 0;
+    for (size_t i = 0; i < view->store.n_peers; i++)
+        received += view->store.peers[i].member.receive_lsn;
+    if (received > watch->run.received && !view->pg.in_recovery && is_silent(watch))
+        stall_track_reset(&watch->run.tracker, &watch->run.facts);
+    watch->run.received = received;
+}
+
+void stall_watch_update(struct stall_watch *watch, struct view *view)
+{
+    struct stall_facts *facts = &watch->run.facts;
+    bool verifies = stall_wants_verification(view);
+    if (verifies && !watch->verifies)
+        watch->run.disk_at = view->now;
+    watch->verifies = verifies;
+    watch->policy = view->policy;
+    see_standbys(watch, view);
+    stall_watch_probed(watch);
+    facts->connect_since = watch->connect.since;
+    facts->disk_since = watch->disk.since;
+    view->pg.stall = *facts;
+    if (stall_find(view).cause != STALL_NONE)
+        view->pg.stall.stalled_at = facts->stalled_at = view->now;
+}
+
+struct stall_watch *stall_watch_new(struct postgres *postgres)
+{
+    struct stall_watch *watch = mem_struct(struct stall_watch);
+    watch->pg = postgres;
+    watch->tick = loop_timer(postgres->parts.loop, on_tick, watch);
+    watch->commit = upkeep_session(postgres, "");
+    watch->fsync = upkeep_session(postgres, "");
+    watch->disk = (struct disk_check){ .loop = postgres->parts.loop,
+                                       .place = &postgres->place,
+                                       .done = on_disk_checked,
+                                       .arg = watch };
+    return watch;
+}
+
+struct stall_watch *stall_watch_free(struct stall_watch *watch)
+{
+    if (watch == NULL)
+        return NULL;
+    connect_check_end(&watch->connect);
+    disk_check_end(&watch->disk);
+    session_free(watch->commit);
+    session_free(watch->fsync);
+    source_free(watch->tick);
+    free(watch);
+    return NULL;
+}

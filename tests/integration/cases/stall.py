@@ -1,0 +1,304 @@
+"""H1: a PostgreSQL that runs but makes no progress is reported and replaced; a slow one stays."""
+import os
+import signal
+import threading
+
+import psycopg2
+
+from lab import stall
+from lab.cluster import wait_for
+from lab.proc import live_process
+
+from . import Skip, case, now, within
+
+ALARM = "postgres-stalled"
+TTL = 10
+POSTGRES = r"^(\S*/)?postgres(:| )"
+
+
+def up(context, **options):
+    """A healthy cluster under load whose disks can hang: (primary, another data member)."""
+    cluster = context.make(**options)
+    stall.install(cluster.data)
+    cluster.start()
+    primary = cluster.wait_leader(120)
+    if options.get("dcs", {}).get("synchronous_mode", True):
+        cluster.wait_healthy()
+    for node in cluster.data:
+        wait_for(f"{node} is ready", lambda n=node: n.rest("/readiness")[0] == 200, 120, 0.3)
+    context.load(pause=0.02)
+    return primary, next(n for n in cluster.data if n is not primary)
+
+
+def stop_postmaster(node):
+    os.kill(node.postmaster(), signal.SIGSTOP)
+
+
+def reported(node, began):
+    """The alarm comes within ttl, and load balancers are told to leave the member."""
+    wait_for(f"the alarm on {node}", lambda: ALARM in node.alarms(), 3 * TTL, 0.1)
+    took = now() - began
+    for page in ("/primary", "/replica", "/read-only", "/health", "/readiness"):
+        assert node.rest(page)[0] == 503, page
+    return within("alarm", took, TTL)
+
+
+def first_commit(context, node, began):
+    """Seconds from `began` to the first commit on that node."""
+    def look():
+        return next((a.at for a in list(context.writer.acks) if a.node == node.name and a.at > began), None)
+    return wait_for(f"a commit on {node}", look, 9 * TTL, 0.2) - began
+
+
+def replaced(context, primary, standby, began):
+    alarm = reported(primary, began)
+    assert standby.name in context.cluster.sync_standbys()
+    return f"{alarm}, {within('takeover', first_commit(context, standby, began), 3 * TTL)}"
+
+
+def rejoined(context, node):
+    context.cluster.wait_sync(120, standby=node)
+    wait_for(f"{node} is ready", lambda: node.rest("/readiness")[0] == 200 and ALARM not in node.alarms(), 60, 0.3)
+
+
+def holds(what, seconds, condition):
+    began = now()
+
+    def look():
+        assert condition(), f"{what}: no longer after {now() - began:.1f} s"
+        return now() - began > seconds
+    wait_for(what, look, 2 * seconds + 10, 0.5)
+
+
+def stays(primary, seconds):
+    postmaster = primary.postmaster()
+    holds(f"{primary} leads", seconds, lambda: primary.rest("/leader")[0] == 200 and live_process(postmaster))
+
+
+@case("stall-fsync", short=True)
+def hung_fsync(context):
+    """fsync hangs for the primary's PostgreSQL: the standby takes over, and the former primary rejoins."""
+    primary, standby = up(context)
+    stall.hang(primary)
+    said = replaced(context, primary, standby, now())
+    stall.mend(primary)
+    rejoined(context, primary)
+    assert context.settle() is standby
+    return said
+
+
+@case("stall-volume-strict")
+def hung_volume(context):
+    """Strict mode. Writes hang too, and also for the sidecar; then only the new primary's WAL volume hangs."""
+    a, b = up(context, dcs={"synchronous_mode_strict": True})
+    said = []
+    for primary, standby, directory in ((a, b, stall.VOLUME), (b, a, stall.WAL)):
+        stall.hang(primary, sidecar=True, writes=True, directory=directory)
+        began = now()
+        said.append(reported(primary, began))
+        context.cluster.wait_leader(9 * TTL, other_than=primary)
+        said.append(within("takeover", now() - began, 3 * TTL))
+        stall.mend(primary)
+        rejoined(context, primary)
+        first_commit(context, standby, began)
+    context.settle()
+    return ", ".join(said)
+
+
+@case("stall-postmaster-stopped")
+def postmaster_stopped(context):
+    """SIGSTOP to the postmaster. Its WAL sender ends too, and the standby must stay in /sync all the same."""
+    primary, standby = up(context)
+    stop_postmaster(primary)
+    began = now()
+    assert primary.signal(r"^postgres: .*walsender replicator", signal.SIGTERM) == 1
+    said = replaced(context, primary, standby, began)
+    rejoined(context, primary)
+    context.settle()
+    return said
+
+
+@case("stall-unkillable")
+def unkillable(context):
+    """The primary's processes outlive SIGKILL, and resume after the takeover. failsafe_mode must not delay it."""
+    primary, standby = up(context, dcs={"failsafe_mode": True})
+    freezer = stall.Freezer(primary)
+    if freezer.group is None:
+        raise Skip("needs the cgroup v1 freezer")
+    postmaster = primary.postmaster()
+    context.more.append(freezer.thaw)
+    freezer.freeze(primary.pids(POSTGRES))
+    said = replaced(context, primary, standby, now())
+    assert live_process(postmaster), "the fault did not keep the postmaster alive"
+    assert primary.rest("/primary")[0] == 503 and ALARM in primary.alarms()
+    taken_over = now()
+    freezer.thaw()
+    rejoined(context, primary)
+    assert context.settle() is standby
+    assert not [a for a in context.writer.acks if a.node == primary.name and a.at > taken_over]
+    return said
+
+
+@case("stall-requests")
+def requests(context):
+    """Switchover, failover, restart and stop work on a stalled primary, without the automatic replacement."""
+    a, b = up(context, dcs={"primary_stall_timeout": 0})
+
+    def switchover(primary, standby):
+        answer = standby.rest("/switchover", "POST", {"leader": primary.name, "candidate": standby.name}, timeout=60)
+        assert answer[0] == 200, answer
+
+    def failover(primary, standby):
+        standby.ctl("failover", "--candidate", standby.name, "--force")
+
+    def restart(primary, _standby):
+        assert primary.rest("/restart", "POST", {}, timeout=120)[0] == 200
+
+    def stop(primary, _standby):
+        primary.stop(60)
+        primary.start()
+
+    def stop_checkpointer(node):
+        wait_for("an idle checkpointer", lambda: node.sql(
+            "select 1 from pg_stat_activity where wait_event = 'CheckpointerMain'"), 60, 0.3)
+        assert node.signal(r"^postgres: .*checkpointer", signal.SIGSTOP) == 1
+
+    said = []
+    for fault, request in ((stall.hang, switchover), (stop_postmaster, failover), (stop_checkpointer, switchover),
+                           (stop_postmaster, restart), (stop_postmaster, stop)):
+        fault(a)
+        began = now()
+        request(a, b)
+        said.append(within(request.__name__, first_commit(context, b, began), 1.5 * TTL))
+        stall.mend(a)
+        rejoined(context, a)
+        a, b = b, a
+    context.settle()
+    return ", ".join(said)
+
+
+@case("stall-both-members")
+def both(context):
+    """Both disks hang, and the standby's returns first: the primary stays. Then only the standby stalls."""
+    primary, standby = up(context)
+    stall.hang(primary)
+    stall.hang(standby)
+    stays(primary, 2.5 * TTL)
+    assert ALARM in primary.alarms() and ALARM in standby.alarms()
+    stall.mend(standby)
+    stays(primary, TTL / 2)
+    assert context.cluster.sync_standbys() == [standby.name]
+    stall.mend(primary)
+    first_commit(context, primary, now())
+    said = []
+    for fault, mend in ((stop_postmaster, lambda n: os.kill(n.postmaster(), signal.SIGCONT)), (stall.hang, stall.mend)):
+        rejoined(context, standby)
+        fault(standby)
+        said.append(reported(standby, now()))
+        assert primary.rest("/switchover", "POST", {"leader": primary.name, "candidate": standby.name}, 60)[0] != 200
+        assert ALARM not in primary.alarms()
+        mend(standby)
+    assert context.settle() is primary
+    return ", ".join(said)
+
+
+@case("stall-slow-primary-stays")
+def slow(context):
+    """Each fsync takes 2 s during a long checkpoint, the CPU is contended, and every connection is in use."""
+    primary, _ = up(context)
+    primary.sql("do $$ begin for i in 1..8 loop execute format('create table t%s as select 1', i); end loop; end $$",
+                timeout=60)
+    clients = []
+
+    def connect():
+        clients.append(primary.connect(timeout=10))
+        return clients[-1].cursor()
+
+    def run(cursor, query):
+        try:
+            cursor.execute(query)
+        except psycopg2.errors.QueryCanceled:
+            pass
+
+    busy = "set statement_timeout = '25s'; do $$ begin loop end loop; end $$"
+    threads = [threading.Thread(target=run, args=(connect(), query), daemon=True)
+               for query in ("checkpoint", busy, busy)]
+    try:
+        while True:
+            connect()
+    except psycopg2.OperationalError:
+        assert len(clients) > 40
+    stall.hang(primary, sidecar=True, ms=2000)
+    for thread in threads:
+        thread.start()
+    postmaster = primary.postmaster()
+    holds("the primary serves", 3 * TTL, lambda: primary.rest("/primary", timeout=10)[0] == 200)
+    assert threads[0].is_alive(), "the checkpoint was not a long one"
+    stall.mend(primary)
+    for thread in threads:
+        thread.join(60)
+    for client in clients:
+        client.close()
+    assert context.settle() is primary and primary.postmaster() == postmaster
+
+
+@case("stall-without-successor")
+def without_successor(context):
+    """In pause, and without synchronous replication, a stalled primary stays until a failover is requested."""
+    a, b = up(context, ttl=5)
+    a.ctl("pause", "--wait")
+    stall.hang(a)
+    stays(a, 15)
+    assert "paused" in a.alarms()[ALARM]
+    b.ctl("failover", "--candidate", b.name, "--force")
+    stall.mend(a)
+    b.ctl("resume", "--wait")
+    rejoined(context, a)
+
+    assert b.rest("/config", "PATCH", {"synchronous_mode": False})[0] == 200
+    wait_for("/sync is gone", lambda: context.cluster.key("sync") is None, 30, 0.3)
+    stop_postmaster(b)
+    stays(b, 15)
+    assert ALARM in b.alarms()
+    assert a.rest("/switchover", "POST", {"leader": b.name, "candidate": a.name}, timeout=60)[0] == 503
+    stays(b, 1)
+    context.writer.stop()  # a failover would accept the loss of the last commits
+    wait_for("the standby has every row", lambda: not context.writer.missing(a), 20, 0.3)
+    a.ctl("failover", "--candidate", a.name, "--force")
+    assert context.cluster.wait_leader() is a and not context.writer.missing(a)
+
+
+@case("stall-idle")
+def idle(context):
+    """An idle primary gets no test commit and no log line. A hung disk shows with the first commit."""
+    primary, standby = up(context)
+    context.writer.stop()
+    xid = "select pg_snapshot_xmax(pg_current_snapshot())"
+    primary.sql("alter table load set (autovacuum_enabled = off)")
+    before, lines = primary.sql(xid), primary.logs().count(" LOG: ")
+    stays(primary, TTL)
+    assert primary.sql(xid) == before and primary.logs().count(" LOG: ") == lines
+    stall.hang(primary)
+    client = primary.connect(options="-c synchronous_commit=off")
+    client.cursor().execute("create table one_commit ()")
+    client.commit()
+    client.close()
+    began = now()
+    said = reported(primary, began)
+    context.cluster.wait_leader(9 * TTL, other_than=primary)
+    assert not context.writer.missing(standby)
+    return f"{said}, {within('takeover', now() - began, 3 * TTL)}"
+
+
+@case("stall-quorum")
+def quorum(context):
+    """Strict quorum commit. The primary's WAL senders are stopped, so no commit is acknowledged."""
+    primary, _ = up(context, data=3, dcs={"synchronous_mode": "quorum", "synchronous_mode_strict": True})
+    wait_for("two voters", lambda: len(context.cluster.sync_standbys()) == 2, 60, 0.3)
+    assert primary.signal(r"^postgres: .*walsender replicator", signal.SIGSTOP) == 2
+    began = now()
+    context.cluster.wait_leader(9 * TTL, other_than=primary)
+    said = within("takeover", now() - began, 3 * TTL)
+    rejoined(context, primary)
+    context.settle()
+    return said

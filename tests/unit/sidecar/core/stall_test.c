@@ -1,0 +1,295 @@
+/* H1: what counts as a stall, and what a stalled member does. */
+#include "sidecar/core/stall.h"
+
+#include <check.h>
+#include <string.h>
+
+#include "sidecar/core/machine.h"
+#include "sidecar/core/stall_tracker.h"
+#include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
+
+enum { TTL = VIEW_TTL_MS };
+
+static struct view view;
+
+static struct mono ago(int64_t ms)
+{
+    return mono_add(view.now, -ms);
+}
+
+static void verify(struct peer *peer)
+{
+    peer->member.verified = peer->asked = peer->answered = peer->in_recovery = true;
+}
+
+static void stalled_leader(int64_t for_ms)
+{
+    view_of_leader(&view);
+    view.policy.stall_timeout_ms = 3 * TTL;
+    view.pg.stall.wal_since = ago(for_ms);
+    verify(view_edit_peer(&view, "b"));
+}
+
+static void asynchronous(void)
+{
+    view.policy.sync_on = false;
+    view.store.sync = (struct sync_state){ .exists = false };
+    view.pg.ssn = view.pg.ssn_disk = SSN_EMPTY;
+}
+
+static void stays(const char *why)
+{
+    static struct alarms alarms;
+    alarm_clear(&alarms, ALARM_POSTGRES_STALLED);
+    ck_assert_str_ne(decide(&view).rule, "stalled");
+    stall_raise_alarm(&alarms, &view);
+    ck_assert_ptr_nonnull(strstr(alarms.message[ALARM_POSTGRES_STALLED], why));
+}
+
+START_TEST(any_progress_restarts_the_clock)
+{
+    struct stall_tracker tracker = { .io_since = { 0 } };
+    struct stall_facts facts = { .wal_since = { 0 } };
+    struct stall_sample sample = { .position = 100, .wal_waits = true };
+    for (int64_t at = 1000; at <= 3000; at += 1000)
+        stall_track(&tracker, &facts, &sample, (struct mono){ at }, TTL);
+    ck_assert_int_eq(facts.wal_since.ms, 2000);
+    sample.position++;
+    stall_track(&tracker, &facts, &sample, (struct mono){ 4000 }, TTL);
+    ck_assert_int_eq(facts.wal_since.ms, 0);
+    sample.wal_waits = false; /* idle */
+    stall_track(&tracker, &facts, &sample, (struct mono){ 5000 }, TTL);
+    ck_assert_int_eq(facts.wal_since.ms, 0);
+    sample.wal_waits = true;
+    stall_track(&tracker, &facts, &sample, (struct mono){ 6000 }, TTL);
+    ck_assert_int_eq(facts.wal_since.ms, 6000);
+    stall_track_reset(&tracker, &facts);
+    ck_assert_int_eq(facts.wal_since.ms, 0);
+}
+END_TEST
+
+START_TEST(a_silent_sender_counts_once_it_has_outlived_its_timeout)
+{
+    struct stall_tracker tracker = { .io_since = { 0 } };
+    struct stall_facts facts = { .wal_since = { 0 } };
+    const struct stall_sample sample = { .stream = 7, .stream_timeout_ms = _i * TTL };
+    const int64_t times[] = { 500, 1000, 1000 + TTL };
+    for (size_t i = 0; i < 3; i++)
+        stall_track(&tracker, &facts, &sample, (struct mono){ times[i] }, TTL);
+    ck_assert_int_eq(facts.stream_since.ms, 0);
+    stall_track(&tracker, &facts, &sample, (struct mono){ 1000 + 2 * TTL }, TTL);
+    ck_assert_int_eq(facts.stream_since.ms, _i == 0 ? 0 : 1000);
+}
+END_TEST
+
+START_TEST(it_is_reported_first_and_replaced_in_time)
+{
+    struct member member = { .stalled = false };
+    stalled_leader(TTL / 2);
+    ck_assert_int_eq(stall_find(&view).cause, STALL_NONE);
+    stalled_leader(TTL);
+    stays("unless it recovers");
+    stall_show(&view, &member);
+    ck_assert(member.stalled && !member.tags.nofailover);
+    stalled_leader(2 * TTL); /* the lease of processes that cannot be killed needs the rest */
+    ck_assert(DECIDES(&view, "stalled", ACT_RELEASE).preempts);
+    PLANS(&view, ACT_RELEASE, "kill, release key");
+    view.policy.stall_timeout_ms = 6 * TTL;
+    stays("unless it recovers");
+    view.policy.stall_timeout_ms = 0;
+    stays("primary_stall_timeout");
+}
+END_TEST
+
+START_TEST(it_stays_without_a_proven_successor)
+{
+    stalled_leader(9 * TTL);
+    view_edit_peer(&view, "b")->member.verified = false;
+    stays("not shown");
+    stalled_leader(9 * TTL);
+    view_edit_peer(&view, "b")->answered = false;
+    stays("not shown");
+    stalled_leader(9 * TTL);
+    view_edit_peer(&view, "b")->member.tags.nofailover = true;
+    stays("not shown");
+    stalled_leader(9 * TTL);
+    view.store.sync.standbys.n = 0;
+    stays("no synchronous standby");
+    stalled_leader(9 * TTL);
+    view.pg.ssn = SSN_EMPTY;
+    stays("may lack");
+    stalled_leader(9 * TTL);
+    asynchronous();
+    stays("may lack");
+    stalled_leader(9 * TTL);
+    view.policy.pause = true;
+    stays("paused");
+    stalled_leader(9 * TTL);
+    view.store.reachable = false;
+    DECIDES(&view, "store-away", ACT_WAIT);
+    stalled_leader(9 * TTL);
+    view.clear_head = false;
+    DECIDES(&view, "dizzy", ACT_WAIT);
+}
+END_TEST
+
+START_TEST(enough_voters_must_work)
+{
+    stalled_leader(9 * TTL);
+    view.policy.sync_quorum = true;
+    view.store.sync.quorum = view.pg.ssn_any = 1;
+    view.store.sync.standbys = view.pg.ssn_names = view_names("b", "c");
+    struct peer *other = view_add_peer(&view, "c");
+    stays("not shown");
+    verify(other);
+    DECIDES(&view, "stalled", ACT_RELEASE);
+}
+END_TEST
+
+START_TEST(a_hung_disk_counts_once_clients_wait)
+{
+    stalled_leader(0);
+    view.pg.stall.disk_since = ago(9 * TTL);
+    stays("test write");
+    ck_assert(!stall_find(&view).blocks);
+    view.pg.stall.clients_since = ago(TTL);
+    stays("unless it recovers");
+    view.pg.stall.clients_since = ago(2 * TTL);
+    DECIDES(&view, "stalled", ACT_RELEASE);
+
+    stalled_leader(0);
+    view.pg.stall.disk_since = ago(2 * TTL);
+    view.pg.state = PG_STARTING;
+    view.pg.timeline.tli = 0;
+    DECIDES(&view, "stalled", ACT_RELEASE);
+}
+END_TEST
+
+START_TEST(it_keeps_its_standby)
+{
+    view_of_leader(&view);
+    view.pg.n_walsenders = 0;
+    view_edit_peer(&view, "b")->walsender_gone = ago(600);
+    DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
+    view.pg.stall.connect_since = ago(600);
+    DECIDES(&view, "idle", ACT_WAIT);
+    view.pg.ssn = SSN_EMPTY; /* S1 comes first */
+    DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
+}
+END_TEST
+
+START_TEST(requests_do_not_wait_for_a_checkpoint)
+{
+    stalled_leader(TTL);
+    view.pg.state = _i == 0 ? PG_UP : _i == 1 ? PG_STARTING : PG_STOPPING;
+    view_edit_peer(&view, "b")->member.verified = false;
+    view.orders.restart = true;
+    DECIDES(&view, "stalled", ACT_FENCE);
+    view_ask_failover(&view, "a", "b");
+    struct decision decision = DECIDES(&view, "stalled", ACT_RELEASE);
+    ck_assert_str_eq(decision.peer, "b");
+    ck_assert(decision_preempts(&decision, ACT_HANDOVER));
+    ck_assert(!decision_preempts(&decision, ACT_RELEASE));
+    ck_assert(!decision_preempts(&decision, ACT_DEMOTE));
+    view.store.failover.exists = false;
+    view.guard.stop_requested = true;
+    DECIDES(&view, "stalled", ACT_RELEASE);
+}
+END_TEST
+
+START_TEST(a_slow_disk_keeps_the_clean_handover)
+{
+    stalled_leader(0);
+    view_ask_failover(&view, "a", "b");
+    view.pg.stall.disk_since = ago(TTL);
+    DECIDES(&view, "switchover", ACT_HANDOVER);
+    view.pg.stall.checkpoint_ignored_since = ago(TTL);
+    DECIDES(&view, "stalled", ACT_RELEASE);
+}
+END_TEST
+
+START_TEST(only_a_failover_gives_up_asynchronous_commits)
+{
+    stalled_leader(TTL);
+    asynchronous();
+    view_ask_failover(&view, "a", "b");
+    DECIDES(&view, "stalled", ACT_RELEASE);
+    view_edit_walsender(&view, "b")->flush--;
+    ck_assert(DECIDES(&view, "stalled", ACT_CLEAR_FAILOVER).preempts);
+    view_edit_walsender(&view, "b")->flush++;
+    view.pg.stall = (struct stall_facts){ .connect_since = ago(TTL) }; /* commits go on */
+    DECIDES(&view, "stalled", ACT_CLEAR_FAILOVER);
+    view_ask_failover(&view, "", "b");
+    DECIDES(&view, "stalled", ACT_RELEASE);
+    view.store.failover.exists = false;
+    view.guard.stop_requested = true;
+    DECIDES(&view, "stop-primary", ACT_HANDOVER);
+}
+END_TEST
+
+START_TEST(a_standby_vouches_for_itself_only_after_a_fresh_test)
+{
+    view_of_standby(&view);
+    view.policy.stall_timeout_ms = 3 * TTL;
+    view.pg.stall.verified_at = ago(100);
+    ck_assert(!stall_wants_verification(&view) && !stall_is_verified(&view));
+    view_edit_peer(&view, "b")->member.stalled = true;
+    ck_assert(stall_is_verified(&view));
+    view.pg.stall.stalled_at = ago(TTL); /* the leader may be about to recover too */
+    ck_assert(!stall_is_verified(&view));
+    view.pg.stall.stalled_at = ago(2 * TTL);
+    ck_assert(stall_is_verified(&view));
+    view.pg.stall.verified_at = ago(TTL);
+    ck_assert(!stall_is_verified(&view));
+}
+END_TEST
+
+START_TEST(a_stalled_standby_is_no_candidate)
+{
+    struct member member = { .stalled = false };
+    view_of_leaderless(&view);
+    DECIDES(&view, "race", ACT_TAKE);
+    view.pg.stall.fsync_since = ago(TTL);
+    ck_assert(DECIDES(&view, "race", ACT_WAIT).refuses);
+    stall_show(&view, &member);
+    ck_assert(member.tags.nofailover && !member.stalled);
+}
+END_TEST
+
+START_TEST(a_leader_in_recovery_is_replaced_until_sync_is_reset)
+{
+    stalled_leader(2 * TTL);
+    view.pg.in_recovery = true;
+    DECIDES(&view, "stalled", ACT_RELEASE);
+    view.store.sync.standbys.n = 0;
+    DECIDES(&view, "promote", ACT_PROMOTE);
+
+    asynchronous();
+    view.policy.standby_cluster = true;
+    view.guard.has_deadline = false;
+    view_edit_peer(&view, "b")->member.receive_lsn = VIEW_LSN;
+    PLANS(&view, ACT_RELEASE, "release key");
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("core/stall");
+    TCase *tests = tcase_create("stall");
+    tcase_add_test(tests, any_progress_restarts_the_clock);
+    tcase_add_loop_test(tests, a_silent_sender_counts_once_it_has_outlived_its_timeout, 0, 2);
+    tcase_add_test(tests, it_is_reported_first_and_replaced_in_time);
+    tcase_add_test(tests, it_stays_without_a_proven_successor);
+    tcase_add_test(tests, enough_voters_must_work);
+    tcase_add_test(tests, a_hung_disk_counts_once_clients_wait);
+    tcase_add_test(tests, it_keeps_its_standby);
+    tcase_add_loop_test(tests, requests_do_not_wait_for_a_checkpoint, 0, 3);
+    tcase_add_test(tests, a_slow_disk_keeps_the_clean_handover);
+    tcase_add_test(tests, only_a_failover_gives_up_asynchronous_commits);
+    tcase_add_test(tests, a_standby_vouches_for_itself_only_after_a_fresh_test);
+    tcase_add_test(tests, a_stalled_standby_is_no_candidate);
+    tcase_add_test(tests, a_leader_in_recovery_is_replaced_until_sync_is_reset);
+    suite_add_tcase(suite, tests);
+    return suite_run(suite);
+}
