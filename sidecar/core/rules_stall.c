@@ -4,7 +4,7 @@
 #include "sidecar/core/vote.h"
 
 /* A checkpoint and a fast shutdown would only run into their deadlines. */
-static bool cannot_stop_cleanly(const struct view *view, struct stall stall)
+static bool cannot_stop_cleanly(const struct view *view, struct stall_verdict stall)
 {
     return stall.blocks ||
            mono_is_so_for(stall.since, view->now, stall_patience_ms(view, stall.cause)) ||
@@ -13,7 +13,8 @@ static bool cannot_stop_cleanly(const struct view *view, struct stall stall)
 }
 
 /* Without a synchronous standby, only if no commit can complete and the candidate has all earlier ones. */
-static bool kill_loses_nothing(const struct view *view, struct stall stall, const char *candidate)
+static bool kill_loses_nothing(const struct view *view, struct stall_verdict stall,
+                               const char *candidate)
 {
     const struct walsender *sender = view_walsender(view, candidate);
     return stall_standbys_have_all(view) || (stall.cause == STALL_WAL && view->pg.state == PG_UP &&
@@ -21,7 +22,7 @@ static bool kill_loses_nothing(const struct view *view, struct stall stall, cons
 }
 
 /* The plan of a release kills PostgreSQL first. */
-static bool release(struct decision *decision, struct stall stall, const char *why,
+static bool release(struct decision *decision, struct stall_verdict stall, const char *why,
                     const char *successor)
 {
     decision->preempts = true;
@@ -29,7 +30,8 @@ static bool release(struct decision *decision, struct stall stall, const char *w
 }
 
 /* A request without a leader is a failover, which accepts the loss of asynchronous commits. */
-static bool answer_request(const struct view *view, struct stall stall, struct decision *decision)
+static bool answer_request(const struct view *view, struct stall_verdict stall,
+                           struct decision *decision)
 {
     struct decision answer = *decision;
     if (!rule_failover_request_done(view, &answer) && !rule_switchover(view, &answer))
@@ -53,7 +55,8 @@ static bool answer_request(const struct view *view, struct stall stall, struct d
                         : "too few voters in /sync are running");
 }
 
-static bool as_leader(const struct view *view, struct stall stall, struct decision *decision)
+static bool as_leader(const struct view *view, struct stall_verdict stall,
+                      struct decision *decision)
 {
     const struct peer *ready = view_ready_successor(view), *working = stall_successor(view);
     if (view->guard.stop_requested) /* otherwise the grace period is the bound (G2) */
@@ -71,7 +74,7 @@ static bool as_leader(const struct view *view, struct stall stall, struct decisi
 /* After the kill for a restart, the rules for a crash apply. */
 bool rule_stalled(const struct view *view, struct decision *decision)
 {
-    struct stall stall = stall_find(view);
+    struct stall_verdict stall = stall_find(view);
     if (!view->guard.tree_alive || view_is_inert(view) || view->pg.stall.killed_since.ms != 0 ||
         !view->clear_head || !cannot_stop_cleanly(view, stall))
         return false;

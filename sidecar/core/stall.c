@@ -17,8 +17,8 @@ int64_t stall_test_interval_ms(const struct policy *policy)
 
 /* ---- finding a stall ---- */
 
-static void consider(struct stall *found, const struct view *view, struct stall stall,
-                     int64_t after_ms)
+static void consider(struct stall_verdict *found, const struct view *view,
+                     struct stall_verdict stall, int64_t after_ms)
 {
     if (!mono_is_so_for(stall.since, view->now, after_ms))
         return;
@@ -29,33 +29,37 @@ static void consider(struct stall *found, const struct view *view, struct stall 
 
 /* A primary can commit for a long time without its data volume, if WAL is on another. PostgreSQL's test
  * write calls fsync seven times, so by itself it says little about a primary on a slow disk. */
-static void consider_disk(struct stall *found, const struct view *view, struct mono since,
+static void consider_disk(struct stall_verdict *found, const struct view *view, struct mono since,
                           int64_t alone_ms)
 {
     const struct pg_view *pg = &view->pg;
     bool starts = pg->state == PG_STARTING && pg->timeline.tli == 0; /* it has never answered */
     int64_t after_ms = view->policy.ttl_ms / 2;
     if (pg->in_recovery || starts)
-        consider(found, view, (struct stall){ STALL_DISK, since, true }, after_ms);
-    consider(found, view, (struct stall){ STALL_DISK, since, false }, alone_ms);
+        consider(found, view, (struct stall_verdict){ STALL_DISK, since, true }, after_ms);
+    consider(found, view, (struct stall_verdict){ STALL_DISK, since, false }, alone_ms);
     if (since.ms != 0 && pg->stall.clients_since.ms != 0)
-        consider(found, view,
-                 (struct stall){ STALL_DISK, mono_max(since, pg->stall.clients_since), true },
-                 view->policy.ttl_ms * 7 / 10);
+        consider(
+            found, view,
+            (struct stall_verdict){ STALL_DISK, mono_max(since, pg->stall.clients_since), true },
+            view->policy.ttl_ms * 7 / 10);
 }
 
 /* Each threshold is what remains of one ttl after the time that it takes to notice that cause. */
-struct stall stall_find(const struct view *view)
+struct stall_verdict stall_find(const struct view *view)
 {
     const struct stall_facts *facts = &view->pg.stall;
     int64_t ttl_ms = view->policy.ttl_ms;
-    struct stall found = { .cause = STALL_NONE };
-    consider(&found, view, (struct stall){ STALL_KILLED, facts->killed_since, true }, ttl_ms / 2);
+    struct stall_verdict found = { .cause = STALL_NONE };
+    consider(&found, view, (struct stall_verdict){ STALL_KILLED, facts->killed_since, true },
+             ttl_ms / 2);
     if (found.cause != STALL_NONE)
         return found;
-    consider(&found, view, (struct stall){ STALL_WAL, facts->wal_since, true }, ttl_ms * 7 / 10);
-    consider(&found, view, (struct stall){ STALL_CONNECT, facts->connect_since, true }, ttl_ms / 2);
-    consider(&found, view, (struct stall){ STALL_STREAM, facts->stream_since, true }, 0);
+    consider(&found, view, (struct stall_verdict){ STALL_WAL, facts->wal_since, true },
+             ttl_ms * 7 / 10);
+    consider(&found, view, (struct stall_verdict){ STALL_CONNECT, facts->connect_since, true },
+             ttl_ms * 11 / 20);
+    consider(&found, view, (struct stall_verdict){ STALL_STREAM, facts->stream_since, true }, 0);
     consider_disk(&found, view, facts->disk_since, ttl_ms / 2);
     consider_disk(&found, view, facts->fsync_since, stall_patience_ms(view, STALL_WAL));
     return found;
@@ -193,7 +197,7 @@ const char *stall_text(enum stall_cause cause)
 
 void stall_raise_alarm(struct alarms *alarms, const struct view *view)
 {
-    struct stall stall = stall_find(view);
+    struct stall_verdict stall = stall_find(view);
     char outlook[LIMIT_REASON] = "Check the node and its storage";
     if (stall.cause == STALL_NONE)
         return;

@@ -16,7 +16,7 @@ enum stall_cause {
     STALL_KILLED,  /* processes outlive SIGKILL */
 };
 
-struct stall {
+struct stall_verdict {
     enum stall_cause cause;
     struct mono since;
     bool
@@ -24,7 +24,7 @@ struct stall {
 };
 
 /* The stall that has lasted long enough to be reported. Of several, the oldest that blocks. */
-struct stall stall_find(const struct view *view);
+struct stall_verdict stall_find(const struct view *view);
 
 /* There are first signs. Commits that wait then say nothing about the standbys. */
 bool stall_is_suspected(const struct view *view);

@@ -215,6 +215,7 @@ const struct fault_kind fault_kinds[] = {
     { "failsafe mode off for a while", 2, 1000, 25000, fault_failsafe_off, fault_failsafe_on },
     { "ttl changed for a while", 4, 500, 40000, fault_ttl_changed, fault_ttl_back },
     { "disk slow", 3, 500, 20000, fault_slow_disk, fault_disk_fast },
+    { "postmaster stopped or disk hung", 5, 5000, 60000, fault_stalled, fault_stall_ends },
     { "checkpointer busy", 5, 1000, 30000, fault_checkpointer_busy, NULL },
     { "switchover asked for", 8, 0, 0, fault_switchover, NULL },
     { "all of /sync dead, a failover to another asked for", 3, 15000, 40000, fault_sync_lost,

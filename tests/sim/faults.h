@@ -53,6 +53,10 @@ void host_up(struct sim *sim, int host);
 fault_begin_fn fault_keepalives_lost, fault_promised_revoked, fault_member_returns;
 fault_end_fn fault_requests_arrive;
 
+/* stall.c */
+fault_begin_fn fault_stalled;
+fault_end_fn fault_stall_ends;
+
 /* faults_watch.c */
 struct request;
 fault_begin_fn fault_sync_missed, fault_failsafe_missed, fault_renewals_missed;

@@ -26,6 +26,10 @@ static const struct focus focuses[] = {
     { .name = "early-expiry",
       .faults = { "etcd's raft leader hangs and answers keepalives", "etcd frozen everywhere",
                   "node frozen and thawed", "raft leadership moved to the primary" } },
+    /* A stalled primary is killed while its standbys change, or while a move is requested. */
+    { .name = "stalls",
+      .faults = { "postmaster stopped or disk hung", "switchover asked for",
+                  "node partitioned from other Postgres only", "synchronous settings changed" } },
     { .name = "ttl-changes", .faults = { "ttl changed for a while" } },
     /* Nobody but the guard can end Postgres in time, and it was told of the longer lease. */
     { .name = "ttl-changes-unattended",

@@ -38,6 +38,9 @@ void guard_stop(struct sim *sim, int node, int64_t grace_ms);
 void guard_second(struct sim *sim, int node);
 void guard_former_killed(struct sim *sim, int node);
 
+/* stall.c: after the rest of the view is filled. */
+void stall_observe(struct sim *sim, int node);
+
 /* faults.c */
 void faults_plan(struct sim *sim);
 const char *fault_name(int fault);

@@ -159,7 +159,7 @@ static void on_write(struct sim *sim, const struct event *event)
     struct pg *pg = &sim->pg[event->host];
     if (!pg_writable(pg))
         return;
-    if (pg->n_waiters < WAITERS_MAX - 2)
+    if (pg->n_waiters < WAITERS_MAX - 2 && !(pg->stalled_us != 0 && pg->disk_hangs))
         (void)pg_commit(sim, event->host);
     /* Busier where it matters. */
     bool busy = !pg->postmaster || sim->node[event->host].machine.run.running;

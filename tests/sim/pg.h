@@ -71,8 +71,10 @@ struct pg {
     struct ssn ssn; /* the postmaster's: what a new session shows */
     bool flag;      /* the checkpointer's: backends wait */
     int64_t checkpointer_busy_us;
-    bool hung;       /* a backend that does not end when told */
-    int64_t slow_us; /* each flush takes that much longer */
+    bool hung;          /* a backend that does not end when told */
+    int64_t slow_us;    /* each flush takes that much longer */
+    int64_t stalled_us; /* since when the postmaster is stopped, or the disk hangs; 0: neither */
+    bool disk_hangs;
     bool recovered;
 
     /* As primary. */

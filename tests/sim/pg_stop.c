@@ -10,6 +10,7 @@ void pg_dead(struct sim *sim, int node)
         return;
     sim_kill_proc(sim, node, PROC_POSTGRES);
     pg->exiting = pg->shut_down = false;
+    pg->stalled_us = 0;
     if (!pg->clean_stop && pg->in_recovery) {
         lsn_t behind = (lsn_t)rng_range(&sim->rng, 0, 3) * RECORD;
         pg->control = pg->flush > behind ? pg->flush - behind : pg->flush;

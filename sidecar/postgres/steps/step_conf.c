@@ -3,10 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "sidecar/postgres/steps/op.h"
+#include "sidecar/postgres/steps/write_turn.h"
 
 /* ---- writing ---- */
 
@@ -19,8 +21,10 @@ static enum err_code write_files(struct op_job *job, struct err *err)
         .starting = job->starting,
         .alone = job->starting && job->alone,
     };
-    enum err_code code =
-        slot_files_write(job->place.data, job->place.state_dir, &job->slot_files, err);
+    auto_close int turn = -1;
+    enum err_code code = write_turn_take(&job->place, &turn, err);
+    if (code == ERR_OK)
+        code = slot_files_write(job->place.data, job->place.state_dir, &job->slot_files, err);
     return code == ERR_OK ? conf_write(&write, err) : code;
 }
 
