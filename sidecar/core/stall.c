@@ -27,22 +27,28 @@ static void consider(struct stall_verdict *found, const struct view *view,
         *found = stall;
 }
 
-/* A primary can commit for a long time without its data volume, if WAL is on another. PostgreSQL's test
- * write calls fsync seven times, so by itself it says little about a primary on a slow disk. */
+/* A primary can commit for a long time without its data volume, if WAL is on another. */
 static void consider_disk(struct stall_verdict *found, const struct view *view, struct mono since,
-                          int64_t alone_ms)
+                          int64_t after_ms)
 {
     const struct pg_view *pg = &view->pg;
     bool starts = pg->state == PG_STARTING && pg->timeline.tli == 0; /* it has never answered */
-    int64_t after_ms = view->policy.ttl_ms / 2;
-    if (pg->in_recovery || starts)
-        consider(found, view, (struct stall_verdict){ STALL_DISK, since, true }, after_ms);
-    consider(found, view, (struct stall_verdict){ STALL_DISK, since, false }, alone_ms);
-    if (since.ms != 0 && pg->stall.clients_since.ms != 0)
+    consider(found, view, (struct stall_verdict){ STALL_DISK, since, pg->in_recovery || starts },
+             after_ms);
+    if (since.ms != 0 && pg->stall.clients_since.ms != 0 && !pg->in_recovery)
         consider(
             found, view,
             (struct stall_verdict){ STALL_DISK, mono_max(since, pg->stall.clients_since), true },
             view->policy.ttl_ms * 7 / 10);
+}
+
+/* PostgreSQL's test write calls fsync seven times, which a slow disk makes long. Only a standby that is about
+ * to be promoted must be quick. */
+static int64_t fsync_limit_ms(const struct view *view)
+{
+    bool is_next =
+        stall_wants_verification(view) || (view->pg.in_recovery && view->guard.has_deadline);
+    return is_next ? view->policy.ttl_ms / 2 : stall_patience_ms(view, STALL_WAL);
 }
 
 /* Each threshold is what remains of one ttl after the time that it takes to notice that cause. */
@@ -61,7 +67,7 @@ struct stall_verdict stall_find(const struct view *view)
              ttl_ms * 11 / 20);
     consider(&found, view, (struct stall_verdict){ STALL_STREAM, facts->stream_since, true }, 0);
     consider_disk(&found, view, facts->disk_since, ttl_ms / 2);
-    consider_disk(&found, view, facts->fsync_since, stall_patience_ms(view, STALL_WAL));
+    consider_disk(&found, view, facts->fsync_since, fsync_limit_ms(view));
     return found;
 }
 
@@ -133,11 +139,12 @@ static bool works(const struct peer *peer)
     return peer->has_key && peer->member.verified && peer->answered;
 }
 
-/* S1. A leader that is in recovery has acknowledged nothing. */
+/* S1. A leader that is in recovery has acknowledged nothing. One that does not answer may have been
+ * promoted since, if it has a deadline (L4). */
 bool stall_standbys_have_all(const struct view *view)
 {
     if (!sync_in_force(&view->store.sync))
-        return view->pg.in_recovery;
+        return view->pg.in_recovery && (view->pg.state == PG_UP || !view->guard.has_deadline);
     return view->pg.state != PG_UP || view->pg.in_recovery || sync_is_covered(view);
 }
 

@@ -9,6 +9,7 @@ import random
 import signal
 import time
 
+from lab import stall
 from lab.cluster import wait_for
 from lab.docker import CommandFailed, docker
 
@@ -54,6 +55,19 @@ def postmaster_killed(node, _dice):
     if pid:
         os.kill(pid, signal.SIGKILL)
     return nothing
+
+
+def postmaster_stopped(node, _dice):
+    pid = node.postmaster()
+    if pid:
+        os.kill(pid, signal.SIGSTOP)
+    return lambda: node.signal(r"^\S*/?postgres .*(-D|data)", signal.SIGCONT)
+
+
+def disk_hangs(node, dice):
+    stall.hang(node, sidecar=dice.random() < 0.5, writes=dice.random() < 0.5,
+               directory=dice.choice([stall.VOLUME, stall.WAL]))
+    return lambda: stall.mend(node)
 
 
 def frozen(node, _dice):
@@ -134,6 +148,8 @@ def failsafe(node, dice):
 
 FAULTS = {  # name: (whom, what)
     "postmaster killed": (data_node, postmaster_killed),
+    "postmaster stopped": (data_node, postmaster_stopped),
+    "disk hangs": (data_node, disk_hangs),
     "backend killed": (data_node, kill(r"^postgres: postgres ")),
     "walsenders killed": (data_node, kill(r"^postgres: walsender ")),
     "walreceiver stands still": (data_node, stand_still(r"^postgres: walreceiver ")),
@@ -219,7 +235,10 @@ def by_chance(context, data):
     seed = int(os.environ.get("SEED") or time.time())
     print(f"     {context.case.name}: SEED={seed}", flush=True)
     dice = random.Random(seed)
-    cluster = context.up(ttl=3, data=data)
+    cluster = context.make(ttl=3, data=data)
+    stall.install(cluster.data)
+    cluster.start()
+    cluster.wait_healthy()
     cluster.thaws = []  # (node, from, to)
     writer = context.load()
     cluster.leader().sql("create table pinned(node text, number bigint)")

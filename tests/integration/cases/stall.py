@@ -302,3 +302,24 @@ def quorum(context):
     rejoined(context, primary)
     context.settle()
     return said
+
+
+@case("stall-probe-hangs")
+def probe_hangs(context):
+    """The checkpointer hangs with a lock that the sidecar's query needs. The primary stays while it commits."""
+    primary, standby = up(context)
+    stall.hang(primary, directory=f"{stall.VOLUME}/data/global/pg_control")
+    client = primary.connect(options="-c statement_timeout=1s")
+    context.more.append(client.close)
+    try:
+        client.cursor().execute("checkpoint")
+    except psycopg2.errors.QueryCanceled:
+        pass
+    wait_for("the probe hangs", lambda: "probe-failing" in primary.alarms(), 60, 0.3)
+    holds("the primary serves", 2 * TTL, lambda: primary.rest("/primary")[0] == 200)
+    stall.hang(primary)
+    said = within("takeover", first_commit(context, standby, now()), 3 * TTL)
+    stall.mend(primary)
+    rejoined(context, primary)
+    context.settle()
+    return said

@@ -249,8 +249,10 @@ START_TEST(a_stalled_standby_is_no_candidate)
 {
     struct member member = { .stalled = false };
     view_of_leaderless(&view);
+    view.policy.stall_timeout_ms = 3 * TTL;
+    view.pg.stall.fsync_since = ago(TTL); /* slow */
     DECIDES(&view, "race", ACT_TAKE);
-    view.pg.stall.fsync_since = ago(TTL);
+    view.pg.stall.fsync_since = ago(2 * TTL);
     ck_assert(DECIDES(&view, "race", ACT_WAIT).refuses);
     stall_show(&view, &member);
     ck_assert(member.tags.nofailover && !member.stalled);
