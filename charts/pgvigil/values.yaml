@@ -40,6 +40,9 @@ topology: spread
 # leaves other keys unchanged.
 settings:
   maximum_lag_on_failover: 1048576
+  # Seconds within which a synchronous standby replaces a primary whose disk hangs. The default is three times
+  # ttl; 0 only raises the alarm.
+  # primary_stall_timeout: 30
   # Replication slots that survive a failover. Logical ones need postgresql.parameters.wal_level: logical.
   # slots:
   #   cdc: {type: logical, database: app, plugin: pgoutput}

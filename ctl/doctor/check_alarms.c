@@ -19,6 +19,7 @@ static const struct known_alarm {
     { "hba-rejected", "alarms", LEVEL_WARNING, "Correct postgresql.pg_hba or postgresql.pg_ident" },
     { "tls-refused", "alarms", LEVEL_WARNING, "Replace the certificate or the CA file" },
     { "plaintext", "alarms", LEVEL_WARNING, "Turn TLS on for all members" },
+    { "postgres-stalled", "alarms", LEVEL_CRITICAL, "Check the member's node and its storage" },
     { "probe-failing", "alarms", LEVEL_CRITICAL, "Correct the cause in the PostgreSQL log" },
     { "watchdog-failed", "alarms", LEVEL_CRITICAL,
       "Make the watchdog device usable, or change watchdog.mode" },

@@ -143,6 +143,15 @@ groups:
           summary: "A configuration change was rejected on {{ $labels.name }} ({{ $labels.scope }})"
           description: "The previous configuration is in use. Correct or revert the change; pgvigilctl list has the error."
           runbook_url: "docs/runbook.md#{{ $labels.code }}"
+      - alert: PgvigilPostgresStalled
+        expr: pgvigil_alarm_active{code="postgres-stalled"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "PostgreSQL makes no progress on {{ $labels.name }} ({{ $labels.scope }})"
+          description: "A disk or a process hangs; pgvigilctl list has the cause."
+          runbook_url: "docs/runbook.md#postgres-stalled"
       - alert: PgvigilProbeFailing
         expr: pgvigil_alarm_active{code="probe-failing"} == 1
         for: 1m

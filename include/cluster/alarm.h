@@ -12,6 +12,7 @@
     X(CONFIG_REJECTED, "config-rejected")                                                          \
     X(HBA_REJECTED, "hba-rejected")                                                                \
     X(TLS_REFUSED, "tls-refused")                                                                  \
+    X(POSTGRES_STALLED, "postgres-stalled")                                                        \
     X(PROBE_FAILING, "probe-failing")                                                              \
     X(WATCHDOG_FAILED, "watchdog-failed")                                                          \
     X(BOOTSTRAP_FAILED, "bootstrap-failed")                                                        \

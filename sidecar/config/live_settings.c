@@ -189,6 +189,9 @@ struct policy live_settings_policy(const struct live_settings *live, const struc
         .auto_reclone = settings->auto_reclone,
         .primary_start_timeout_ms = settings->primary_start_timeout_s * 1000,
         .primary_stop_timeout_ms = settings->primary_stop_timeout_s * 1000,
+        .stall_timeout_ms = settings->primary_stall_timeout_s < 0
+                                ? settings->ttl_s * 3000
+                                : settings->primary_stall_timeout_s * 1000,
         .pre_promote = local->scripts.pre_promote != NULL,
         .before_stop = local->scripts.before_stop != NULL,
         .pooler_pause_ms =

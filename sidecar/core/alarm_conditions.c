@@ -1,11 +1,13 @@
 #include "sidecar/core/alarm_conditions.h"
 
+#include "sidecar/core/stall.h"
 #include "sidecar/core/sync.h"
 
 void alarms_from_view(struct alarms *alarms, const struct view *view,
                       const struct decision *decision)
 {
     const struct peer *stalled = view->pg.state == PG_UP ? sync_stalled(view) : NULL;
+    stall_raise_alarm(alarms, view);
     if (decision->needs_reinit)
         alarm_raise(alarms, ALARM_REINIT_REQUIRED, "%s", decision->reason);
     if (stalled == NULL)

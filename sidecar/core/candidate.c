@@ -6,6 +6,7 @@
 #include "sidecar/core/failsafe.h"
 #include "sidecar/core/pause.h"
 #include "sidecar/core/rules.h"
+#include "sidecar/core/stall.h"
 #include "sidecar/core/vote.h"
 
 enum { VOTES_PATIENCE_MS = 2000 };
@@ -61,6 +62,8 @@ bool candidate_fit(const struct view *view, char ret_why[LIMIT_REASON])
         return not_fit(ret_why, "this member is tagged nofailover");
     if (view->guard.watchdog_failed)
         return not_fit(ret_why, "the required watchdog does not work");
+    if (stall_bars_promotion(view))
+        return not_fit(ret_why, stall_text(stall_find(view).cause));
     if (view_pre_promote_failed(view))
         return not_fit(ret_why, "pre_promote failed; this member tries again after one ttl");
     if (store->recording)

@@ -20,6 +20,7 @@ static const struct {
     { "holding-ran-out", rule_holding_ran_out },
     { "release-without-guard", rule_release_without_guard },
     { "guard-away", rule_guard_away },
+    { "stalled", rule_stalled },
     { "stop-primary", rule_stop_primary },
     { "stop-standby", rule_stop_standby },
     { "stop-release", rule_stop_release },
@@ -147,6 +148,12 @@ _Static_assert(sizeof(weights) / sizeof(weights[0]) == ACT_MAX, "a weight for ea
 bool decide_interrupts(enum action running, enum action wanted)
 {
     return wanted != running && weights[wanted].urgency > weights[running].resistance;
+}
+
+bool decision_preempts(const struct decision *decision, enum action running)
+{
+    return decision->preempts && decision->action != running &&
+           decide_interrupts(running, ACT_DEMOTE);
 }
 
 void decision_defer(struct decision *decision, enum action running)

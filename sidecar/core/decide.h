@@ -56,6 +56,7 @@ struct decision {
     char peer[LIMIT_NAME];     /* clone, follow, rewind: from whom; hand over: to whom, "" anyone */
     bool ask_peers;            /* a race needs the peers' positions: ask their REST API */
     bool accepts_loss;         /* a failover outside /sync that a person asked for (part 4) */
+    bool preempts;             /* H1: the running plan waits for a stalled server */
     bool keeps_data;           /* reclone: move the old data aside instead of removing it */
     bool needs_reinit;         /* this member cannot rejoin without an administrator */
     bool refuses; /* nobody leads, and what keeps this member from it does not pass by itself */
@@ -77,3 +78,5 @@ const char *decide_rule_name(size_t index);
 /* May a running plan for `running` be cancelled in favour of `wanted`? Only safety interrupts: the
  * rest waits until the plan has ended or failed. */
 bool decide_interrupts(enum action running, enum action wanted);
+/* A decision with `preempts` also cancels every other plan that a demotion would. */
+bool decision_preempts(const struct decision *decision, enum action running);

@@ -7,6 +7,7 @@
 #include "sidecar/core/give_way.h"
 #include "sidecar/core/pause.h"
 #include "sidecar/core/remote.h"
+#include "sidecar/core/stall.h"
 #include "sidecar/core/sync.h"
 
 enum {
@@ -108,6 +109,7 @@ void machine_show(const struct machine *machine, struct member *member)
         tags_forbid_failover(&member->tags);
     if (view_pre_promote_failed(view) || view->guard.watchdog_failed)
         tags_forbid_failover(&member->tags);
+    stall_show(view, member);
     member->pause = view->policy.pause;
     member->votes = view->policy.sync_quorum;
     /* A request ends a running checkpoint and adds another, which removes WAL too (STEP_AWAIT_CHECKPOINT). */
@@ -192,7 +194,7 @@ static void plan_ended(struct machine *machine, struct effects *effects)
 bool machine_defers_decision(const struct machine *machine)
 {
     const struct run *run = &machine->run;
-    return run->running &&
+    return run->running && !decision_preempts(&machine->decision, run->plan.action) &&
            !plan_gives_way(run->plan.action, run_step(run)->kind, machine->decision.action);
 }
 
@@ -234,7 +236,7 @@ static void act(struct machine *machine, struct effects *effects)
         plan_ended(machine, effects);
     if (hands_over(run))
         effects->ask_peers_ms = CYCLE_HANDOVER_MS;
-    else if (machine->decision.ask_peers)
+    else if (machine->decision.ask_peers || stall_of_leader(machine->view))
         effects->ask_peers_ms = machine->view->store.sync.quorum > 0 ? VOTE_ASK_MS : RACE_ASK_MS;
 }
 

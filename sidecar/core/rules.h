@@ -62,6 +62,9 @@ rule_fn rule_rewind_stopped;
 rule_fn rule_successor_comes;
 rule_fn rule_start_standby;
 
+/* PostgreSQL makes no progress (rules_stall.c). */
+rule_fn rule_stalled;
+
 /* A required watchdog does not work (watchdog.c). */
 rule_fn rule_watchdog_failed;
 

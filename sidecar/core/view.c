@@ -145,7 +145,7 @@ bool view_fresh_primary(const struct view *view)
     return view_fresh_for_ms(view) > 0;
 }
 
-static bool looks_ready(const struct view *view, const struct peer *peer)
+bool view_peer_is_ready(const struct view *view, const struct peer *peer)
 {
     const struct member *member = &peer->member;
     if (!peer->has_key || member->state != MEMBER_RUNNING || member->role != MEMBER_ROLE_REPLICA)
@@ -191,7 +191,7 @@ const struct peer *view_ready_successor(const struct view *view)
     const struct peer *best = NULL;
     for (size_t i = 0; i < view->store.n_peers; i++) {
         const struct peer *peer = &view->store.peers[i];
-        if (!looks_ready(view, peer))
+        if (!view_peer_is_ready(view, peer))
             continue;
         if (best == NULL || succeeds_before(view, peer, best))
             best = peer;

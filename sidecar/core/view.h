@@ -48,10 +48,11 @@ struct policy {
     bool auto_reclone; /* otherwise, move the old data aside and clone */
     int64_t primary_start_timeout_ms;
     int64_t primary_stop_timeout_ms; /* 0: not set */
-    bool pre_promote, before_stop;   /* these scripts are configured */
-    int64_t pooler_pause_ms;         /* 0: this member accepts no poolers */
-    bool standby_cluster;            /* the leader stays in recovery (core/remote.h) */
-    bool remote_streams;             /* and has a host to stream from, not only an archive */
+    int64_t stall_timeout_ms;      /* primary_stall_timeout; 0: a stalled leader is not replaced */
+    bool pre_promote, before_stop; /* these scripts are configured */
+    int64_t pooler_pause_ms;       /* 0: this member accepts no poolers */
+    bool standby_cluster;          /* the leader stays in recovery (core/remote.h) */
+    bool remote_streams;           /* and has a host to stream from, not only an archive */
     bool may_bootstrap;        /* the configuration has a bootstrap section, or default initdb */
     bool clone_without_leader; /* a replica method has no_leader */
 };
@@ -178,6 +179,7 @@ bool view_fresh_primary(const struct view *view);
 /* Milliseconds until that is over; 0: it is. */
 int64_t view_fresh_for_ms(const struct view *view);
 /* A member of /sync other than self that looks able to take over at once. */
+bool view_peer_is_ready(const struct view *view, const struct peer *peer);
 const struct peer *view_ready_successor(const struct view *view);
 /* restore_command has blocked recovery for so long that a restart without it is due. */
 bool view_restore_stalled(const struct view *view);

@@ -10,6 +10,7 @@
 #include "cluster/sync_state.h"
 #include "cluster/timeline.h"
 #include "sidecar/core/fact.h"
+#include "sidecar/core/stall_facts.h"
 
 /* The data directory, looked at only while no postmaster runs on it. */
 enum data_dir {
@@ -90,6 +91,8 @@ struct pg_view {
     lsn_t waiting_for; /* bounds the oldest waiting commit; LSN_NONE: none was seen waiting twice */
     size_t n_walsenders;
     struct walsender walsenders[LIMIT_MEMBERS];
+
+    struct stall_facts stall;
 
     bool checkpointed;   /* primary: a checkpoint was done since the promotion */
     bool pending_reload; /* settings differ from the files: rewriting and a reload are due */

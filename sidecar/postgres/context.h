@@ -18,6 +18,7 @@
 #include "sidecar/postgres/remote/remote_watch.h"
 #include "sidecar/postgres/restore_watch.h"
 #include "sidecar/postgres/slots/slots.h"
+#include "sidecar/postgres/stall/stall_watch.h"
 #include "sidecar/postgres/storage/retention.h"
 #include "sidecar/postgres/tools.h"
 #include "sidecar/postgres/unmanaged.h"
@@ -67,6 +68,7 @@ struct postgres {
     struct remote_watch remote;
     struct restore_watch restore;
     struct unmanaged unmanaged;
+    struct stall_watch *stall;
     struct archiver *archiver;
     struct retention *retention;
     struct declared *declared;

@@ -46,6 +46,7 @@ struct postgres *postgres_new(const struct postgres_parts *parts)
     listen_name_resolve(postgres, false);
     postgres->probe =
         probe_new(parts->loop, &postgres->parts.config, &postgres->place, on_probed, postgres);
+    postgres->stall = stall_watch_new(postgres);
     remote_watch_settings(postgres);
     fallback_begin(postgres);
     hba_begin(postgres);
@@ -73,6 +74,7 @@ struct postgres *postgres_free(struct postgres *postgres)
     fallback_end(postgres);
     hba_end(postgres);
     passwords_free(postgres->passwords);
+    stall_watch_free(postgres->stall);
     probe_free(postgres->probe);
     slots_free(postgres->slots);
     slot_upkeep_free(postgres->slot_upkeep);
@@ -327,6 +329,7 @@ static void on_probed(void *arg)
     conf_follow_role(postgres);
     fallback_probed(postgres);
     hba_probed(postgres);
+    stall_watch_probed(postgres->stall);
     if (upstream_address_probed(postgres))
         conf_compare(postgres);
     look_at_pause(postgres, &probe->facts);
@@ -466,6 +469,7 @@ void postgres_fill(struct postgres *postgres, struct view *view)
     unmanaged_update(postgres, view);
     remote_watch_update(postgres, view);
     restore_watch_update(postgres, view);
+    stall_watch_update(postgres->stall, view);
     upstream_address_see_members(postgres, view);
     declared_see(postgres->declared, view);
     probe_see_members(postgres->probe, &view->store);

@@ -77,6 +77,20 @@ static const struct field walsender_fields[] = {
     END,
 };
 
+static const struct field stall_fields[] = {
+    AT(struct stall_facts, FIELD_MONO, wal_since),
+    AT(struct stall_facts, FIELD_MONO, connect_since),
+    AT(struct stall_facts, FIELD_MONO, disk_since),
+    AT(struct stall_facts, FIELD_MONO, fsync_since),
+    AT(struct stall_facts, FIELD_MONO, clients_since),
+    AT(struct stall_facts, FIELD_MONO, stream_since),
+    AT(struct stall_facts, FIELD_MONO, killed_since),
+    AT(struct stall_facts, FIELD_MONO, checkpoint_ignored_since),
+    AT(struct stall_facts, FIELD_MONO, verified_at),
+    AT(struct stall_facts, FIELD_MONO, stalled_at),
+    END,
+};
+
 static const struct field pg_fields[] = {
     WORD_AT(struct pg_view, state, pg_states),
     WORD_AT(struct pg_view, dir, data_dirs),
@@ -119,6 +133,7 @@ static const struct field pg_fields[] = {
     AT(struct pg_view, FIELD_I64, stalled_ms),
     AT(struct pg_view, FIELD_LSN, waiting_for),
     LIST_AT(struct pg_view, walsenders, n_walsenders, walsender_fields),
+    STRUCT_AT(struct pg_view, stall, stall_fields),
     AT(struct pg_view, FIELD_BOOL, checkpointed),
     AT(struct pg_view, FIELD_BOOL, pending_reload),
     AT(struct pg_view, FIELD_BOOL, slot_files_due),
@@ -168,6 +183,8 @@ static const struct field member_fields[] = {
     AT(struct member, FIELD_BOOL, pending_restart),
     AT(struct member, FIELD_BOOL, pause),
     AT(struct member, FIELD_BOOL, votes),
+    AT(struct member, FIELD_BOOL, stalled),
+    AT(struct member, FIELD_BOOL, verified),
     AT(struct member, FIELD_BOOL, streaming),
     AT(struct member, FIELD_BOOL, has_receive_lsn),
     AT(struct member, FIELD_LSN, xlog_location),
@@ -302,6 +319,7 @@ static const struct field policy_fields[] = {
     AT(struct policy, FIELD_BOOL, auto_reclone),
     AT(struct policy, FIELD_I64, primary_start_timeout_ms),
     AT(struct policy, FIELD_I64, primary_stop_timeout_ms),
+    AT(struct policy, FIELD_I64, stall_timeout_ms),
     AT(struct policy, FIELD_BOOL, pre_promote),
     AT(struct policy, FIELD_BOOL, before_stop),
     AT(struct policy, FIELD_I64, pooler_pause_ms),

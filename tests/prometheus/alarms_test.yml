@@ -10,6 +10,7 @@ tests:
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="start-failed"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="config-rejected"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="hba-rejected"}', values: '0x9 1x9 0x5'}
+      - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="postgres-stalled"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="probe-failing"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="bootstrap-failed"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="reinit-required"}', values: '0x9 1x9 0x5'}
@@ -32,6 +33,7 @@ tests:
           - {labels: '{alertname="PgvigilStartFailed", code="start-failed", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilConfigRejected", code="config-rejected", severity="warning"}', value: 1}
           - {labels: '{alertname="PgvigilConfigRejected", code="hba-rejected", severity="warning"}', value: 1}
+          - {labels: '{alertname="PgvigilPostgresStalled", code="postgres-stalled", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilProbeFailing", code="probe-failing", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilBootstrapFailed", code="bootstrap-failed", severity="warning"}', value: 1}
           - {labels: '{alertname="PgvigilReinitRequired", code="reinit-required", severity="critical"}', value: 1}
@@ -45,6 +47,7 @@ tests:
           - {labels: '{alertname="PgvigilStartFailed", code="start-failed", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilConfigRejected", code="config-rejected", severity="warning"}', value: 1}
           - {labels: '{alertname="PgvigilConfigRejected", code="hba-rejected", severity="warning"}', value: 1}
+          - {labels: '{alertname="PgvigilPostgresStalled", code="postgres-stalled", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilProbeFailing", code="probe-failing", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilBootstrapFailed", code="bootstrap-failed", severity="warning"}', value: 1}
           - {labels: '{alertname="PgvigilReinitRequired", code="reinit-required", severity="critical"}', value: 1}

@@ -163,6 +163,8 @@ static void fill_peer(struct sim *sim, int i, int p, struct peer *peer)
     peer->member.role = member->role;
     peer->member.pause = member->pause;
     peer->member.votes = member->votes;
+    peer->member.stalled = member->stalled;
+    peer->member.verified = member->verified;
     peer->member.streaming = member->streaming;
     peer->member.checkpoint_pending = member->checkpoint_pending;
     peer->member.xlog_location = member->location;
@@ -519,6 +521,7 @@ struct machine_event observe_fill(struct sim *sim, int i)
     view->policy.pre_promote = view->policy.before_stop = !sim->quiet && sim->seed % 8 == 3;
     view->guard.watchdog_failed =
         sim->healed_us == 0 && sim->seed % 16 == 5 && (sim->now_us / SECONDS(9) + i) % 4 == 3;
+    stall_observe(sim, i);
     pooler_fill(sim, i);
     const struct guard_facts guard = { .ours = !sim->guard[i].apart,
                                        .dying = node->guard_seen_dying };

@@ -6,6 +6,7 @@
 
 #include "loop/loop.h"
 #include "settings/config.h"
+#include "sidecar/core/stall_tracker.h"
 #include "sidecar/core/view.h"
 #include "sidecar/postgres/datadir/place.h"
 #include "sidecar/postgres/probe/facts.h"
@@ -31,6 +32,7 @@ struct probe_state {
     uint64_t system_id;
     int64_t oldest_waiter; /* identifies the oldest commit that waits for a standby; 0: none */
     lsn_t oldest_waiter_lsn;
+    struct stall_sample stall;
     struct pg_view view;     /* in_recovery, timeline, position, streaming, ssn, ssn_names, waiters,
                                walsenders, checkpointed: the rest is empty */
     struct pg_facts facts;   /* state, role, pending, progress are others' to fill */

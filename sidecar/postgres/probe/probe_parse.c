@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "sidecar/postgres/probe/stall_column.h"
 #include "json/json.h"
 
 enum { SHOWN_STREAMING_MS = 1000, STEADY_STREAM_MS = 2000 };
@@ -51,6 +52,7 @@ enum column {
     COL_FINAL,
     COL_OLDEST_WAITER,
     COL_ARCHIVER_FAILED,
+    COL_STALL,
     COL_MAX
 };
 _Static_assert((int)COL_MAX == (int)PROBE_MAIN_COLUMNS, "as many as are selected");
@@ -96,7 +98,8 @@ const char *const probe_main_sql =
     " (SELECT hashtext(concat(pid, backend_xid, xact_start)) FROM pg_stat_get_activity(NULL)"
     "   WHERE wait_event = 'SyncRep' AND application_name <> 'pgvigil_probe'"
     "   ORDER BY xact_start, age(backend_xid) DESC, pid LIMIT 1),"
-    " (SELECT last_failed_time > coalesce(last_archived_time, '-infinity') FROM pg_stat_get_archiver())"
+    " (SELECT last_failed_time > coalesce(last_archived_time, '-infinity') FROM pg_stat_get_archiver()),"
+    " " STALL_COLUMN_SQL
     " FROM (SELECT pg_is_in_recovery() AS rec, false AS failover, false AS synced OFFSET 0) AS r";
 
 static const char *column(const PGresult *result, enum column col)
@@ -271,6 +274,8 @@ enum err_code probe_read_main(const PGresult *result, struct mono now, struct pr
         read_standby(result, now, ret);
     else
         read_primary(result, ret);
+    ret->next.stall = stall_column_read(column(result, COL_STALL),
+                                        ret->in_recovery ? facts->received : facts->location);
     view->in_recovery = ret->in_recovery;
     facts->in_recovery = ret->in_recovery;
     if (ret->timeline == 0)
