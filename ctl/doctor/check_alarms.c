@@ -31,6 +31,7 @@ static const struct known_alarm {
       "Correct the script, then run \"pgvigilctl reload\"" },
     { "reinit-required", "alarms", LEVEL_CRITICAL,
       "Replace the member's data with \"pgvigilctl reinit MEMBER\"" },
+    { "replay-stalled", "lag", LEVEL_CRITICAL, "Correct the cause that the message names" },
     { "sync-stalled", "sync-standby", LEVEL_CRITICAL,
       "Repair or stop the standby that commits wait for" },
     { "disk-low", "disk", LEVEL_CRITICAL, "Enlarge the volume or free space" },

@@ -18,6 +18,7 @@
     X(BOOTSTRAP_FAILED, "bootstrap-failed")                                                        \
     X(OPERATION_FAILED, "operation-failed")                                                        \
     X(REINIT_REQUIRED, "reinit-required")                                                          \
+    X(REPLAY_STALLED, "replay-stalled")                                                            \
     X(SYNC_STALLED, "sync-stalled")                                                                \
     X(DISK_LOW, "disk-low")                                                                        \
     X(SLOT_RETENTION, "slot-retention")                                                            \

@@ -171,6 +171,10 @@ static bool can_be_promoted(const struct http_result *result)
     if (json_object_get(body, "xlog") == NULL ||
         tags_from_json(json_object_get(body, "tags"), &tags, NULL) != ERR_OK || tags.nofailover)
         return false;
+    /* Without a leader, an administrator may accept the loss. */
+    if (json_is_true(json_object_get(body, "replay_stalled")) &&
+        !json_is_true(json_object_get(body, "cluster_unlocked")))
+        return false;
     return !json_is_true(json_object_get(body, "watchdog_failed"));
 }
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "sidecar/api/routes.h"
+#include "sidecar/core/replay_stall.h"
 #include "sidecar/core/stall.h"
 #include "json/json.h"
 
@@ -173,7 +174,7 @@ static bool is_standby_ok(const struct api_state *state, const struct request *r
                           bool running)
 {
     const struct view *view = state->view;
-    return running && view != NULL && !view->tags.noloadbalance &&
+    return running && view != NULL && !view->tags.noloadbalance && !replay_is_broken(view) &&
            state->postgres.role == MEMBER_ROLE_REPLICA && !lags(state, request) &&
            !state_differs(state, request);
 }
@@ -272,7 +273,8 @@ struct reply api_liveness(const struct api_state *state, const struct request *r
 static bool replica_is_ready(const struct api_state *state, const struct request *request)
 {
     const struct view *view = state->view;
-    if (!is_up(state) || view == NULL || !view->pg.streaming)
+    if (!is_up(state) || view == NULL || !replay_streams(view) ||
+        view->memory.replay.stall != REPLAY_STALL_NONE)
         return false;
     if (!store_is_fresh(state, request->now) && state->postgres.latest_end == LSN_NONE)
         return state->failsafe_active;

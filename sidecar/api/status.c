@@ -11,6 +11,7 @@
 #include "sidecar/api/patroni.h"
 #include "sidecar/api/routes.h"
 #include "sidecar/core/accept.h"
+#include "sidecar/core/replay_stall.h"
 #include "sidecar/core/vote.h"
 #include "sidecar/replay/view_json.h"
 #include "json/json.h"
@@ -125,6 +126,8 @@ static void add_markers(json_t *body, const struct api_state *state)
         json_object_set_new(body, "cluster_unlocked", json_true());
     if (state->view != NULL && state->view->guard.watchdog_failed)
         json_object_set_new(body, "watchdog_failed", json_true());
+    if (state->view != NULL && replay_bars_promotion(state->view))
+        json_object_set_new(body, "replay_stalled", json_true());
     if (state->failsafe_active)
         json_object_set_new(body, "failsafe_mode_is_active", json_true());
     json_object_set_new(body, "dcs_last_seen", json_integer(state->store.last_seen_us / 1000000));

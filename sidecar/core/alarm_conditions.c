@@ -1,5 +1,6 @@
 #include "sidecar/core/alarm_conditions.h"
 
+#include "sidecar/core/replay_stall.h"
 #include "sidecar/core/stall.h"
 #include "sidecar/core/sync.h"
 
@@ -10,6 +11,7 @@ void alarms_from_view(struct alarms *alarms, const struct view *view,
     stall_raise_alarm(alarms, view);
     if (decision->needs_reinit)
         alarm_raise(alarms, ALARM_REINIT_REQUIRED, "%s", decision->reason);
+    replay_alarm(alarms, view, decision);
     if (stalled == NULL)
         return;
     if (stalled->replay_owed)

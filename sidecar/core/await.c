@@ -200,6 +200,7 @@ static enum await directory_made(const struct view *view, const struct step *ste
     X(WRITE_SYNC)                                                                                  \
     X(NARROW_SYNC)                                                                                 \
     X(DELETE_SYNC)                                                                                 \
+    X(TRIM_WAL)                                                                                    \
     X(DROP_CONFIRMED)                                                                              \
     X(CLEAR_FAILOVER)                                                                              \
     X(WRITE_DATA_ID)                                                                               \

@@ -5,6 +5,7 @@
 
 #include "sidecar/core/failsafe.h"
 #include "sidecar/core/pause.h"
+#include "sidecar/core/replay_stall.h"
 #include "sidecar/core/rules.h"
 #include "sidecar/core/stall.h"
 #include "sidecar/core/vote.h"
@@ -85,6 +86,10 @@ bool candidate_fit(const struct view *view, char ret_why[LIMIT_REASON])
             ret_why,
             "this member lacks WAL that the cluster has confirmed; start a member that has "
             "it, or accept the loss with \"pgvigilctl failover\"");
+    if (replay_bars_promotion(view) && !loss_accepted(view))
+        return not_fit(ret_why,
+                       "replay on this member is stalled (see its alarm); start another member, "
+                       "or accept the loss with \"pgvigilctl failover\"");
     return true;
 }
 
@@ -158,10 +163,15 @@ static bool race_against(const struct view *view, struct decision *decision)
     return false;
 }
 
+/* WAL past the point where the cluster left this member's timeline is not the cluster's. */
 static bool too_far_behind(const struct view *view)
 {
+    const struct timeline_entry *fork = &view->store.history_end;
+    lsn_t position = view->pg.position;
+    if (fork->tli >= view->pg.timeline.tli && fork->tli != 0 && fork->switch_at < position)
+        position = fork->switch_at;
     return !sync_in_force(&view->store.sync) &&
-           view->pg.position + (lsn_t)view->policy.max_lag_on_failover < view->store.optime;
+           position + (lsn_t)view->policy.max_lag_on_failover < view->store.optime;
 }
 
 /* L8: "until the last leader itself has seen the pause end, nobody takes the key except on a person's

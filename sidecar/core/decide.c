@@ -122,6 +122,7 @@ static const struct {
     [ACT_CLONE] = { 1, 3 },
     [ACT_RECLONE] = { 1, 3 },
     [ACT_REWIND] = { 1, 3 },
+    [ACT_TRIM_WAL] = { 1, 3 },
     [ACT_READ_WAL] = { 1, 2 },
     [ACT_START_STANDBY] = { 3, 3 },
     [ACT_START_PRIMARY] = { 3, 3 },

@@ -30,6 +30,7 @@
     X(LEAVE, "leave")                   /* stop of a standby */                                    \
     X(STOPPED, "stopped")               /* tell the guard that we are done */                      \
     X(FOLLOW, "follow")                 /* stream from another leader */                           \
+    X(TRIM_WAL, "trim WAL")             /* discard what a standby has received past the fork */    \
     X(REWIND, "rewind")                                                                            \
     X(RECLONE, "clone again")             /* wipe what the configuration allows, clone */          \
     X(SYNC_SHRINK, "remove sync standby") /* or align: /sync first, then the names (S2) */         \

@@ -5,6 +5,9 @@
 #include "base/text.h"
 #include "sidecar/core/rules.h"
 
+/* pg_rewind finds nothing to do between two different timelines of one number. */
+enum { REWINDS_MAX = 2 };
+
 void text_into(char to[LIMIT_NAME], const char *from)
 {
     (void)text_copy(to, LIMIT_NAME, from);
@@ -13,13 +16,15 @@ void text_into(char to[LIMIT_NAME], const char *from)
 /* The leader's history where its content is known: it publishes it in `confirmed` (S7). */
 static const struct timeline *leader_timeline(const struct view *view)
 {
+    static const struct timeline first = { .tli = 1 };
     const struct peer *leader = view_peer(view, view->store.leader);
     if (leader == NULL || leader->member.timeline == 0)
         return NULL;
+    if (leader->member.timeline == 1)
+        return &first;
     if (view->store.confirmed_exists && view->store.confirmed.tli == leader->member.timeline)
         return &view->store.confirmed;
-    if (leader->timeline.tli == leader->member.timeline &&
-        (leader->timeline.n > 0 || leader->timeline.tli == 1))
+    if (leader->timeline.tli == leader->member.timeline && leader->timeline.n > 0)
         return &leader->timeline;
     return NULL;
 }
@@ -43,27 +48,70 @@ lsn_t history_fork(const struct view *view)
     return leader != NULL ? timeline_divergence(leader, &view->pg.timeline) : LSN_NONE;
 }
 
-enum history_verdict history_against_leader(const struct view *view)
+/* Without either setting, WAL that the leader lacks is kept for an administrator. */
+static bool may_trim(const struct view *view)
+{
+    return !view->pg.was_primary && !view->pg.in_backup &&
+           (view->policy.use_rewind || view->policy.clone_on_divergence);
+}
+
+/* The position is past the fork. A record that is only partly here is never replayed. */
+static enum history_verdict past_the_fork(const struct view *view, const struct timeline *leader)
+{
+    const struct pg_view *pg = &view->pg;
+    if (pg->state != PG_UP || pg->replayed == LSN_NONE ||
+        !timeline_contains(leader, &pg->timeline, pg->replayed))
+        return HISTORY_DIVERGED;
+    if (pg->wal_exhausted)
+        return HISTORY_SAME;
+    return may_trim(view) ? HISTORY_SURPLUS : HISTORY_DIVERGED;
+}
+
+/* The control file of a crashed primary or of a standby does not tell where the WAL ends. */
+static enum history_verdict stopped_before_the_fork(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    lsn_t fork = history_fork(view);
+    bool continues = pg->continues_at != LSN_NONE && pg->continues_at >= fork;
+    if (!pg->was_primary)
+        return continues && may_trim(view) ? HISTORY_SURPLUS : HISTORY_SAME;
+    if (pg->clean_stop || (pg->ends_by != LSN_NONE && pg->ends_by <= fork))
+        return HISTORY_SAME;
+    return continues ? HISTORY_DIVERGED : HISTORY_UNKNOWN;
+}
+
+static enum history_verdict compare(const struct view *view)
 {
     const struct timeline *leader = leader_timeline(view);
-    if (view->pg.rewinding)
-        return HISTORY_DIVERGED;
-    if (view->memory.rewind_checked)
-        return HISTORY_SAME;
-    if (leader == NULL || view->pg.timeline.tli == 0)
+    const struct pg_view *pg = &view->pg;
+    if (leader == NULL || pg->timeline.tli == 0 || !timeline_comparable(leader, &pg->timeline))
         return HISTORY_UNKNOWN;
-    bool running = view->pg.state != PG_DOWN;
-    if (timeline_equal(leader, &view->pg.timeline) || leader_trails(view, leader))
+    if (timeline_equal(leader, &pg->timeline) || leader_trails(view, leader))
         return HISTORY_SAME;
     /* A stopped primary's last record begins at its position: it must lie before the fork. */
-    bool last_record_begins = !running && view->pg.was_primary;
-    lsn_t end = view->pg.position + (last_record_begins ? 1 : 0);
-    if (!timeline_contains(leader, &view->pg.timeline, end))
+    bool stopped = pg->state == PG_DOWN;
+    if (!timeline_contains(leader, &pg->timeline, pg->position + (stopped && pg->was_primary)))
+        return past_the_fork(view, leader);
+    return stopped ? stopped_before_the_fork(view) : HISTORY_SAME;
+}
+
+enum history_verdict history_against_leader(const struct view *view)
+{
+    if (view->pg.rewinding)
         return HISTORY_DIVERGED;
-    /* After a crash the control file does not tell where the WAL ends. */
-    bool crashed = !running && view->pg.was_primary && !view->pg.clean_stop;
-    bool ends_in_time = view->pg.ends_by != LSN_NONE && view->pg.ends_by <= history_fork(view);
-    return crashed && !ends_in_time ? HISTORY_UNKNOWN : HISTORY_SAME;
+    enum history_verdict verdict = compare(view);
+    return verdict == HISTORY_UNKNOWN && view->memory.rewind_checked ? HISTORY_SAME : verdict;
+}
+
+bool history_needs_search(const struct view *view)
+{
+    const struct timeline *leader = leader_timeline(view);
+    const struct pg_view *pg = &view->pg;
+    if (pg->end_sought || leader == NULL || leader->tli <= pg->timeline.tli ||
+        history_fork(view) == LSN_NONE)
+        return false;
+    enum history_verdict verdict = history_against_leader(view);
+    return pg->was_primary ? verdict == HISTORY_UNKNOWN : verdict == HISTORY_SAME && may_trim(view);
 }
 
 /* Nobody has WAL for a standby that has diverged: asked all the same, Postgres logs a refusal at each
@@ -123,9 +171,36 @@ bool history_wal_missing(const struct view *view, struct decision *decision)
                view->store.leader);
 }
 
+/* PostgreSQL's word on a pg_rewind that did not get to its end: take a new base backup. */
+static bool rewind_or_clone(const struct view *view, struct decision *decision,
+                            enum history_verdict verdict, const char *fact)
+{
+    bool useless = view->memory.rewinds >= REWINDS_MAX;
+    bool failed = view->memory.rewind_failed || view->pg.rewinding || useless;
+    if (view->policy.use_rewind && !failed)
+        return say(decision, ACT_REWIND, "the local timeline %s that of %s", fact,
+                   view->store.leader);
+    const char *outcome = view->pg.rewinding ? "pg_rewind was interrupted"
+                          : useless          ? "pg_rewind did not help"
+                                             : "pg_rewind failed";
+    const char *why = failed ? outcome : "use_pg_rewind is off";
+    if (verdict != HISTORY_DIVERGED)
+        return stay_out(view, decision, verdict, why);
+    if (failed && view->policy.clone_on_rewind_failure)
+        return say(decision, ACT_RECLONE, "%s and the configuration allows a clone", outcome);
+    if (!view->policy.use_rewind && view->policy.clone_on_divergence)
+        return say(decision, ACT_RECLONE,
+                   "the local timeline %s that of %s, and the configuration allows a clone", fact,
+                   view->store.leader);
+    decision->keeps_data = failed && history_may_set_aside(view);
+    if (decision->keeps_data)
+        return say(decision, ACT_RECLONE, "%s; moving the old data aside (auto_reclone)", why);
+    return stay_out(view, decision, verdict, why);
+}
+
 bool history_mend(const struct view *view, struct decision *decision, enum history_verdict verdict)
 {
-    const char *fact = verdict == HISTORY_DIVERGED ? "has diverged from" : "may have diverged from";
+    const char *fact = verdict == HISTORY_UNKNOWN ? "may have diverged from" : "has diverged from";
     if (view->store.recording)
         return say(decision, ACT_WAIT,
                    "the local timeline %s that of %s; waiting for the latest /sync revision to be "
@@ -147,21 +222,9 @@ bool history_mend(const struct view *view, struct decision *decision, enum histo
             decision, ACT_WAIT,
             "the local timeline %s that of %s; waiting because /sync still names this member", fact,
             view->store.leader);
-    /* PostgreSQL's word on a pg_rewind that did not get to its end: take a new base backup. */
-    bool failed = view->memory.rewind_failed || view->pg.rewinding;
-    if (view->policy.use_rewind && !failed)
-        return say(decision, ACT_REWIND, "the local timeline %s that of %s", fact,
+    if (verdict == HISTORY_SURPLUS)
+        return say(decision, ACT_TRIM_WAL,
+                   "this standby has received WAL that %s lacks, and has not replayed it",
                    view->store.leader);
-    const char *outcome = view->pg.rewinding ? "pg_rewind was interrupted" : "pg_rewind failed";
-    if (failed && view->policy.clone_on_rewind_failure)
-        return say(decision, ACT_RECLONE, "%s and the configuration allows a clone", outcome);
-    if (!view->policy.use_rewind && view->policy.clone_on_divergence)
-        return say(decision, ACT_RECLONE,
-                   "the local timeline %s that of %s, and the configuration allows a clone", fact,
-                   view->store.leader);
-    const char *why = failed ? outcome : "use_pg_rewind is off";
-    decision->keeps_data = failed && history_may_set_aside(view);
-    if (decision->keeps_data)
-        return say(decision, ACT_RECLONE, "%s; moving the old data aside (auto_reclone)", why);
-    return stay_out(view, decision, verdict, why);
+    return rewind_or_clone(view, decision, verdict, fact);
 }

@@ -8,6 +8,7 @@
 enum history_verdict {
     HISTORY_SAME,     /* our WAL is on the leader's way: follow */
     HISTORY_DIVERGED, /* it holds what the leader does not have */
+    HISTORY_SURPLUS,  /* a standby has received such WAL, and has not replayed any of it */
     HISTORY_UNKNOWN,  /* the leader's history is not known, or our end is not */
 };
 
@@ -17,8 +18,11 @@ enum history_verdict history_against_leader(const struct view *view);
 /* Where the leader's history leaves ours; LSN_NONE: it is not known. */
 lsn_t history_fork(const struct view *view);
 
-/* What is to be done about a verdict that is not HISTORY_SAME: rewind, clone again, or stay out in
- * words. Always true. */
+/* A stopped server may have WAL past the leader's fork, and it has not been searched yet. */
+bool history_needs_search(const struct view *view);
+
+/* What is to be done about a verdict that is not HISTORY_SAME: trim the WAL, rewind, clone again, or wait
+ * and say why. I2: only HISTORY_DIVERGED allows a clone. Always true. */
 bool history_mend(const struct view *view, struct decision *decision, enum history_verdict verdict);
 
 /* Nothing diverged, but what comes next is nowhere to be had: clone again where the configuration allows

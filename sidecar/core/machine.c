@@ -7,6 +7,7 @@
 #include "sidecar/core/give_way.h"
 #include "sidecar/core/pause.h"
 #include "sidecar/core/remote.h"
+#include "sidecar/core/replay_stall.h"
 #include "sidecar/core/stall.h"
 #include "sidecar/core/sync.h"
 
@@ -55,6 +56,9 @@ static void update_memory(struct machine *machine)
     }
     if (view->pg.streaming)
         view->memory.clone_unproven = false;
+    replay_observe(view);
+    if (replay_streams(view) && !replay_is_broken(view))
+        view->memory.rewinds = 0;
     cascade_observe(view);
     sync_note_failures(view);
     pause_observe(view);
@@ -107,9 +111,10 @@ void machine_show(const struct machine *machine, struct member *member)
     if (view_distrusts_store(view) ||
         (view->store.recording && record_is_failing(&machine->record)))
         tags_forbid_failover(&member->tags);
-    if (view_pre_promote_failed(view) || view->guard.watchdog_failed)
+    if (view_pre_promote_failed(view) || view->guard.watchdog_failed || replay_bars_promotion(view))
         tags_forbid_failover(&member->tags);
     stall_show(view, member);
+    replay_show(view, member);
     member->pause = view->policy.pause;
     member->votes = view->policy.sync_quorum;
     /* A request ends a running checkpoint and adds another, which removes WAL too (STEP_AWAIT_CHECKPOINT). */
@@ -149,6 +154,10 @@ static void learn_from_success(struct view *view, enum action action)
         view->orders.reinit = false;
     if (action == ACT_CLONE || action == ACT_RECLONE)
         view->memory.clone_unproven = true;
+    if (action == ACT_CLONE || action == ACT_RECLONE || action == ACT_REWIND) {
+        view->memory.replay = (struct replay_memory){ .stall = REPLAY_STALL_NONE };
+        view->memory.rewinds = action == ACT_REWIND ? view->memory.rewinds + 1 : 0;
+    }
     if (action == ACT_TAKE || action == ACT_PROMOTE)
         view->memory.promoted_at = view->now;
     if (action == ACT_STOPPED)

@@ -296,7 +296,7 @@ static void plan_reclone(struct plan *plan, const struct view *view,
     add_clone(plan, view, decision);
 }
 
-/* A crashed primary: before a restart in place (S7), or before it follows another. */
+/* Before a crashed primary restarts in place (S7), or before a server follows a newer timeline. */
 static void plan_read_wal(struct plan *plan, const struct view *view)
 {
     if (view->lease.owns_key)
@@ -322,7 +322,22 @@ static void plan_rewind(struct plan *plan, const struct view *view, const struct
     if (!remote_is_source(view))
         add_named(plan, STEP_AWAIT_CHECKPOINT, CHECKPOINT_MS, decision->peer);
     add_named(plan, STEP_REWIND, UNBOUNDED, decision->peer);
+    plan->steps[plan->n - 1].recovers =
+        view->pg.was_primary ||
+        (remote_is_source(view) ? remote_has_diverged(view)
+                                : history_against_leader(view) == HISTORY_DIVERGED);
     add_rejoin(plan, view, decision);
+}
+
+/* Replay goes on until the server has stopped, so only the next cycle can tell whether a trim is enough. */
+static void plan_trim_wal(struct plan *plan, const struct view *view,
+                          const struct decision *decision)
+{
+    add_named(plan, STEP_REACH_LEADER, REACH_MS, decision->peer);
+    if (view->guard.tree_alive)
+        add_stop(plan, STOP_MS);
+    else
+        add(plan, STEP_TRIM_WAL, UNBOUNDED)->lsn = history_fork(view);
 }
 
 static void plan_restart(struct plan *plan, const struct view *view,
@@ -355,8 +370,9 @@ static void plan_settle(struct plan *plan, const struct view *view)
 {
     if (view->pg.slots_differ)
         add(plan, STEP_SLOTS, QUICK_MS);
-    if (!view->pg.checkpointed)
-        add_optional(plan, STEP_WRITE_HISTORY, QUICK_MS);
+    if (!view->pg.checkpointed || remote_history_is_due(view))
+        add(plan, STEP_WRITE_HISTORY, QUICK_MS)->optional =
+            view->pg.slots_differ || checkpoint_is_due(view);
     if (checkpoint_is_due(view))
         add(plan, STEP_CHECKPOINT, CHECKPOINT_MS);
 }
@@ -438,6 +454,9 @@ static void plan_usual(struct plan *plan, const struct view *view, const struct 
         break;
     case ACT_REWIND:
         plan_rewind(plan, view, decision);
+        break;
+    case ACT_TRIM_WAL:
+        plan_trim_wal(plan, view, decision);
         break;
     case ACT_RECLONE:
         plan_reclone(plan, view, decision);

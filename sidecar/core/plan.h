@@ -60,6 +60,7 @@
     /* --- postgres --- */                                                                         \
     X(READ_WAL, "read local WAL")          /* from the latest checkpoint to what is confirmed */   \
     X(SEEK_END, "find end of WAL")         /* is there a record at or after step.lsn? */           \
+    X(TRIM_WAL, "trim WAL")                /* no record is left at or after step.lsn */            \
     X(INITDB, "initdb")                    /* complete and durable, but not in use yet */          \
     X(ADOPT_NEW, "move initdb into place") /* rename or unmark it */                               \
     X(CREATE_ROLES, "create roles")                                                                \
@@ -110,7 +111,8 @@ struct step {
     bool hurry;          /* STOP_FAST: wait for no WAL consumer but the standbys in `names`.
                             CHECKPOINT: repeat it, for clients will wait for the stop that follows */
     bool until_inert;    /* STOP_FAST, KILL_TREE: view_is_inert is success, too */
-    lsn_t lsn;           /* SEEK_END */
+    bool recovers;       /* REWIND: pg_rewind may run crash recovery, which writes WAL */
+    lsn_t lsn;           /* SEEK_END, TRIM_WAL */
     char name[LIMIT_NAME];
     enum ssn_kind ssn;  /* SET_SSN, AWAIT_SSN_SHOWN, START_PRIMARY */
     struct names names; /* WRITE_SYNC, SET_SSN, AWAIT_SYNC, START_PRIMARY, AWAIT_RECEIVED */

@@ -304,6 +304,15 @@ bool rule_reinit(const struct view *view, struct decision *decision)
     return say(decision, ACT_RECLONE, "reinitialization was requested");
 }
 
+/* I2: a failed start is no evidence of divergence. pg_rewind may compare the histories once, if the standby was
+ * shut down cleanly: it would run crash recovery on any other, as on a primary. */
+static bool finds_out_by_starting(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    return !pg->was_primary && (pg->start_failures < START_FAILURES_MAX || !pg->clean_stop ||
+                                !view->policy.use_rewind || view->memory.rewind_failed);
+}
+
 /* Part 6: "compare the content of timeline histories and switch LSNs, not numbers; follow, or
  * pg_rewind, or (if allowed) clone again; never guess". */
 bool rule_rewind_stopped(const struct view *view, struct decision *decision)
@@ -315,18 +324,15 @@ bool rule_rewind_stopped(const struct view *view, struct decision *decision)
             decision, ACT_WAIT,
             "this member was primary; waiting for %s to be promoted before comparing timelines",
             view->store.leader);
-    enum history_verdict verdict = history_against_leader(view);
-    if (verdict == HISTORY_SAME)
-        return false;
-    if (verdict == HISTORY_UNKNOWN && !view->pg.was_primary && view->pg.start_failures == 0)
-        return false; /* a standby finds out by streaming */
-    if (verdict == HISTORY_UNKNOWN && (view->pg.clean_stop || view->pg.was_primary) &&
-        !history_is_told(view) && mono_diff(view->now, view->pg.state_since) < HISTORY_MS)
-        return say(decision, ACT_WAIT, "waiting for the timeline history of %s",
+    if (history_needs_search(view))
+        return say(decision, ACT_READ_WAL, "checking whether this member has WAL that %s lacks",
                    view->store.leader);
-    if (verdict == HISTORY_UNKNOWN && history_fork(view) != LSN_NONE && !view->pg.end_sought)
-        return say(decision, ACT_READ_WAL,
-                   "this member crashed as primary; checking whether it has WAL that %s lacks",
+    enum history_verdict verdict = history_against_leader(view);
+    if (verdict == HISTORY_SAME || (verdict == HISTORY_UNKNOWN && finds_out_by_starting(view)))
+        return false;
+    if (verdict == HISTORY_UNKNOWN && !history_is_told(view) &&
+        mono_diff(view->now, view->pg.state_since) < HISTORY_MS)
+        return say(decision, ACT_WAIT, "waiting for the timeline history of %s",
                    view->store.leader);
     return history_mend(view, decision, verdict);
 }

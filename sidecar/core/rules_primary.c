@@ -228,9 +228,12 @@ bool rule_sync_grow(const struct view *view, struct decision *decision)
 
 bool rule_settle(const struct view *view, struct decision *decision)
 {
-    if (!leading(view) || !(checkpoint_is_due(view) || view->pg.slots_differ) ||
-        view_fresh_primary(view))
+    if (!leading(view) || view_fresh_primary(view))
         return false;
+    /* Without it, the other members have no evidence of whether they have diverged (I2). */
+    if (!checkpoint_is_due(view) && !view->pg.slots_differ)
+        return view->pg.timeline.n > 0 && remote_history_is_due(view) &&
+               say(decision, ACT_SETTLE, "/history does not end with this primary's timeline");
     return say(decision, ACT_SETTLE, "%s",
                view->pg.slots_differ ? "replication slots need updating"
                                      : "no checkpoint since the promotion");

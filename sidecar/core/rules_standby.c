@@ -63,14 +63,15 @@ bool rule_rewind_running(const struct view *view, struct decision *decision)
     if (!standby_up(view) || !view_other_leads(view) || view->policy.pause)
         return false;
     enum history_verdict verdict = history_against_leader(view);
-    if (verdict == HISTORY_DIVERGED)
+    if (verdict == HISTORY_DIVERGED || verdict == HISTORY_SURPLUS)
         return history_mend(view, decision, verdict);
     if (history_wal_missing(view, decision))
         return true;
     /* A refusal by another standby says nothing about the leader's history. */
     bool cascades =
         view->tags.replicatefrom[0] != '\0' && strcmp(view->pg.upstream, view->store.leader) != 0;
-    if (verdict == HISTORY_UNKNOWN && view->pg.follow_stuck && !cascades)
+    bool refused = view->pg.starved && view->pg.upstream_check == UPSTREAM_SERVES;
+    if (verdict == HISTORY_UNKNOWN && refused && !cascades)
         return history_mend(view, decision, verdict);
     return false;
 }

@@ -176,6 +176,9 @@ static bool wal_is_missing(const struct view *view, struct decision *decision)
 static bool starts_in_vain(const struct view *view, struct decision *decision)
 {
     bool may_mend = view_other_leads(view) && !view->policy.pause;
+    if (may_mend && view->pg.in_recovery && view_leader_is_primary(view) &&
+        history_against_leader(view) == HISTORY_DIVERGED)
+        return history_mend(view, decision, HISTORY_DIVERGED);
     return (may_mend && history_wal_missing(view, decision)) || wal_is_missing(view, decision);
 }
 
@@ -258,6 +261,11 @@ bool rule_idle(const struct view *view, struct decision *decision)
     if (wal_is_missing(view, decision))
         return true;
     const char *upstream = cascade_own_upstream(view);
+    if (upstream[0] != '\0' && !view->pg.streaming && view->pg.replay_wait == REPLAY_DELAYED)
+        return say(decision, ACT_WAIT,
+                   "replaying local WAL with recovery_min_apply_delay; streaming from %s resumes "
+                   "at its end",
+                   upstream);
     if (upstream[0] != '\0')
         return say(decision, ACT_WAIT,
                    view->pg.streaming ? "streaming from %s" : "not streaming from %s", upstream);

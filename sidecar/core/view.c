@@ -8,6 +8,8 @@ void memory_forget_leader(struct memory *memory)
 {
     memory->rewind_failed = memory->rewind_checked = memory->clone_unproven = false;
     memory->n_late = memory->n_failed = 0;
+    memory->rewinds = 0;
+    memory->replay.since = (struct mono){ 0 }; /* a stall stays, but a new one is timed from now */
 }
 
 bool view_holds_lease(const struct view *view)

@@ -103,14 +103,37 @@ struct pause_memory {
     struct mono restart_until; /* an unmanaged primary is not replaced by a standby before */
 };
 
+enum replay_stall {
+    REPLAY_STALL_NONE,
+    REPLAY_STALL_HELD,   /* paused, or blocked by a query; a promotion would resume it */
+    REPLAY_STALL_HUNG,   /* the next record is here, and is not replayed */
+    REPLAY_STALL_NO_WAL, /* the next record does not arrive although the leader lives */
+    REPLAY_STALL_DIVERGED,
+};
+
+/* About the progress of replay (core/replay_stall.h). */
+struct replay_memory {
+    enum replay_stall stall;
+    lsn_t stalled_at;
+    bool left_behind; /* REPLAY_STALL_NO_WAL, and the cluster has gone on without this member */
+    lsn_t seen;       /* the replay position, */
+    struct mono since;
+    bool has_record; /* and a complete record follows it */
+    bool overdue;    /* it has waited too long; the leader's keys were then: */
+    int64_t renewal;
+    lsn_t optime;
+};
+
 /* What this process remembers between cycles: facts about its own acts, no opinions. */
 struct memory {
     bool rewind_failed;  /* since the leader changed */
     bool rewind_checked; /* pg_rewind said that nothing was needed, or succeeded, for this leader */
+    unsigned rewinds;    /* completed since the leader changed or this member last streamed */
     bool clone_unproven; /* a clone was put in place here, and has not streamed yet */
     bool handed_over;    /* the guard was told that the requested stop may go on */
     struct cascade_memory cascade;
     struct pause_memory pause;
+    struct replay_memory replay;
     struct mono started_at;     /* of this process */
     struct mono promised_until; /* L6: no race before: a primary asked, and was told yes; 0: none */
     char promised_to[LIMIT_NAME];

@@ -28,6 +28,24 @@ enum pg_state {
     PG_STOPPING, /* told to stop, or dying; something of the tree still runs */
 };
 
+/* What a standby's startup process waits for. */
+enum replay_wait {
+    REPLAY_UNKNOWN,    /* nothing, I/O, or it was not observed */
+    REPLAY_AWAITS_WAL, /* it has replayed all local WAL, and the archive had no more */
+    REPLAY_RESTORING,  /* restore_command */
+    REPLAY_DELAYED,    /* recovery_min_apply_delay */
+    REPLAY_PAUSED,
+    REPLAY_BLOCKED, /* a recovery conflict */
+};
+
+/* What the upstream of a standby that gets no WAL has answered. */
+enum upstream_check {
+    UPSTREAM_UNASKED,
+    UPSTREAM_REFUSES, /* the replication connection fails, or the slot cannot be used */
+    UPSTREAM_BEHIND,  /* it has less WAL on the same timeline */
+    UPSTREAM_SERVES,  /* nothing there is in the way */
+};
+
 /* One row of pg_stat_replication that belongs to a member (application_name is its name). */
 struct walsender {
     char name[LIMIT_NAME];
@@ -55,6 +73,9 @@ struct pg_view {
     lsn_t wal_whole;  /* is whole up to here; LSN_NONE: that could not be seen */
     bool end_sought;  /* PG_DOWN: local WAL was searched for records past the leader's fork, and */
     lsn_t ends_by;    /* has none from here on; LSN_NONE: it has, or that could not be seen */
+    lsn_t
+        continues_at;  /* has one here or later; LSN_NONE: it has none, or that could not be seen */
+    bool in_backup;    /* a base backup or a rewound directory that is not consistent yet */
     lsn_t shutdown_at; /* PG_STOPPING: where the primary's finished shutdown checkpoint begins,
                           once nothing is left to archive; else LSN_NONE */
     bool rewinding;    /* PG_DOWN: a pg_rewind began here and did not end: only a clone may go on */
@@ -74,6 +95,12 @@ struct pg_view {
     bool
         follow_stuck; /* standby: upstream refuses to stream on our timeline, or it has been retried
                            in vain: divergence must be looked at */
+    lsn_t replayed;   /* PG_UP standby; LSN_NONE: not known */
+    enum replay_wait replay_wait;
+    bool wal_exhausted; /* standby: the startup process was seen waiting for WAL at `replayed` */
+    bool starved;       /* that, and no stream has worked for seconds */
+    enum upstream_check upstream_check;
+    char upstream_fault[LIMIT_REASON]; /* with UPSTREAM_REFUSES */
     bool wal_missing; /* standby: the upstream does not have the WAL any more that comes next */
     bool archive;     /* a standby that does not stream reads WAL from an archive */
     int64_t restore_stalled_ms; /* standby: restore_command has blocked recovery for this long */

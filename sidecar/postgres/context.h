@@ -20,6 +20,7 @@
 #include "sidecar/postgres/slots/slots.h"
 #include "sidecar/postgres/stall/stall_watch.h"
 #include "sidecar/postgres/storage/retention.h"
+#include "sidecar/postgres/storage/wal_pin.h"
 #include "sidecar/postgres/tools.h"
 #include "sidecar/postgres/unmanaged.h"
 
@@ -71,6 +72,7 @@ struct postgres {
     struct stall_watch *stall;
     struct archiver *archiver;
     struct retention *retention;
+    struct wal_pins pins;
     struct declared *declared;
     struct mono no_room_until; /* pg_view.no_room */
     bool clear_orphans; /* reinit: the next clone may clear the directories of a lost PGDATA */
@@ -100,7 +102,7 @@ struct postgres {
     bool wal_read; /* while it is down: of pg_view */
     lsn_t wal_whole;
     bool end_sought;
-    lsn_t ends_by;
+    lsn_t ends_by, continues_at;
     lsn_t shutdown_at;          /* while it stops: of pg_view */
     struct mono began;          /* when we were made */
     enum member_state activity; /* of a step that works without a postmaster; else UNKNOWN */

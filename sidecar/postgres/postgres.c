@@ -70,6 +70,7 @@ struct postgres *postgres_free(struct postgres *postgres)
     listen_name_end(postgres);
     upstream_forget(postgres);
     remote_watch_end(postgres);
+    wal_pins_end(&postgres->pins);
     source_free(postgres->compare);
     fallback_end(postgres);
     hba_end(postgres);
@@ -293,6 +294,12 @@ static bool is_stuck(const struct postgres *postgres)
            mono_diff(now, probe->not_streaming_since) > FOLLOW_STUCK_MS;
 }
 
+/* I2: a standby that is still replaying its own WAL has not asked for a stream yet. */
+static bool is_starved(const struct postgres *postgres)
+{
+    return is_stuck(postgres) && probe_state(postgres->probe)->view.wal_exhausted;
+}
+
 /* It reads WAL, or waits for some that does not come: its server does not tell which. */
 static bool starts_for_long(const struct postgres *postgres)
 {
@@ -333,7 +340,7 @@ static void on_probed(void *arg)
     if (upstream_address_probed(postgres))
         conf_compare(postgres);
     look_at_pause(postgres, &probe->facts);
-    upstream_look(postgres, is_stuck(postgres) || starts_for_long(postgres));
+    upstream_look(postgres, is_starved(postgres) || starts_for_long(postgres));
     if (news || postgres->busy || (gist.flags & 8u) != 0)
         postgres_changed(postgres);
 }
@@ -367,6 +374,20 @@ static void fill_down(const struct postgres *postgres, struct pg_view *pg)
     pg->wal_whole = postgres->wal_read ? postgres->wal_whole : LSN_NONE;
     pg->end_sought = postgres->end_sought;
     pg->ends_by = postgres->end_sought ? postgres->ends_by : LSN_NONE;
+    pg->continues_at = postgres->end_sought ? postgres->continues_at : LSN_NONE;
+    pg->in_backup = findings_in_backup(&look->found);
+}
+
+/* A standby that does not answer yet has at least the WAL that its control file names. */
+static void fill_unanswered(const struct postgres *postgres, struct pg_view *pg)
+{
+    const struct look *look = &postgres->look;
+    pg->in_recovery = postgres->role.standby;
+    if (!pg->in_recovery || !look->dir_known || !look->found.control_known)
+        return;
+    pg->timeline = look->found.timeline;
+    pg->position = controldata_position(&look->found.control);
+    pg->in_backup = findings_in_backup(&look->found);
 }
 
 static void fill_running(const struct postgres *postgres, struct pg_view *pg)
@@ -376,7 +397,7 @@ static void fill_running(const struct postgres *postgres, struct pg_view *pg)
     if (probe->answered)
         *pg = probe->view;
     else
-        pg->in_recovery = postgres->role.standby;
+        fill_unanswered(postgres, pg);
     pg->dir = DATA_DIR_VALID;
     pg->system_id = probe->system_id != 0       ? probe->system_id
                     : look->found.control_known ? look->found.control.system_id
@@ -384,6 +405,9 @@ static void fill_running(const struct postgres *postgres, struct pg_view *pg)
     pg->shutdown_at = postgres->shutdown_at;
     pg->replay_held = postgres_replay_held(postgres);
     pg->follow_stuck = is_stuck(postgres) && !pg->streaming;
+    pg->starved = is_starved(postgres);
+    pg->upstream_check = postgres->upstream.check;
+    text_copy(pg->upstream_fault, sizeof(pg->upstream_fault), postgres->upstream.fault);
     pg->wal_missing = postgres->upstream.wal_missing;
     pg->archive = (probe->answered || pg->wal_missing) && postgres_reads_archive(postgres);
 }
@@ -470,6 +494,7 @@ void postgres_fill(struct postgres *postgres, struct view *view)
     remote_watch_update(postgres, view);
     restore_watch_update(postgres, view);
     stall_watch_update(postgres->stall, view);
+    wal_pins_update(&postgres->pins, postgres->parts.loop, &postgres->place, view);
     upstream_address_see_members(postgres, view);
     declared_see(postgres->declared, view);
     probe_see_members(postgres->probe, &view->store);

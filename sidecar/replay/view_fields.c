@@ -44,6 +44,20 @@ static const char *const pg_states[] = {
 static const char *const ssn_kinds[] = {
     [SSN_EMPTY] = "empty", [SSN_NOBODY] = "nobody", [SSN_NAMES] = "names", [SSN_FOREIGN] = "foreign"
 };
+static const char *const replay_waits[] = {
+    [REPLAY_UNKNOWN] = "unknown",     [REPLAY_AWAITS_WAL] = "awaits_wal",
+    [REPLAY_RESTORING] = "restoring", [REPLAY_DELAYED] = "delayed",
+    [REPLAY_PAUSED] = "paused",       [REPLAY_BLOCKED] = "blocked"
+};
+static const char *const upstream_checks[] = { [UPSTREAM_UNASKED] = "unasked",
+                                               [UPSTREAM_REFUSES] = "refuses",
+                                               [UPSTREAM_BEHIND] = "behind",
+                                               [UPSTREAM_SERVES] = "serves" };
+static const char *const replay_stalls[] = { [REPLAY_STALL_NONE] = "none",
+                                             [REPLAY_STALL_HELD] = "held",
+                                             [REPLAY_STALL_HUNG] = "hung",
+                                             [REPLAY_STALL_NO_WAL] = "no_wal",
+                                             [REPLAY_STALL_DIVERGED] = "diverged" };
 #define STATE_WORD(name, text) [MEMBER_##name] = (text),
 static const char *const member_states[] = { MEMBER_STATES(STATE_WORD)[MEMBER_STATE_UNKNOWN] =
                                                  "unknown" };
@@ -107,6 +121,8 @@ static const struct field pg_fields[] = {
     AT(struct pg_view, FIELD_LSN, wal_whole),
     AT(struct pg_view, FIELD_BOOL, end_sought),
     AT(struct pg_view, FIELD_LSN, ends_by),
+    AT(struct pg_view, FIELD_LSN, continues_at),
+    AT(struct pg_view, FIELD_BOOL, in_backup),
     AT(struct pg_view, FIELD_LSN, shutdown_at),
     AT(struct pg_view, FIELD_BOOL, rewinding),
     AT(struct pg_view, FIELD_BOOL, restoring),
@@ -117,6 +133,12 @@ static const struct field pg_fields[] = {
     AT(struct pg_view, FIELD_BOOL, streaming),
     AT(struct pg_view, FIELD_BOOL, replay_held),
     AT(struct pg_view, FIELD_BOOL, follow_stuck),
+    AT(struct pg_view, FIELD_LSN, replayed),
+    WORD_AT(struct pg_view, replay_wait, replay_waits),
+    AT(struct pg_view, FIELD_BOOL, wal_exhausted),
+    AT(struct pg_view, FIELD_BOOL, starved),
+    WORD_AT(struct pg_view, upstream_check, upstream_checks),
+    TEXT_AT(struct pg_view, upstream_fault),
     AT(struct pg_view, FIELD_BOOL, wal_missing),
     AT(struct pg_view, FIELD_BOOL, archive),
     AT(struct pg_view, FIELD_I64, restore_stalled_ms),
@@ -376,7 +398,22 @@ static const struct field pause_fields[] = {
     END,
 };
 
+static const struct field replay_fields[] = {
+    WORD_AT(struct replay_memory, stall, replay_stalls),
+    AT(struct replay_memory, FIELD_LSN, stalled_at),
+    AT(struct replay_memory, FIELD_BOOL, left_behind),
+    AT(struct replay_memory, FIELD_LSN, seen),
+    AT(struct replay_memory, FIELD_MONO, since),
+    AT(struct replay_memory, FIELD_BOOL, has_record),
+    AT(struct replay_memory, FIELD_BOOL, overdue),
+    AT(struct replay_memory, FIELD_I64, renewal),
+    AT(struct replay_memory, FIELD_LSN, optime),
+    END,
+};
+
 static const struct field memory_fields[] = {
+    STRUCT_AT(struct memory, replay, replay_fields),
+    AT(struct memory, FIELD_UNSIGNED, rewinds),
     STRUCT_AT(struct memory, pause, pause_fields),
     STRUCT_AT(struct memory, cascade, cascade_fields),
     AT(struct memory, FIELD_BOOL, rewind_failed),

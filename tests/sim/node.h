@@ -49,7 +49,7 @@ struct node {
     int64_t wal_read_of_us;
     lsn_t wal_whole;
     int64_t end_sought_of_us; /* the stop after which the end of WAL was sought */
-    lsn_t ends_by;
+    lsn_t ends_by, continues_at;
     bool watches_shutdown; /* since a STOP_FAST with until_inert */
     int64_t failover_seen_us;
     bool failover_after_loss;

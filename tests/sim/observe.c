@@ -255,6 +255,23 @@ static void fill_survey(const struct sim *sim, int i, struct store_view *store)
     }
 }
 
+/* As observe/cluster_view.c reads /history. */
+static void fill_history(const struct sim *sim, const struct kv *kv, struct store_view *store)
+{
+    store->history_end = (struct timeline_entry){ 0 };
+    if (kv->history_mod == 0 || kv->history_branch < 0)
+        return;
+    const struct timeline *told = &sim->branch[kv->history_branch].timeline;
+    if (told->n > 0)
+        store->history_end = told->entries[told->n - 1];
+    for (size_t k = 0; k < store->n_peers; k++) {
+        struct peer *peer = &store->peers[k];
+        if (!peer->answered && node_index(peer->member.name) == kv->history_author &&
+            peer->member.timeline == told->tli)
+            put_timeline(sim, &peer->timeline, kv->history_branch);
+    }
+}
+
 static void fill_store(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
@@ -282,6 +299,7 @@ static void fill_store(struct sim *sim, int i)
         peer->walsender_gone = node->walsender_gone[node_index(peer->member.name)];
         peer->progress_at = node->progress_at[node_index(peer->member.name)];
     }
+    fill_history(sim, &node->cache, store);
     store->failsafe_committed = failsafe_committed(node);
     fill_survey(sim, i, store);
     ask_holder(sim, i);
@@ -367,14 +385,11 @@ static lsn_t final_position(const struct sim *sim, int i)
     return detached ? seen->flush : LSN_NONE;
 }
 
-/* The content of /history is not modeled: it counts as current once the leader has written it. */
 static void fill_standby_cluster(struct node *node)
 {
     struct pg_view *view = &node->view.pg;
     if (node->seen.in_recovery && node->seen.follows_remote)
         (void)text_copy(view->upstream, sizeof(view->upstream), REMOTE_NAME);
-    if (view->timeline.n > 0 && node->cache.history_mod > node->cache.leader.create)
-        node->view.store.history_end = view->timeline.entries[view->timeline.n - 1];
 }
 
 static void fill_pg(struct sim *sim, int i)
@@ -401,6 +416,7 @@ static void fill_pg(struct sim *sim, int i)
     view->wal_whole = view->wal_read ? node->wal_whole : LSN_NONE;
     view->end_sought = pg->state == PG_DOWN && node->end_sought_of_us == pg->since_us;
     view->ends_by = view->end_sought ? node->ends_by : LSN_NONE;
+    view->continues_at = view->end_sought ? node->continues_at : LSN_NONE;
     bool watched = pg->state == PG_STOPPING && node->watches_shutdown;
     view->shutdown_at = watched && pg->shut_down ? pg->control : LSN_NONE;
     if (pg->state == PG_DOWN)
@@ -411,6 +427,9 @@ static void fill_pg(struct sim *sim, int i)
     fill_standby_cluster(node);
     view->streaming = pg->connected;
     view->follow_stuck = pg->refused_us != 0 && sim->now_us - pg->refused_us > SECONDS(1);
+    view->replayed = up && pg->in_recovery ? pg->flush : LSN_NONE;
+    view->starved = view->follow_stuck;
+    view->upstream_check = view->starved ? UPSTREAM_SERVES : UPSTREAM_UNASKED;
     view->restore_stalled_ms =
         up && pg->restore_hung_us != 0 ? (sim->now_us - pg->restore_hung_us) / 1000 : 0;
     view->ssn = pg->ssn.kind;

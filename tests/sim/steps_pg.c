@@ -298,6 +298,19 @@ static enum outcome seek_end(struct sim *sim, int i, const struct step *step)
         return REFUSED;
     sim->node[i].end_sought_of_us = pg->since_us;
     sim->node[i].ends_by = pg->flush <= step->lsn ? step->lsn : LSN_NONE;
+    sim->node[i].continues_at = pg->flush > step->lsn ? step->lsn : LSN_NONE;
+    return DONE;
+}
+
+static enum outcome trim_wal(struct sim *sim, int i, const struct step *step)
+{
+    struct pg *pg = &sim->pg[i];
+    if (!may_change(sim, i) || pg->was_primary || pg->control > step->lsn)
+        return REFUSED;
+    check_replaced(sim, i);
+    pg->flush = pg->flush < step->lsn ? pg->flush : step->lsn;
+    sim->node[i].end_sought_of_us = 0;
+    check_sync(sim);
     return DONE;
 }
 
@@ -477,6 +490,7 @@ static const struct {
     [STEP_REWIND] = { rewind_to, 200, 4000 },
     [STEP_READ_WAL] = { read_wal, 20, 2000 },
     [STEP_SEEK_END] = { seek_end, 5, 100 },
+    [STEP_TRIM_WAL] = { trim_wal, 5, 100 },
     [STEP_RECOVER] = { recover, 100, 2000 },
     [STEP_SEAL_WAL] = { nothing, 1, 20 },
     [STEP_FOLLOW] = { follow, 2, 20 },

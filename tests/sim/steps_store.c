@@ -129,7 +129,9 @@ bool step_store(struct sim *sim, int i, const struct step *step)
     if (code == ERR_OK && op->txn.n_writes > 0) {
         struct request request = { .purpose = FOR_STEP(step->kind),
                                    .txn = &op->txn,
-                                   .given = { .accepts_loss = node->runner.accepts_loss,
+                                   .given = { .branch = node->seen.branch,
+                                              .author = i,
+                                              .accepts_loss = node->runner.accepts_loss,
                                               .retake = view_may_retake(&node->view) ||
                                                         node->view.memory.pause.reclaims } };
         txn_send(sim, i, SLOT_STEP, &request, op->deadline, on_txn);

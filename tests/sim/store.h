@@ -94,6 +94,7 @@ struct kv {
     int64_t renewed; /* mod_revision of the trace that each renewal leaves; 0: none */
     int64_t renewed_ttl_ms;
     int64_t history_mod;
+    int history_branch, history_author; /* once it was written */
     lsn_t optime;
     struct kv_member member[DATA_MAX];
     int64_t data_id[DATA_MAX];

@@ -168,6 +168,8 @@ static void put(struct kv *kv, const struct request *request, const struct txn_w
         break;
     case TXN_HISTORY:
         kv->history_mod = kv->rev;
+        kv->history_branch = given->branch;
+        kv->history_author = given->author;
         break;
     }
 }

@@ -24,7 +24,8 @@ enum { FOR_OTHER, FOR_RENEWAL, FOR_MOVE, FOR_FAILSAFE, FOR_STEPS };
 /* The values that the sender of a transaction supplies (core/txn.h). */
 struct given {
     node_set failsafe;
-    int branch; /* TXN_CONFIRMED */
+    int branch; /* TXN_CONFIRMED, TXN_HISTORY */
+    int author; /* TXN_HISTORY */
     lsn_t lsn;
     enum setting setting; /* TXN_CONFIG */
     int64_t value;

@@ -179,6 +179,15 @@ groups:
           summary: "The data directory must be cloned again on {{ $labels.name }} ({{ $labels.scope }})"
           description: "The member cannot follow the primary. Run the command shown by pgvigilctl list."
           runbook_url: "docs/runbook.md#reinit-required"
+      - alert: PgvigilReplayStalled
+        expr: pgvigil_alarm_active{code="replay-stalled"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Replay makes no progress on {{ $labels.name }} ({{ $labels.scope }})"
+          description: "The standby is not ready. pgvigilctl list shows the cause and the command."
+          runbook_url: "docs/runbook.md#replay-stalled"
       - alert: PgvigilSyncStalled
         expr: pgvigil_alarm_active{code="sync-stalled"} == 1
         for: 1m

@@ -135,6 +135,7 @@ enum err_code controldata_parse(const char *output, struct controldata *ret, str
     control.minimum_recovery_end = take_lsn(&reading, "Minimum recovery ending location");
     control.minimum_recovery_tli =
         (uint32_t)take_number(&reading, "Min recovery ending loc's timeline");
+    control.in_backup = has_value(output, "Backup start location", "0/0");
     control.segment_size = take_number(&reading, "Bytes per WAL segment");
     if (reading.code == ERR_OK && control.segment_size == 0)
         bad(&reading, "Bytes per WAL segment", "0");

@@ -28,6 +28,7 @@ struct controldata {
     uint32_t checkpoint_tli;
     lsn_t minimum_recovery_end;
     uint32_t minimum_recovery_tli; /* 0: none */
+    bool in_backup;                /* recovery has not reached the end of a base backup yet */
     uint64_t segment_size;         /* of WAL files, in bytes */
     bool wal_log_hints;
     bool data_checksums;

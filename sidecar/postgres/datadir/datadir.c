@@ -1,7 +1,6 @@
 #include "sidecar/postgres/datadir/datadir.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +14,7 @@
 #include "sidecar/postgres/datadir/fill.h"
 #include "sidecar/postgres/datadir/marker.h"
 #include "sidecar/postgres/storage/spool.h"
+#include "sidecar/postgres/storage/wal_files.h"
 
 static bool exists_in(const char *directory, const char *name)
 {
@@ -177,40 +177,28 @@ static uint32_t timeline_of(const struct timeline *timeline, lsn_t segment_end)
     return timeline->tli;
 }
 
-/* The name alone does not tell: PostgreSQL renames old files to those that it will need, and pg_rewind copies
- * them. Their first page still says of which position it is. */
-static bool begins_at(const char *path, lsn_t position)
-{
-    struct {
-        uint16_t magic;
-        uint16_t info;
-        uint32_t timeline;
-        lsn_t position;
-    } page;
-    auto_close int fd = open(path, O_RDONLY | O_CLOEXEC);
-    return fd >= 0 && read(fd, &page, sizeof(page)) == (ssize_t)sizeof(page) &&
-           page.position == position;
-}
-
-static bool has_segment(const struct place *place, const struct timeline *timeline, uint64_t number,
-                        uint64_t size)
-{
-    char name[64];
-    char path[LIMIT_PATH];
-    uint64_t per_id = (UINT64_C(1) << 32) / size;
-    snprintf(name, sizeof(name), "pg_wal/%08X%08X%08X", timeline_of(timeline, (number + 1) * size),
-             (uint32_t)(number / per_id), (uint32_t)(number % per_id));
-    return begins_at(path_join(path, place->data, name), number * size);
-}
-
 enum err_code datadir_wal_end(const struct place *place, const struct controldata *control,
-                              lsn_t *ret_end, struct err *err)
+                              struct wal_end *ret_end, struct err *err)
 {
+    char wal[LIMIT_PATH], path[LIMIT_PATH], name[WAL_NAME_MAX];
+    uint64_t size = control->segment_size;
+    lsn_t start = control->redo; /* after pg_rewind, that is the source's */
     struct timeline timeline;
-    enum err_code code = datadir_history(place, controldata_timeline(control), &timeline, err);
-    uint64_t number = control->redo / control->segment_size;
-    while (code == ERR_OK && has_segment(place, &timeline, number, control->segment_size))
-        number++;
-    *ret_end = number * control->segment_size;
-    return code;
+    struct stat st;
+    enum err_code code = wal_backup_start(place, &start, err);
+    if (code == ERR_OK || code == ERR_NOT_FOUND)
+        code = datadir_history(place, controldata_timeline(control), &timeline, err);
+    if (code != ERR_OK)
+        return code;
+    path_join(wal, place->data, "pg_wal");
+    *ret_end = (struct wal_end){ .position = start - start % size };
+    for (;; ret_end->position += size) {
+        lsn_t at = ret_end->position;
+        wal_file_name((struct wal_file){ timeline_of(&timeline, at + size), at / size }, size,
+                      name);
+        if (!wal_segment_is_current(wal, name, size))
+            return ERR_OK;
+        if (stat(path_join(path, wal, name), &st) == 0 && st.st_mtime > ret_end->changed_s)
+            ret_end->changed_s = st.st_mtime;
+    }
 }

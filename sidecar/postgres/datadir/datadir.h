@@ -43,7 +43,12 @@ enum err_code datadir_history(const struct place *place, uint32_t tli, struct ti
 /* The text of that file; heap; NULL: it cannot be read. Blocks. */
 char *datadir_history_file(const struct place *place, uint32_t tli);
 
-/* Where the files in <data>/pg_wal end that recovery needs from the checkpoint on: the beginning of the
- * first one that is not there. Blocks. Errors: as datadir_history. */
+struct wal_end {
+    lsn_t position;    /* the beginning of the first segment that is not there */
+    int64_t changed_s; /* when the others were last written, for example by restore_command */
+};
+
+/* Where the files in <data>/pg_wal end that recovery needs from its start on. Blocks.
+ * Errors: as datadir_history. */
 enum err_code datadir_wal_end(const struct place *place, const struct controldata *control,
-                              lsn_t *ret_end, struct err *err);
+                              struct wal_end *ret_end, struct err *err);

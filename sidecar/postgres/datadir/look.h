@@ -38,6 +38,12 @@ static inline bool findings_was_primary(const struct findings *found)
            controldata_was_primary(&found->control);
 }
 
+/* Their files may be newer than the control file says, until recovery reaches the end of the backup. */
+static inline bool findings_in_backup(const struct findings *found)
+{
+    return found->dir.backup_label || (found->control_known && found->control.in_backup);
+}
+
 void look_begin(struct postgres *postgres);
 void look_end(struct postgres *postgres);
 void look_again(struct postgres *postgres); /* what is known may be wrong now */

@@ -183,7 +183,8 @@ static void say_not_streaming(const struct postgres *postgres, const struct prob
     const struct conf_role *role = &postgres->role;
     int64_t for_ms = mono_diff(loop_now(postgres->parts.loop), probe->not_streaming_since);
     bool standby = facts->queryable && probe->view.in_recovery && role->upstream_host[0] != '\0';
-    if (facts->trouble[0] != '\0' || !standby || for_ms < NOT_STREAMING_MS)
+    if (facts->trouble[0] != '\0' || !standby || for_ms < NOT_STREAMING_MS ||
+        !probe->view.wal_exhausted)
         return;
     snprintf(facts->trouble, sizeof(facts->trouble),
              "not streaming from %s (%.200s:%d); see the server log for the cause "

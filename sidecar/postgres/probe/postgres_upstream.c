@@ -1,7 +1,8 @@
 /* A standby that does not stream although its history is its upstream's, or does not become consistent:
- * has the upstream still the WAL that comes next? Its own server only logs the refusal, so the other one is
+ * does the upstream accept it, and has it still the WAL that comes next? Its own server only logs the refusal, so the other one is
  * asked, by a tool: names are resolved there, and nothing of the loop waits. While it starts it does not
  * tell its position either; then that is looked for on the disk (pg_controldata, then the files). */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,8 +10,10 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "sidecar/core/remote.h"
 #include "sidecar/postgres/context.h"
 #include "sidecar/postgres/steps/options.h"
+#include "sidecar/postgres/storage/wal_files.h"
 
 enum { ASK_EVERY_MS = 10000, ASK_MS = 5000 };
 
@@ -31,15 +34,57 @@ bool upstream_must_ask_again(const struct upstream *upstream, bool archive)
     return upstream->gone != LSN_NONE && !upstream->wal_missing && !archive;
 }
 
+static void set_check(struct postgres *postgres, enum upstream_check check, const char *fault)
+{
+    postgres->upstream.check = check;
+    text_copy(postgres->upstream.fault, sizeof(postgres->upstream.fault), fault);
+    postgres_changed(postgres);
+}
+
+/* The slot that this standby streams through; "": none, or not a valid name. */
+static void slot_of(const struct postgres *postgres, char ret_slot[LIMIT_NAME])
+{
+    const char *remote = postgres->parts.settings->standby.primary_slot_name;
+    ret_slot[0] = '\0';
+    if (!remote_is_named(postgres->role.upstream)) {
+        if (postgres->parts.settings->use_slots)
+            member_slot_name(postgres->parts.config->name, ret_slot);
+    } else if (remote != NULL &&
+               remote[strspn(remote, "abcdefghijklmnopqrstuvwxyz0123456789_")] == '\0') {
+        text_copy(ret_slot, LIMIT_NAME, remote);
+    }
+}
+
+/* `answer`: the slot's active_pid, 0, or nothing. Each refused attempt of this standby has another process. */
+static void judge_slot(struct postgres *postgres, const char *answer)
+{
+    struct upstream *upstream = &postgres->upstream;
+    char slot[LIMIT_NAME], fault[LIMIT_REASON] = "", *end;
+    long pid = strtol(answer, &end, 10);
+    slot_of(postgres, slot);
+    if (slot[0] != '\0' && end == answer)
+        (void)snprintf(fault, sizeof(fault), "replication slot \"%s\" does not exist there", slot);
+    else if (pid != 0 && pid == upstream->slot_pid)
+        (void)snprintf(fault, sizeof(fault), "replication slot \"%s\" is active for PID %ld there",
+                       slot, pid);
+    upstream->slot_pid = pid;
+    set_check(postgres, fault[0] != '\0' ? UPSTREAM_REFUSES : UPSTREAM_SERVES, fault);
+}
+
+/* "<the WAL is gone>|<the slot>" */
 static void on_told(void *arg, const struct tool_result *result)
 {
     struct postgres *postgres = arg;
     struct upstream *upstream = &postgres->upstream;
     struct err err = { .code = ERR_OK };
-    if (tool_verdict(result, "psql", &err) == ERR_OK)
-        upstream->gone = result->output[0] == 't' ? upstream->next : LSN_NONE;
-    else
+    const char *bar = strchr(result->output, '|');
+    if (tool_verdict(result, "psql", &err) == ERR_OK && bar != NULL && bar > result->output) {
+        upstream->gone = bar[-1] == 't' && upstream->needs_wal ? upstream->next : LSN_NONE;
+        judge_slot(postgres, bar + 1);
+    } else {
         log_debug("could not check the upstream's WAL: %s", err.text);
+        set_check(postgres, UPSTREAM_SERVES, "");
+    }
     upstream->tool = tool_call_free(upstream->tool);
     if (upstream->gone == LSN_NONE)
         set_missing(postgres, false);
@@ -49,7 +94,7 @@ static void on_told(void *arg, const struct tool_result *result)
 
 /* Removed: the segment of our position is not there, and not because it is still to come. The upstream
  * may be a standby, which refuses pg_walfile_name. */
-static void write_question(lsn_t position, struct text *sql)
+static void write_question(lsn_t position, const char *slot, struct text *sql)
 {
     char at[LSN_TEXT_MAX];
     lsn_format(position, at);
@@ -59,45 +104,86 @@ static void write_question(lsn_t position, struct text *sql)
               " END > '%s'::pg_lsn AND NOT EXISTS (SELECT"
               " FROM pg_catalog.pg_ls_dir('pg_wal', true, false) AS name WHERE length(name) = 24"
               " AND substr(name, 9) = '%08X' || upper(lpad(to_hex(%u /"
-              " pg_size_bytes(current_setting('wal_segment_size'))), 8, '0')))",
-              at, (unsigned)(position >> 32), (unsigned)position);
+              " pg_size_bytes(current_setting('wal_segment_size'))), 8, '0'))),"
+              " (SELECT coalesce(active_pid, 0) FROM pg_catalog.pg_replication_slots"
+              " WHERE slot_name = '%s')",
+              at, (unsigned)(position >> 32), (unsigned)position, slot);
 }
 
-static void ask(struct postgres *postgres)
+static void ask(struct postgres *postgres, struct conf_target target, const char *question,
+                tool_done_fn *done)
 {
-    const struct config_postgresql *pg = &postgres->parts.config->postgresql;
     struct arguments arguments = { .n = 0 };
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
-    auto_text struct text sql = text_new(1024);
-    const struct conf_target target = {
-        .login = pg->rewind.username != NULL ? &pg->rewind : &pg->superuser,
-        .superuser = pg->rewind.username == NULL,
-        .host = postgres->role.upstream_host,
-        .port = postgres->role.upstream_port,
-        .database = pg->database,
-        .application_name = "pgvigil_upstream",
-        .version = postgres_version(postgres),
-    };
+    target.host = postgres->role.upstream_host;
+    target.port = postgres->role.upstream_port;
+    target.application_name = "pgvigil_upstream";
+    target.version = postgres_version(postgres);
     postgres_conninfo(postgres, postgres->role.upstream, &target, &conninfo);
-    write_question(postgres->upstream.next, &sql);
-    arguments_add_question(&arguments, text_str(&conninfo), text_str(&sql));
+    arguments_add_question(&arguments, text_str(&conninfo), question);
     const struct tool_spec spec = {
         .program = "psql",
         .args = (const char *const *)arguments.item,
         .deadline = mono_add(loop_now(postgres->parts.loop), ASK_MS),
-        .done = on_told,
+        .done = done,
         .arg = postgres,
     };
     postgres->upstream.tool = tools_run(postgres->tools, &spec);
     arguments_done(&arguments);
 }
 
-static void goes_on_at(struct postgres *postgres, lsn_t position)
+static void ask_for_wal(struct postgres *postgres)
+{
+    const struct config_postgresql *pg = &postgres->parts.config->postgresql;
+    char slot[LIMIT_NAME];
+    auto_text struct text sql = text_new(1024);
+    const struct conf_target target = {
+        .login = pg->rewind.username != NULL ? &pg->rewind : &pg->superuser,
+        .superuser = pg->rewind.username == NULL,
+        .database = pg->database,
+    };
+    slot_of(postgres, slot);
+    write_question(postgres->upstream.next, slot, &sql);
+    ask(postgres, target, text_str(&sql), on_told);
+}
+
+/* `identity`: "<system identifier>|<timeline>|<position>|" */
+static bool is_behind(const struct postgres *postgres, const char *identity)
+{
+    const struct pg_view *own = &probe_state(postgres->probe)->view;
+    char timeline[LSN_TEXT_MAX], text[LSN_TEXT_MAX];
+    lsn_t position;
+    return postgres->state == PG_UP &&
+           sscanf(identity, "%*[0-9]|%19[0-9]|%19[^|]", timeline, text) == 2 &&
+           strtoul(timeline, NULL, 10) == own->timeline.tli && lsn_parse(text, &position) &&
+           position < own->replayed;
+}
+
+static void on_identified(void *arg, const struct tool_result *result)
+{
+    struct postgres *postgres = arg;
+    struct err err = { .code = ERR_OK };
+    bool connected = tool_verdict(result, "psql", &err) == ERR_OK;
+    bool behind = connected && is_behind(postgres, result->output);
+    bool ran = result->code == ERR_OK || result->code == ERR_TIMEOUT;
+    postgres->upstream.tool = tool_call_free(postgres->upstream.tool);
+    if (behind)
+        set_check(postgres, UPSTREAM_BEHIND, "");
+    else if (connected)
+        ask_for_wal(postgres);
+    else if (ran)
+        set_check(postgres, UPSTREAM_REFUSES, err.text);
+}
+
+static void goes_on_at(struct postgres *postgres, lsn_t position, bool needs_wal)
 {
     struct upstream *upstream = &postgres->upstream;
+    const struct conf_target target = { .login = &postgres->parts.config->postgresql.replication,
+                                        .walsender = true };
     upstream->next = position;
-    set_missing(postgres, upstream->gone != LSN_NONE && upstream->gone == position);
-    ask(postgres);
+    upstream->needs_wal = needs_wal;
+    set_missing(postgres, needs_wal && upstream->gone != LSN_NONE && upstream->gone == position);
+    ask(postgres, target, "IDENTIFY_SYSTEM", on_identified);
 }
 
 /* ---- while it starts ---- */
@@ -106,7 +192,8 @@ struct files_job {
     struct postgres *postgres;
     struct place place;
     struct controldata control;
-    lsn_t end;
+    struct wal_end end;
+    bool has_label;
     enum err_code code;
     struct err err;
 };
@@ -114,7 +201,19 @@ struct files_job {
 static void look_at_files(void *arg)
 {
     struct files_job *job = arg;
+    lsn_t start;
+    job->has_label = wal_backup_start(&job->place, &start, NULL) == ERR_OK;
     job->code = datadir_wal_end(&job->place, &job->control, &job->end, &job->err);
+}
+
+/* I2: a standby that has the WAL to become consistent, or is still fetching files, is merely slow. The last
+ * segment may be incomplete. */
+static bool cannot_start(const struct files_job *job, const struct upstream *upstream)
+{
+    const struct controldata *control = &job->control;
+    bool incomplete = job->has_label || control->in_backup ||
+                      control->minimum_recovery_end + control->segment_size > job->end.position;
+    return incomplete && (upstream->changed_s == 0 || upstream->changed_s == job->end.changed_s);
 }
 
 static void on_files(void *arg)
@@ -122,10 +221,12 @@ static void on_files(void *arg)
     struct files_job *job = arg;
     struct upstream *upstream = &job->postgres->upstream;
     upstream->work = source_free(upstream->work);
-    if (job->code == ERR_OK)
-        goes_on_at(job->postgres, job->end);
-    else
+    if (job->code == ERR_OK) {
+        goes_on_at(job->postgres, job->end.position, cannot_start(job, upstream));
+        upstream->changed_s = job->end.changed_s;
+    } else {
         log_debug("could not find the end of this standby's WAL: %s", job->err.text);
+    }
     free(job);
 }
 
@@ -184,7 +285,7 @@ void upstream_look(struct postgres *postgres, bool stuck)
         return;
     upstream->asked_at = now;
     if (postgres->state == PG_UP)
-        goes_on_at(postgres, probe_state(postgres->probe)->view.position);
+        goes_on_at(postgres, probe_state(postgres->probe)->view.position, true);
     else
         ask_control(postgres);
 }

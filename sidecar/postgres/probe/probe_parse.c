@@ -53,6 +53,7 @@ enum column {
     COL_OLDEST_WAITER,
     COL_ARCHIVER_FAILED,
     COL_STALL,
+    COL_STARTUP_WAIT,
     COL_MAX
 };
 _Static_assert((int)COL_MAX == (int)PROBE_MAIN_COLUMNS, "as many as are selected");
@@ -99,7 +100,9 @@ const char *const probe_main_sql =
     "   WHERE wait_event = 'SyncRep' AND application_name <> 'pgvigil_probe'"
     "   ORDER BY xact_start, age(backend_xid) DESC, pid LIMIT 1),"
     " (SELECT last_failed_time > coalesce(last_archived_time, '-infinity') FROM pg_stat_get_archiver()),"
-    " " STALL_COLUMN_SQL
+    " " STALL_COLUMN_SQL ","
+    " CASE WHEN rec THEN (SELECT wait_event_type || ':' || wait_event FROM pg_stat_get_activity(NULL)"
+    "   WHERE backend_type = 'startup') END"
     " FROM (SELECT pg_is_in_recovery() AS rec, false AS failover, false AS synced OFFSET 0) AS r";
 
 static const char *column(const PGresult *result, enum column col)
@@ -215,6 +218,39 @@ static void follow_stream(struct probe_state *next, bool has_upstream, struct mo
     }
 }
 
+static enum replay_wait replay_wait_of(const char *event)
+{
+    static const struct {
+        const char *prefix;
+        enum replay_wait wait;
+    } events[] = {
+        { "Activity:RecoveryWalStream", REPLAY_AWAITS_WAL },
+        { "Timeout:RecoveryRetrieveRetryInterval", REPLAY_AWAITS_WAL },
+        { "IPC:RestoreCommand", REPLAY_RESTORING },
+        { "Timeout:RecoveryApplyDelay", REPLAY_DELAYED },
+        { "IPC:RecoveryPause", REPLAY_PAUSED },
+        { "IPC:RecoveryConflict", REPLAY_BLOCKED },
+        { "Lock:", REPLAY_BLOCKED },
+        { "BufferPin:", REPLAY_BLOCKED },
+    };
+    for (size_t i = 0; i < sizeof(events) / sizeof(events[0]); i++)
+        if (text_starts_with(event, events[i].prefix))
+            return events[i].wait;
+    return REPLAY_UNKNOWN;
+}
+
+/* While it has no WAL, the startup process alternates between the stream, the archive and a sleep. */
+static void read_replay(const PGresult *result, const struct pg_facts *facts, struct pg_view *view)
+{
+    enum replay_wait wait =
+        facts->paused ? REPLAY_PAUSED : replay_wait_of(column(result, COL_STARTUP_WAIT));
+    bool unchanged =
+        view->replayed == facts->replayed && (wait == REPLAY_UNKNOWN || wait == REPLAY_RESTORING);
+    view->wal_exhausted = wait == REPLAY_AWAITS_WAL || (view->wal_exhausted && unchanged);
+    view->replay_wait = wait;
+    view->replayed = facts->replayed;
+}
+
 static void read_standby(const PGresult *result, struct mono now, struct probe_round *round)
 {
     struct pg_facts *facts = &round->next.facts;
@@ -234,6 +270,7 @@ static void read_standby(const PGresult *result, struct mono now, struct probe_r
     if (checkpoint > round->timeline)
         round->timeline = checkpoint;
     view->streaming = facts->streaming;
+    read_replay(result, facts, view);
     struct mono *shown_until = &round->next.shown_streaming_until;
     if (facts->streaming)
         *shown_until = MONO_NEVER;

@@ -10,7 +10,7 @@ extern const char *const probe_hello_sql;
 extern const char *const probe_collations_sql;
 extern const char *const probe_main_sql;
 extern const char *const probe_pending_sql;
-enum { PROBE_HELLO_COLUMNS = 6, PROBE_MAIN_COLUMNS = 21 };
+enum { PROBE_HELLO_COLUMNS = 6, PROBE_MAIN_COLUMNS = 22 };
 
 /* What a round collects before it is taken over. */
 struct probe_round {

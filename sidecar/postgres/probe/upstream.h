@@ -1,10 +1,12 @@
 #pragma once
-/* What the upstream of a standby that does not stream is asked: has it still the WAL that comes next?
+/* What the upstream of a standby that does not stream is asked: does it accept the standby, and has it
+ * still the WAL that comes next?
  * Between the sources of struct postgres only. */
 #include <stdbool.h>
 
 #include "base/instant.h"
 #include "cluster/lsn.h"
+#include "sidecar/core/view_pg.h"
 
 struct postgres;
 
@@ -15,6 +17,11 @@ struct upstream {
     lsn_t next;           /* where the WAL goes on that is here */
     lsn_t gone;           /* the upstream has none there any more; LSN_NONE: it has */
     bool wal_missing;
+    int64_t changed_s; /* while it starts: of the last wal_end */
+    bool needs_wal;    /* replay cannot go on without WAL from `next` on */
+    long slot_pid;     /* of the process that was last seen using the slot; 0: none */
+    enum upstream_check check;
+    char fault[LIMIT_REASON];
 };
 
 /* The upstream may have sent that WAL just before it removed it: missing is what has not come here a moment

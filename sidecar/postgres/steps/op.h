@@ -33,6 +33,7 @@ struct op_job {
     char name[LIMIT_NAME]; /* like `flag`, copied to the operation after the work */
     char *trust;           /* heap: see bootstrap_trust_line */
     uint64_t number;
+    struct controldata control;
     enum err_code code;
     struct err err;
     enum err_code (*work)(struct op_job *job, struct err *err);

@@ -1,4 +1,5 @@
 /* pg_rewind: makes a data directory that has gone its own way follow the leader's again. */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/clean.h"
@@ -10,6 +11,8 @@
 #include "sidecar/postgres/steps/options.h"
 #include "sidecar/postgres/storage/rewind_obstacles.h"
 #include "sidecar/postgres/storage/spool.h"
+#include "sidecar/postgres/storage/wal_files.h"
+#include "sidecar/postgres/storage/wal_pin.h"
 
 enum { AS_REWIND_ROLE, AS_SUPERUSER }; /* op->index */
 
@@ -30,12 +33,32 @@ static bool source_went_away(const char *output)
     return false;
 }
 
+static lsn_t fork_of(const char *output)
+{
+    char text[LSN_TEXT_MAX];
+    lsn_t fork = LSN_NONE;
+    const char *line = strstr(output, "servers diverged at");
+    bool found = line != NULL && sscanf(line, "servers diverged at WAL location %19s", text) == 1;
+    return found && lsn_parse(text, &fork) ? fork : LSN_NONE;
+}
+
+/* pg_rewind keeps the WAL from the last common checkpoint record on, but replay starts at its redo point. */
+static enum err_code restore_wal(const struct op_job *job, struct err *err)
+{
+    lsn_t start = LSN_NONE, fork = job->number;
+    if (wal_backup_start(&job->place, &start, NULL) != ERR_OK)
+        fork = LSN_NONE; /* nothing was rewound */
+    return wal_pin_restore(&job->place, job->control.segment_size, start, fork, err);
+}
+
 /* Where it only recovered a crashed directory it did so without fsync, and has left it at that: the control
  * file calls it clean, so that after a power cut nobody would write again what was lost. */
 static enum err_code end_rewind(struct op_job *job, struct err *err)
 {
     char wal[LIMIT_PATH];
     enum err_code code = obstacles_restore(&job->place, err);
+    if (code == ERR_OK)
+        code = restore_wal(job, err);
     /* pg_rewind copies the source's .ready files, which the source archives. */
     if (code == ERR_OK)
         code = wal_mark_done(path_join(wal, job->place.data, "pg_wal"), NULL, err);
@@ -99,6 +122,8 @@ static void after_rewind(struct pg_op *op, const struct tool_result *result)
     bool again = op->code != ERR_OK && (switch_to_superuser(op, result->output) ||
                                         fallback_after_recovery(op->pg, result->output));
     struct op_job *job = op_job_new(op);
+    job->control = op->pg->look.found.control;
+    job->number = fork_of(result->output);
     if (op->remote && op->code == ERR_OK)
         job->text = inherited_hba(&op->pg->parts.config->bootstrap.pg_hba);
     op_work(op, job, end_rewind, again ? retry : after_end);
@@ -146,6 +171,9 @@ static void run_rewind(struct pg_op *op)
     arguments_add(&arguments, "--source-server=%s", text_str(&conninfo));
     if (strcmp(op->pg->place.conf_dir, op->pg->place.data) != 0)
         arguments_add(&arguments, "--config-file=%s/postgresql.conf", op->pg->place.conf_dir);
+    /* Crash recovery would add a checkpoint record to a standby's WAL, and so make it diverge. */
+    if (!op->step.recovers)
+        arguments_add(&arguments, "--no-ensure-shutdown");
     const char *restore = parameters_get(&parameters, "restore_command");
     if (restore != NULL && restore[0] != '\0' && !op->pg->restore.bypassed)
         arguments_add(&arguments, "--restore-target-wal");
@@ -167,7 +195,9 @@ static enum err_code write_for_recovery(struct op_job *job, struct err *err)
         return err_set(err, ERR_CONFLICT,
                        "an interrupted pg_rewind cannot be continued; clone this member again "
                        "with \"pgvigilctl reinit\"");
-    return conf_write(&write, err);
+    enum err_code code =
+        wal_pin_restore(&job->place, job->control.segment_size, LSN_NONE, UINT64_MAX, err);
+    return code == ERR_OK ? conf_write(&write, err) : code;
 }
 
 /* pg_rewind recovers an unclean directory itself, in single-user mode, which standby.signal forbids;
@@ -181,6 +211,8 @@ static enum err_code prepare(struct op_job *job, struct err *err)
     enum err_code code = write_for_recovery(job, err);
     if (code == ERR_OK)
         code = obstacles_remove(&job->place, err);
+    if (code == ERR_OK)
+        wal_pin(&job->place);
     return code == ERR_OK ? file_replace(job->place.rewinding, word, strlen(word), 0600, err)
                           : code;
 }
@@ -196,6 +228,7 @@ static void after_prepare(struct pg_op *op, enum err_code code, const struct err
 static struct op_job *job_with_files(struct pg_op *op)
 {
     struct op_job *job = op_job_new(op);
+    job->control = op->pg->look.found.control;
     postgres_render(op->pg, &job->files);
     /* The checkpoints of crash recovery would remove WAL that pg_rewind then has to read. */
     struct text conf = text_new(LIMIT_FILE);

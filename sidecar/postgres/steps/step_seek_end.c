@@ -1,37 +1,50 @@
-/* STEP_SEEK_END: has a crashed primary any WAL past the point where its successor forked off? If not, no
- * page on its disk is newer than that point, and it can follow without crash recovery and pg_rewind. */
+/* STEP_SEEK_END: has a stopped server any WAL past the point where the leader forked off? If a crashed primary
+ * has none, no page on its disk is newer than that point, and it can follow without crash recovery and
+ * pg_rewind. STEP_TRIM_WAL: a standby that has some, and has not replayed it, can follow without it. */
+#include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/log.h"
-#include "cluster/archive.h"
+#include "base/text.h"
+#include "sidecar/core/fact.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/steps/op.h"
 #include "sidecar/postgres/steps/options.h"
+#include "sidecar/postgres/storage/wal_files.h"
 
-static void note(struct pg_op *op, lsn_t ends_by)
+/* With a checkpoint of the timeline before, crash recovery would not begin on the one that was read. */
+static void note(struct pg_op *op, enum fact has_record)
 {
+    const struct controldata *control = &op->pg->look.found.control;
+    bool ends =
+        has_record == FACT_FALSE && control->checkpoint_tli == controldata_timeline(control);
+    char position[LSN_TEXT_MAX];
+    if (ends)
+        log_info("WAL: no local record past the leader's fork at %s; pg_rewind is not needed",
+                 lsn_format(op->step.lsn, position));
     op->pg->end_sought = true;
-    op->pg->ends_by = ends_by;
+    op->pg->ends_by = ends ? op->step.lsn : LSN_NONE;
+    op->pg->continues_at = has_record == FACT_TRUE ? op->step.lsn : LSN_NONE;
     postgres_changed(op->pg);
 }
 
-/* pg_rewind then finds out. */
 static void give_up(struct pg_op *op)
 {
     if (op_is_late(op))
-        note(op, LSN_NONE);
+        note(op, FACT_UNKNOWN);
 }
 
-/* A file that is missing or cannot be read has other messages, and proves nothing. */
+/* A file that cannot be read has other messages, and proves nothing. */
 static void after_reading(struct pg_op *op, const struct tool_result *result)
 {
-    char position[LSN_TEXT_MAX];
-    bool none = result->code == ERR_OK && result->exit_code == 1 &&
-                strstr(result->output, "could not find a valid record after") != NULL;
-    if (none)
-        log_info("WAL: no local record past the leader's fork at %s; pg_rewind is not needed",
-                 lsn_format(op->step.lsn, position));
-    note(op, none ? op->step.lsn : LSN_NONE);
+    enum fact has_record = FACT_UNKNOWN;
+    if (result->code == ERR_OK && result->exit_code == 0)
+        has_record = FACT_TRUE;
+    else if (result->code == ERR_OK && result->exit_code == 1 &&
+             strstr(result->output, "could not find a valid record after") != NULL)
+        has_record = FACT_FALSE;
+    note(op, has_record);
     op_done(op);
 }
 
@@ -41,45 +54,83 @@ static void read_from_fork(struct pg_op *op, enum err_code code, const struct er
     struct arguments arguments = { .n = 0 };
     char position[LSN_TEXT_MAX];
     (void)err;
-    if (code != ERR_OK || !op->flag) {
-        note(op, LSN_NONE);
+    if (code != ERR_OK) {
+        note(op, code == ERR_NOT_FOUND ? FACT_FALSE : FACT_UNKNOWN);
         op_done(op);
         return;
     }
     arguments_add(&arguments, "--quiet");
     arguments_add(&arguments, "--limit=1");
     arguments_add(&arguments, "--path=%s/pg_wal", op->pg->place.data);
-    arguments_add(&arguments, "--timeline=%u", op->pg->look.found.control.checkpoint_tli);
+    arguments_add(&arguments, "--timeline=%u", controldata_timeline(&op->pg->look.found.control));
     arguments_add(&arguments, "--start=%s", lsn_format(op->step.lsn, position));
     op_tool(op, "pg_waldump", (const char *const *)arguments.item, NULL, NULL, after_reading);
     arguments_done(&arguments);
 }
 
-/* pg_waldump waits 5 s for a missing segment. It is missing if the last record was a WAL switch. */
+/* ERR_NOT_FOUND: the WAL ends in an earlier segment. No checkpoint has removed the fork's segment, because the
+ * latest one lies before it. pg_waldump would wait 5 s for the file. */
 static enum err_code find_segment(struct op_job *job, struct err *err)
 {
-    char directory[LIMIT_PATH], path[LIMIT_PATH];
-    (void)err;
-    path_join(directory, job->place.data, "pg_wal");
-    job->flag = file_exists(path_join(path, directory, job->name));
-    return ERR_OK;
+    char wal[LIMIT_PATH], path[LIMIT_PATH], name[WAL_NAME_MAX];
+    const struct controldata *control = &job->control;
+    const struct wal_file fork = { controldata_timeline(control),
+                                   job->number / control->segment_size };
+    path_join(wal, job->place.data, "pg_wal");
+    if (access(path_join(path, wal, wal_file_name(fork, control->segment_size, name)), F_OK) == 0)
+        return ERR_OK;
+    bool absent = errno == ENOENT;
+    controldata_redo_file(control, name);
+    absent = absent && wal_segment_is_current(wal, name, control->segment_size);
+    return err_set(err, absent ? ERR_NOT_FOUND : ERR_SYSTEM, "could not open %s", path);
+}
+
+static struct op_job *job_at_fork(struct pg_op *op)
+{
+    struct op_job *job = op_job_new(op);
+    job->control = op->pg->look.found.control;
+    job->number = op->step.lsn;
+    return job;
 }
 
 void pg_seek_end(struct pg_op *op)
 {
-    const struct look *look = &op->pg->look;
-    const struct controldata *control = &look->found.control;
     op->cleanup = give_up;
-    /* With a checkpoint of the timeline before, recovery would not begin on the one that is read. */
-    if (op_guard(op)->child != GUARD_CHILD_NONE || !look->found.control_known ||
-        control->checkpoint_tli != controldata_timeline(control)) {
-        note(op, LSN_NONE);
+    if (op_guard(op)->child != GUARD_CHILD_NONE || !op->pg->look.found.control_known) {
+        note(op, FACT_UNKNOWN);
         op_done(op);
         return;
     }
-    struct op_job *job = op_job_new(op);
-    const struct wal_file segment = { .tli = control->checkpoint_tli,
-                                      .segment = op->step.lsn / control->segment_size };
-    wal_file_name(segment, control->segment_size, job->name);
-    op_work(op, job, find_segment, read_from_fork);
+    op_work(op, job_at_fork(op), find_segment, read_from_fork);
+}
+
+static enum err_code trim(struct op_job *job, struct err *err)
+{
+    enum err_code code = datadir_check_unused(&job->place, err);
+    if (code != ERR_OK)
+        return code;
+    return wal_trim(&job->place, controldata_timeline(&job->control), job->control.segment_size,
+                    job->number, err);
+}
+
+static void look_at_result(struct pg_op *op)
+{
+    postgres_data_changed(op->pg);
+}
+
+/* Recovery advances the minimum recovery point before it writes a page, so none is newer than the fork. */
+void pg_trim_wal(struct pg_op *op)
+{
+    const struct look *look = &op->pg->look;
+    char position[LSN_TEXT_MAX];
+    if (op_guard(op)->child != GUARD_CHILD_NONE || !look->dir_known || !look->found.control_known ||
+        findings_in_backup(&look->found) || findings_was_primary(&look->found) ||
+        controldata_position(&look->found.control) > op->step.lsn) {
+        op_fail(op, ERR_CONFLICT, "the data directory has changed since its WAL was searched");
+        return;
+    }
+    log_info("WAL: discarding what this standby has received past the leader's fork at %s",
+             lsn_format(op->step.lsn, position));
+    op->cleanup = look_at_result;
+    op_work(op, job_at_fork(op), trim, op_finish);
 }

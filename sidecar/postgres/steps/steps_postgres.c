@@ -185,6 +185,7 @@ static const struct {
     [STEP_SLOTS] = { .begin = pg_slots },
     [STEP_READ_WAL] = { .begin = pg_read_wal },
     [STEP_SEEK_END] = { .begin = pg_seek_end },
+    [STEP_TRIM_WAL] = { .begin = pg_trim_wal, .writes = true },
 };
 
 bool steps_postgres_has(enum step_kind kind)

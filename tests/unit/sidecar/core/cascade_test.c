@@ -143,8 +143,10 @@ START_TEST(asks_the_leader_when_refused)
     text_into(view.pg.upstream, "b");
     view.pg.wal_missing = false;
     pass(&view, 59999);
+    view.pg.starved = true;
+    view.pg.upstream_check = UPSTREAM_SERVES;
     DECIDES(&view, "rewind-running", ACT_REWIND);
-    view.pg.follow_stuck = false;
+    view.pg.follow_stuck = view.pg.starved = false;
     DECIDES(&view, "idle", ACT_WAIT);
     pass(&view, 1);
     PLANS(&view, ACT_FOLLOW, "set primary_conninfo:c");

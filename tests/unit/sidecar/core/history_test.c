@@ -119,6 +119,45 @@ START_TEST(own_history_unknown)
 }
 END_TEST
 
+/* WAL past the fork that a standby has not replayed is trimmed; pg_rewind would find nothing to do. */
+START_TEST(surplus_wal)
+{
+    struct view view;
+    leader_on_two(&view);
+    view.pg.position = VIEW_LSN + 100;
+    view.pg.replayed = VIEW_LSN - 100;
+    PLANS(&view, ACT_TRIM_WAL, "reach the leader:b, fast stop?, kill");
+    view.pg.wal_exhausted = true; /* the first part of a record */
+    ck_assert_int_eq(history_against_leader(&view), HISTORY_SAME);
+    view.pg.replayed = VIEW_LSN + 100;
+    ck_assert_int_eq(history_against_leader(&view), HISTORY_DIVERGED);
+
+    down(&view, false, true);
+    view.pg.position = VIEW_LSN - 100;
+    PLANS(&view, ACT_READ_WAL, "find end of WAL");
+    view.pg.end_sought = true;
+    DECIDES(&view, "start-standby", ACT_START_STANDBY);
+    view.pg.continues_at = VIEW_LSN;
+    PLANS(&view, ACT_TRIM_WAL, "reach the leader:b, trim WAL");
+    view.pg.in_backup = true; /* its files may be newer than the fork */
+    DECIDES(&view, "start-standby", ACT_START_STANDBY);
+    view.pg.in_backup = view.policy.use_rewind = false;
+    DECIDES(&view, "start-standby", ACT_START_STANDBY);
+}
+END_TEST
+
+/* A standby can be unable to become consistent because it has diverged. */
+START_TEST(diverged_while_starting)
+{
+    struct view view;
+    leader_on_two(&view);
+    view.pg.state = PG_STARTING;
+    DECIDES(&view, "starting", ACT_WAIT);
+    view.pg.position = VIEW_LSN + 1;
+    DECIDES(&view, "starting", ACT_REWIND);
+}
+END_TEST
+
 /* ---- what is done about it ------------------------------------------------------------- */
 
 static struct decision mend(const struct view *view, enum history_verdict verdict)
@@ -151,6 +190,33 @@ START_TEST(mends)
     expect(&view, ACT_WAIT, "pg_rewind failed");
     view.policy.clone_on_rewind_failure = true;
     expect(&view, ACT_RECLONE, "pg_rewind failed");
+}
+END_TEST
+
+/* I2: no setting allows a clone for a suspicion. */
+START_TEST(never_clones_for_an_unknown_history)
+{
+    struct view view;
+    leader_on_two(&view);
+    view.policy.clone_on_divergence = view.policy.clone_on_rewind_failure = true;
+    view.policy.auto_reclone = view.memory.rewind_failed = true;
+    view.policy.use_rewind = _i == 0;
+    struct decision decision = mend(&view, HISTORY_UNKNOWN);
+    ck_assert(decision.action == ACT_WAIT && decision.needs_reinit);
+}
+END_TEST
+
+/* pg_rewind takes two timelines of one number for the same. */
+START_TEST(rewinds_that_do_not_help_count_as_failed)
+{
+    struct view view;
+    leader_on_two(&view);
+    view.pg.timeline = (struct timeline){ .tli = 2, .n = 1, .entries = { { 1, VIEW_LSN - 8 } } };
+    view.policy.auto_reclone = view.memory.rewind_checked = true;
+    view.memory.rewinds = 1;
+    DECIDES(&view, "rewind-running", ACT_REWIND);
+    view.memory.rewinds = 2;
+    ck_assert(DECIDES(&view, "rewind-running", ACT_RECLONE).keeps_data);
 }
 END_TEST
 
@@ -254,7 +320,11 @@ int main(void)
     tcase_add_test(tests, crashed_primary);
     tcase_add_test(tests, leader_history);
     tcase_add_test(tests, own_history_unknown);
+    tcase_add_test(tests, surplus_wal);
+    tcase_add_test(tests, diverged_while_starting);
     tcase_add_test(tests, mends);
+    tcase_add_loop_test(tests, never_clones_for_an_unknown_history, 0, 2);
+    tcase_add_test(tests, rewinds_that_do_not_help_count_as_failed);
     tcase_add_test(tests, mends_after_the_checkpoint);
     tcase_add_test(tests, mends_without_rewind);
     tcase_add_test(tests, mends_later);

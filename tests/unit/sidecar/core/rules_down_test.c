@@ -353,12 +353,16 @@ START_TEST(crashed_primary_is_rewound)
     view.pg.ends_by = VIEW_LSN;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.pg.ends_by = LSN_NONE;
+    view.pg.continues_at = VIEW_LSN;
+    decision = DECIDES(&view, "rewind-stopped", ACT_REWIND);
+    SAYS(decision, "has diverged");
+    view.pg.continues_at = LSN_NONE;
     view.memory.rewind_checked = true;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
 }
 END_TEST
 
-/* A standby finds out by streaming; if it did not even start, it is looked at. */
+/* A standby finds out by streaming. If it never starts, pg_rewind may compare, but never recover it. */
 START_TEST(stopped_standby)
 {
     struct view view;
@@ -367,7 +371,16 @@ START_TEST(stopped_standby)
     struct decision decision = DECIDES(&view, "start-standby", ACT_START_STANDBY);
     ck_assert_str_eq(decision.peer, "b");
     view.pg.start_failures = 1;
-    DECIDES(&view, "rewind-stopped", ACT_REWIND);
+    DECIDES(&view, "start-standby", ACT_START_STANDBY);
+    view.pg.start_failures = 3;
+    view.pg.state_since = mono_add(view.now, -VIEW_TTL_MS);
+    decision = DECIDES(&view, "rewind-stopped", ACT_REWIND);
+    struct plan plan = plan_make(&view, &decision);
+    ck_assert(plan.steps[plan.n - 2].kind == STEP_REWIND && !plan.steps[plan.n - 2].recovers);
+    view.memory.rewind_failed = true;
+    DECIDES(&view, "start-standby", ACT_START_STANDBY);
+    view.memory.rewind_failed = view.pg.clean_stop = false;
+    DECIDES(&view, "start-standby", ACT_START_STANDBY);
 }
 END_TEST
 

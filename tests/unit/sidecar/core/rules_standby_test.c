@@ -105,7 +105,8 @@ START_TEST(stays_out_and_asks_nobody)
     diverged(&view);
     view.policy.use_rewind = false;
     view.store.confirmed_exists = false;
-    view.pg.follow_stuck = true;
+    view.pg.starved = true;
+    view.pg.upstream_check = UPSTREAM_SERVES;
     DECIDES(&view, "rewind-running", ACT_WAIT);
 }
 END_TEST
@@ -117,7 +118,10 @@ START_TEST(looks_when_streaming_is_refused)
     diverged(&view);
     view.store.confirmed_exists = false;
     DECIDES(&view, "idle", ACT_WAIT);
-    view.pg.follow_stuck = true;
+    view.pg.follow_stuck = view.pg.starved = true;
+    view.pg.upstream_check = UPSTREAM_REFUSES; /* a wrong password says nothing about timelines */
+    DECIDES(&view, "idle", ACT_WAIT);
+    view.pg.upstream_check = UPSTREAM_SERVES;
     struct decision decision = DECIDES(&view, "rewind-running", ACT_REWIND);
     SAYS(decision, "may have diverged");
     view.memory.rewind_checked = true;

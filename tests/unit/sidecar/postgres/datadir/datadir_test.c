@@ -448,6 +448,7 @@ static void put_segment(const char *name, lsn_t position)
     const uint64_t page[] = { 0x10000D116, position };
     path_join(path, place.data, name);
     ck_assert_int_eq(file_replace(path, (const char *)page, sizeof(page), 0600, NULL), ERR_OK);
+    ck_assert_int_eq(truncate(path, 16 << 20), 0);
 }
 
 /* A standby that starts needs each segment from its checkpoint on, of the timeline that its end is on. */
@@ -459,22 +460,22 @@ START_TEST(test_wal_end)
                                          .checkpoint_tli = 1,
                                          .minimum_recovery_end = 0x104000000,
                                          .minimum_recovery_tli = 2 };
-    lsn_t end = LSN_NONE;
+    struct wal_end end;
     make_cluster(place.data);
     ck_assert_int_eq(datadir_wal_end(&place, &control, &end, NULL), ERR_NOT_FOUND);
     put(place.data, "pg_wal/00000002.history", "1\t0/FF000100\tno recovery target specified\n");
     ck_assert_int_eq(datadir_wal_end(&place, &control, &end, NULL), ERR_OK);
-    ck_assert_uint_eq(end, 0xFE000000);
+    ck_assert_uint_eq(end.position, 0xFE000000);
     put_segment("pg_wal/0000000100000000000000FE", 0xFE000000);
     put_segment("pg_wal/0000000100000000000000FF", 0xFF000000); /* of before the fork only */
     put_segment("pg_wal/000000020000000100000000", 0x100000000);
     put_segment("pg_wal/000000020000000100000001", 0xFD000000); /* an old one, to be used again */
     put_segment("pg_wal/000000020000000100000002", 0x102000000);
     ck_assert_int_eq(datadir_wal_end(&place, &control, &end, NULL), ERR_OK);
-    ck_assert_uint_eq(end, 0xFF000000);
+    ck_assert_uint_eq(end.position, 0xFF000000);
     put_segment("pg_wal/0000000200000000000000FF", 0xFF000000);
     ck_assert_int_eq(datadir_wal_end(&place, &control, &end, NULL), ERR_OK);
-    ck_assert_uint_eq(end, 0x101000000);
+    ck_assert_uint_eq(end.position, 0x101000000);
 }
 END_TEST
 

@@ -1,0 +1,252 @@
+#include "sidecar/core/replay_stall.h"
+
+#include "sidecar/core/history.h"
+#include "sidecar/core/remote.h"
+
+enum {
+    STALL_MS = 15000,
+    NO_WAL_MS = 10000,   /* the leader's next sign of life must follow */
+    PATIENT_MS = 60000,  /* for queries that block replay, and for an archive to deliver */
+    WAL_PAGE_MIN = 1024, /* the WAL page size is a multiple of this */
+    ARCHIVE_LAG_BYTES = 64 << 20,
+};
+
+bool replay_streams(const struct view *view)
+{
+    return view->pg.streaming && !view->pg.starved;
+}
+
+/* ---- observing ---- */
+
+static void restart_clock(struct replay_memory *memory, const struct view *view)
+{
+    memory->seen = view->pg.replayed;
+    memory->since = view->now;
+    memory->has_record = memory->overdue = false;
+}
+
+static void forget_stall(struct replay_memory *memory, const struct view *view)
+{
+    *memory = (struct replay_memory){ .stall = REPLAY_STALL_NONE };
+    restart_clock(memory, view);
+}
+
+/* A lost leader's keys outlive it by up to ttl. Its standby is stalled only if it renews or writes later. */
+static bool leader_outlives_wait(struct replay_memory *memory, const struct view *view)
+{
+    if (!memory->overdue) {
+        memory->overdue = true;
+        memory->renewal = view->store.renewed_mod_revision;
+        memory->optime = view->store.optime;
+    }
+    return memory->renewal != view->store.renewed_mod_revision ||
+           memory->optime != view->store.optime;
+}
+
+static bool lacks_wal(struct replay_memory *memory, const struct view *view, int64_t for_ms)
+{
+    const struct pg_view *pg = &view->pg;
+    if (remote_self_leads(view))
+        return view->policy.remote_streams && for_ms >= STALL_MS;
+    if (view->tags.nostream)
+        return view->store.optime > pg->replayed + ARCHIVE_LAG_BYTES && for_ms >= PATIENT_MS;
+    return for_ms >= NO_WAL_MS && leader_outlives_wait(memory, view);
+}
+
+/* Replay has not moved for `for_ms`. */
+static enum replay_stall classify(struct replay_memory *memory, const struct view *view,
+                                  int64_t for_ms)
+{
+    const struct pg_view *pg = &view->pg;
+    if (pg->replay_wait == REPLAY_PAUSED)
+        return for_ms >= STALL_MS && !pg->replay_held ? REPLAY_STALL_HELD : REPLAY_STALL_NONE;
+    if (pg->replay_wait == REPLAY_BLOCKED)
+        return for_ms >= PATIENT_MS ? REPLAY_STALL_HELD : REPLAY_STALL_NONE;
+    if (memory->has_record && !pg->starved && pg->replay_wait != REPLAY_RESTORING)
+        return for_ms >= STALL_MS ? REPLAY_STALL_HUNG : REPLAY_STALL_NONE;
+    bool has_source = view_leader_is_primary(view) || remote_self_leads(view);
+    if (has_source && !replay_streams(view))
+        return lacks_wal(memory, view, for_ms) ? REPLAY_STALL_NO_WAL : REPLAY_STALL_NONE;
+    if (!memory->has_record)
+        restart_clock(memory, view);
+    return REPLAY_STALL_NONE;
+}
+
+/* The leader has WAL that this member lacks, or it answers and replay refuses its WAL. */
+static bool is_left_behind(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    return view_other_leads(view) &&
+           (pg->position < view->store.optime || pg->upstream_check == UPSTREAM_SERVES ||
+            pg->upstream_check == UPSTREAM_BEHIND);
+}
+
+static bool has_diverged(const struct view *view)
+{
+    return view_leader_is_primary(view) && view->store.same_cluster &&
+           history_against_leader(view) == HISTORY_DIVERGED;
+}
+
+/* The loss of the leader changes nothing here: a stall ends only when replay is seen to work. */
+static bool has_recovered(const struct replay_memory *memory, const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    if (memory->stall == REPLAY_STALL_DIVERGED)
+        return view_leader_is_primary(view) && history_is_told(view);
+    if (memory->stall == REPLAY_STALL_HELD)
+        return pg->replay_wait != REPLAY_PAUSED && pg->replay_wait != REPLAY_BLOCKED;
+    return pg->replayed > memory->stalled_at || (replay_streams(view) && !memory->has_record);
+}
+
+static void observe_running(struct replay_memory *memory, const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    if (has_diverged(view)) {
+        if (memory->stall != REPLAY_STALL_DIVERGED)
+            restart_clock(memory, view);
+        memory->stall = REPLAY_STALL_DIVERGED;
+        return;
+    }
+    if (pg->replayed != memory->seen || memory->since.ms == 0)
+        restart_clock(memory, view);
+    /* WAL is sent up to the end of a record, or of a page. */
+    if (!memory->has_record && pg->position > pg->replayed && pg->position % WAL_PAGE_MIN != 0) {
+        memory->has_record = true;
+        if (replay_streams(view))
+            memory->since = view->now;
+    }
+    if (pg->replay_wait == REPLAY_DELAYED ||
+        (memory->stall != REPLAY_STALL_NONE && has_recovered(memory, view))) {
+        forget_stall(memory, view);
+        return;
+    }
+    if (memory->stall == REPLAY_STALL_DIVERGED)
+        return;
+    enum replay_stall stall = classify(memory, view, mono_diff(view->now, memory->since));
+    if (stall == REPLAY_STALL_NONE)
+        return;
+    memory->stall = stall;
+    memory->stalled_at = pg->replayed;
+    memory->left_behind |= stall == REPLAY_STALL_NO_WAL && is_left_behind(view);
+}
+
+void replay_observe(struct view *view)
+{
+    struct replay_memory *memory = &view->memory.replay;
+    const struct pg_view *pg = &view->pg;
+    if (pg->state != PG_UP)
+        restart_clock(memory, view);
+    else if (!pg->in_recovery)
+        forget_stall(memory, view);
+    else if (pg->replayed != LSN_NONE)
+        observe_running(memory, view);
+}
+
+/* ---- consequences ---- */
+
+bool replay_is_broken(const struct view *view)
+{
+    return view->memory.replay.stall != REPLAY_STALL_NONE &&
+           view->memory.replay.stall != REPLAY_STALL_HELD;
+}
+
+/* S1: a member of /sync has every acknowledged commit, even if no more WAL reaches it. */
+bool replay_bars_promotion(const struct view *view)
+{
+    const struct replay_memory *memory = &view->memory.replay;
+    if (memory->stall == REPLAY_STALL_HUNG)
+        return true;
+    return (memory->stall == REPLAY_STALL_DIVERGED || memory->left_behind) &&
+           !sync_names(&view->store.sync, view->self);
+}
+
+void replay_show(const struct view *view, struct member *member)
+{
+    enum replay_stall stall = view->memory.replay.stall;
+    if (stall == REPLAY_STALL_NONE || member->role != MEMBER_ROLE_REPLICA)
+        return;
+    if (stall == REPLAY_STALL_DIVERGED || member->replay_lsn >= view->store.optime)
+        member->replay_lsn = LSN_NONE;
+    member->xlog_location = member->replay_lsn;
+    if (stall == REPLAY_STALL_DIVERGED || stall == REPLAY_STALL_NO_WAL) {
+        member->receive_lsn = member->replay_lsn;
+        member->has_receive_lsn = member->receive_lsn != LSN_NONE;
+        member->streaming = false;
+    }
+}
+
+static void alarm_no_wal(struct alarms *alarms, const struct view *view, const char *at)
+{
+    const struct pg_view *pg = &view->pg;
+    const char *upstream = remote_is_named(pg->upstream) ? "the remote primary" : pg->upstream;
+    if (pg->upstream_check == UPSTREAM_REFUSES)
+        alarm_raise(alarms, ALARM_REPLAY_STALLED,
+                    "cannot stream from %s: %s. Correct that; streaming then resumes by itself",
+                    upstream, pg->upstream_fault);
+    else if (pg->upstream_check == UPSTREAM_BEHIND)
+        alarm_raise(alarms, ALARM_REPLAY_STALLED,
+                    "replay has stopped at %s, and %s has less WAL than that on the same timeline. "
+                    "Save what you need from this member, then run \"pgvigilctl reinit %s\"",
+                    at, upstream, view->self);
+    else if (pg->upstream_check == UPSTREAM_SERVES)
+        alarm_raise(alarms, ALARM_REPLAY_STALLED,
+                    "replay has stopped at %s although %s accepts this standby: the WAL there is "
+                    "missing, damaged or differs from the upstream's (see the server log). Run "
+                    "\"pgvigilctl reinit %s\"",
+                    at, upstream, view->self);
+    else
+        alarm_raise(alarms, ALARM_REPLAY_STALLED,
+                    "replay has stopped at %s because %s delivers no WAL; see the server log for "
+                    "the cause. If the WAL is lost, run \"pgvigilctl reinit %s\"",
+                    at,
+                    view->tags.nostream || pg->replay_wait == REPLAY_RESTORING ? "restore_command"
+                                                                               : "streaming",
+                    view->self);
+}
+
+static void alarm_running(struct alarms *alarms, const struct view *view,
+                          const struct decision *decision)
+{
+    const struct replay_memory *memory = &view->memory.replay;
+    char at[LSN_TEXT_MAX];
+    lsn_format(view->pg.replayed, at);
+    switch (memory->stall) {
+    case REPLAY_STALL_NONE:
+        break;
+    case REPLAY_STALL_HELD:
+        alarm_raise(alarms, ALARM_REPLAY_STALLED, "replay at %s is %s", at,
+                    view->pg.replay_wait == REPLAY_PAUSED
+                        ? "paused; run SELECT pg_wal_replay_resume() on this member"
+                        : "blocked by a query on this member; cancel the query, or lower "
+                          "max_standby_streaming_delay");
+        break;
+    case REPLAY_STALL_HUNG:
+        alarm_raise(alarms, ALARM_REPLAY_STALLED,
+                    "the startup process does not replay the WAL that follows %s; check this "
+                    "member's disk, then run \"pgvigilctl restart %s\"",
+                    at, view->self);
+        break;
+    case REPLAY_STALL_NO_WAL:
+        alarm_no_wal(alarms, view, at);
+        break;
+    case REPLAY_STALL_DIVERGED:
+        if (mono_diff(view->now, memory->since) >= STALL_MS)
+            alarm_raise(alarms, ALARM_REPLAY_STALLED,
+                        "this member's timeline has diverged from the cluster's, and it has not "
+                        "been rewound: %s",
+                        decision->reason);
+        break;
+    }
+}
+
+void replay_alarm(struct alarms *alarms, const struct view *view, const struct decision *decision)
+{
+    const struct pg_view *pg = &view->pg;
+    if (decision->needs_reinit || !pg->in_recovery)
+        return;
+    if (pg->state == PG_UP)
+        alarm_running(alarms, view, decision);
+    else if (pg->state == PG_STARTING && pg->upstream_check == UPSTREAM_REFUSES &&
+             view_leader_is_primary(view) && mono_diff(view->now, pg->state_since) >= STALL_MS)
+        alarm_no_wal(alarms, view, "");
+}

@@ -1,0 +1,20 @@
+#pragma once
+/* I3: recognizes a standby whose replay cannot progress, whatever the reason. */
+#include "cluster/alarm.h"
+#include "sidecar/core/decide.h"
+#include "sidecar/core/view.h"
+
+/* Once per cycle, before the decision. Updates view->memory.replay. */
+void replay_observe(struct view *view);
+
+/* The WAL receiver streams, and not just for the moment before the upstream refuses it again. */
+bool replay_streams(const struct view *view);
+/* Replay is stalled, and neither a promotion nor a superuser's command would resume it. */
+bool replay_is_broken(const struct view *view);
+/* This member is no failover candidate because of that. */
+bool replay_bars_promotion(const struct view *view);
+
+/* Withdraws the positions that would make a stalled standby look up to date. */
+void replay_show(const struct view *view, struct member *member);
+/* Raises replay-stalled, unless the decision repairs the member or reports it already. */
+void replay_alarm(struct alarms *alarms, const struct view *view, const struct decision *decision);

@@ -1,0 +1,96 @@
+#include "sidecar/postgres/storage/wal_files.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/clean.h"
+#include "base/text.h"
+#include "sidecar/core/fact.h"
+#include "sidecar/postgres/datadir/files.h"
+#include "sidecar/postgres/storage/tree.h"
+
+/* Whether a complete segment begins at the position of its name. */
+static enum fact begins_as_named(const char *directory, const char *name, uint64_t segment_size)
+{
+    struct {
+        uint16_t magic;
+        uint16_t info;
+        uint32_t timeline;
+        lsn_t position;
+    } page;
+    char path[LIMIT_PATH];
+    struct wal_file file;
+    struct stat st;
+    if (!wal_file_parse(name, segment_size, &file) || file.segment == WAL_HISTORY)
+        return FACT_UNKNOWN;
+    auto_close int fd = open(path_join(path, directory, name), O_RDONLY | O_CLOEXEC);
+    if (fd < 0 || fstat(fd, &st) != 0 || (uint64_t)st.st_size != segment_size ||
+        read(fd, &page, sizeof(page)) != (ssize_t)sizeof(page))
+        return FACT_UNKNOWN;
+    return fact_of(page.position == file.segment * segment_size);
+}
+
+bool wal_segment_is_current(const char *directory, const char *name, uint64_t segment_size)
+{
+    return begins_as_named(directory, name, segment_size) == FACT_TRUE;
+}
+
+bool wal_segment_is_spare(const char *directory, const char *name, uint64_t segment_size)
+{
+    return begins_as_named(directory, name, segment_size) == FACT_FALSE;
+}
+
+static enum err_code zero_from(const char *path, uint64_t offset, uint64_t size, struct err *err)
+{
+    static const char zeros[8192];
+    auto_close int fd = open(path, O_WRONLY | O_CLOEXEC);
+    bool written = fd >= 0;
+    while (written && offset < size) {
+        size_t length = sizeof(zeros) - offset % sizeof(zeros);
+        written = pwrite(fd, zeros, length, (off_t)offset) == (ssize_t)length;
+        offset += length;
+    }
+    if (!written || fsync(fd) != 0)
+        return err_set(err, ERR_SYSTEM, "could not write %s: %s", path, strerror(errno));
+    return ERR_OK;
+}
+
+/* The first record past `end` goes last, so a trim that was interrupted is found to be due again. */
+enum err_code wal_trim(const struct place *place, uint32_t tli, uint64_t segment_size, lsn_t end,
+                       struct err *err)
+{
+    char wal[LIMIT_PATH], path[LIMIT_PATH], last[WAL_NAME_MAX];
+    const struct wal_file first = { tli, end / segment_size };
+    struct wal_file file;
+    enum err_code code = ERR_OK;
+    auto_dir DIR *dir = opendir(path_join(wal, place->data, "pg_wal"));
+    if (dir == NULL)
+        return err_set(err, ERR_SYSTEM, "could not open %s: %s", wal, strerror(errno));
+    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
+        if (wal_file_parse(name, segment_size, &file) && file.tli == tli &&
+            file.segment > first.segment)
+            code = file_remove(path_join(path, wal, name), err);
+    if (code != ERR_OK)
+        return code;
+    path_join(path, wal, wal_file_name(first, segment_size, last));
+    if (end % segment_size == 0)
+        return file_remove(path, err);
+    return zero_from(path, end % segment_size, segment_size, err);
+}
+
+enum err_code wal_backup_start(const struct place *place, lsn_t *ret_start, struct err *err)
+{
+    char path[LIMIT_PATH], position[LSN_TEXT_MAX];
+    auto_text struct text label = text_new(LIMIT_FILE);
+    enum err_code code = file_read(path_join(path, place->data, "backup_label"), &label, err);
+    if (code != ERR_OK)
+        return code;
+    if (sscanf(text_str(&label), "START WAL LOCATION: %19s", position) != 1 ||
+        !lsn_parse(position, ret_start))
+        return err_set(err, ERR_PROTOCOL, "%s has no START WAL LOCATION", path);
+    return ERR_OK;
+}

@@ -1,0 +1,196 @@
+"""Members rejoin a busy cluster, and are neither rewound nor cloned without evidence."""
+import os
+import signal
+
+from lab.cluster import DATA, wait_for
+
+from . import case, evidence, now
+from .archive import roles
+from .self_healing import old_directories, write_wal
+from .three import streaming
+
+LOCAL = "-c synchronous_commit=local"
+REMOVES = {"remove_data_directory_on_diverged_timelines": True, "remove_data_directory_on_rewind_failure": True}
+
+
+def default_wal(node, config):
+    if not node.witness:
+        del config["postgresql"]["parameters"]["max_wal_size"]
+
+
+def delayed(delay):
+    def edit(node, config):
+        if node.name == "n3":
+            config["tags"] = {"nofailover": True, "nosync": True}
+            config["postgresql"]["recovery_conf"] = {"recovery_min_apply_delay": delay}
+    return edit
+
+
+def up_with_delayed(context, delay, **options):
+    """(cluster, primary, synchronous standby, n3). n3 joins last, so that it does not bootstrap the cluster."""
+    cluster = context.make(data=3, ttl=5, edit=delayed(delay), **options)
+    third = cluster.node("n3")
+    cluster.start([node for node in cluster.nodes if node is not third])
+    primary = cluster.wait_healthy()
+    context.load()
+    third.start()
+    wait_for("n3 streams", lambda: "n3" in streaming(primary), 120, 0.3)
+    return cluster, primary, cluster.node(cluster.sync_standbys()[0]), third
+
+
+def never_cloned_again(*nodes):
+    for node in nodes:
+        assert not evidence.planned(node, "remove data") and not old_directories(node), f"{node} was cloned again"
+
+
+def wait_received(node, primary):
+    (position,), = primary.sql("select pg_current_wal_flush_lsn()")
+    wait_for(f"{node} has received {position}",
+             lambda: node.sql("select pg_last_wal_receive_lsn() >= %s", position)[0][0], 60, 0.2)
+
+
+def long_checkpoint(context, ttl):
+    """A primary whose latest checkpoint is a timed one, with 250 MB between its redo point and its record."""
+    cluster = context.up(ttl=ttl, edit=default_wal, dcs={"postgresql": {"parameters": {"checkpoint_timeout": "30s"}}})
+    context.load()
+    old, new = roles(cluster)
+    old.sql("create table lonely(n int); create table wide as select repeat('x', 900) from generate_series(1, 3000)",
+            timeout=60)
+
+    def spans_250_mb():
+        begun = old.logs().count("checkpoint starting: time")
+        old.sql("update wide set repeat = repeat", timeout=60)
+        wait_for("a timed checkpoint", lambda: old.logs().count("checkpoint starting: time") > begun, 90, 0.3)
+        before = old.sql("select checkpoint_lsn from pg_control_checkpoint()")
+        write_wal(old, 260)
+        wait_for("its end", lambda: old.sql("select checkpoint_lsn from pg_control_checkpoint()") != before, 90, 0.2)
+        return old.sql("select checkpoint_lsn - redo_lsn > 250e6 from pg_control_checkpoint()")[0][0]
+    wait_for("a checkpoint that spans 250 MB", spans_250_mb, 240)
+    context.writer.wait_writes()
+    return cluster, old, new
+
+
+def rejoined_by_rewind(context, old):
+    context.settle(timeout=180)
+    assert old.sql("select count(*) from lonely") == [(0,)] and evidence.planned(old, "pg_rewind")
+    never_cloned_again(old)
+    wait_for("the pins are dropped", lambda: "pgvigil" not in old.exec("ls", f"{DATA}/pg/data/pg_wal"), 20, 0.3)
+
+
+@case("rejoin-spread-checkpoint", short=True)
+def rejoin_spread_checkpoint(context):
+    """A lost node with one unsent commit is rewound, although pg_rewind removes WAL that its replay starts with."""
+    cluster, old, new = long_checkpoint(context, ttl=10)
+    new.cut_ports([old], [5432])
+    old.sql("insert into lonely values (1)", options=LOCAL)
+    old.kill()
+    cluster.wait_leader(60, other_than=old)
+    new.heal()
+    old.start()
+    rejoined_by_rewind(context, old)
+
+
+@case("rejoin-after-demotion")
+def rejoin_after_demotion(context):
+    """A partitioned primary is rewound, although its shutdown checkpoint removes the WAL that this needs."""
+    cluster, old, _ = long_checkpoint(context, ttl=10)
+    old.cut([node for node in cluster.nodes if node is not old])
+    old.sql("insert into lonely values (1)", options=LOCAL)
+    cluster.wait_leader(60, other_than=old)
+    old.heal()
+    rejoined_by_rewind(context, old)
+
+
+def lose_primary_with_surplus(cluster, primary, sync, third, before_crash=lambda: None):
+    primary.sql("create table lonely(n int)")
+    sync.cut_ports([primary], [5432])
+    primary.sql("insert into lonely values (1)", options=LOCAL)
+    wait_received(third, primary)
+    before_crash()
+    os.kill(primary.postmaster(), signal.SIGKILL)
+    assert cluster.wait_leader(60, other_than=primary) is sync
+    sync.heal()
+
+
+def follows_without_rewind(context, third):
+    context.settle(timeout=120)
+    wait_for("every acknowledged row on n3", lambda: not context.writer.missing(third), 120, 1)
+    assert third.sql("select count(*) from lonely") == [(0,)] and not evidence.planned(third, "pg_rewind")
+    never_cloned_again(third)
+    assert not third.alarms()
+
+
+@case("delayed-standby-past-the-fork", short=True)
+def delayed_standby_past_the_fork(context):
+    """A delayed standby has received WAL that the successor lacks. It follows, and keeps its delay."""
+    cluster, primary, sync, third = up_with_delayed(context, "30s")
+    lose_primary_with_surplus(cluster, primary, sync, third)
+    follows_without_rewind(context, third)
+
+
+@case("stopped-standby-past-the-fork")
+def stopped_standby_past_the_fork(context):
+    """The same for a standby with a backlog that is down during the failover."""
+    cluster, primary, sync, third = up_with_delayed(context, "30s")
+    lose_primary_with_surplus(cluster, primary, sync, third, before_crash=third.kill)
+    context.writer.wait_writes()
+    third.start()
+    follows_without_rewind(context, third)
+
+
+@case("delayed-standby-restarted", short=True)
+def delayed_standby_restarted(context):
+    """A standby with an hour's delay does not stream after a restart. It has all WAL, and keeps its data."""
+    cluster, primary, _, third = up_with_delayed(context, "1h")
+    write_wal(primary, 200)
+    wait_received(third, primary)
+    (replayed,), = third.sql("select pg_last_wal_replay_lsn()")
+
+    def removed():
+        primary.sql("checkpoint", timeout=60)
+        return primary.sql("select min(name) > pg_walfile_name(%s) from pg_ls_waldir()", replayed)[0][0]
+    wait_for("the primary removes the WAL that n3 replays", removed, 60, 1)
+    third.stop()
+    third.start()
+    wait_for("n3 answers", lambda: third.sql("select 1"), 60, 0.3)
+    began = now()
+
+    def outlasted():
+        never_cloned_again(third)
+        assert not third.alarms()
+        return now() - began > 30
+    wait_for("three checks of the upstream", outlasted, 60, 1)
+    assert third.sql("select pg_last_wal_replay_lsn() <= %s", replayed) == [(True,)], "the delay is gone"
+
+    config = cluster.config_of(third)
+    del config["postgresql"]["recovery_conf"]
+    third.configure(config)
+    third.rest("/reload", "POST", timeout=10)
+    context.settle()
+    wait_for("every acknowledged row on n3", lambda: not context.writer.missing(third), 120, 1)
+    never_cloned_again(third)
+
+
+@case("failed-start-is-no-divergence", short=True)
+def failed_start_is_no_divergence(context):
+    """Asynchronous, on timeline 1: a crashed standby whose starts fail is only started again."""
+    def socket_directory(node, config):
+        if not node.witness:
+            config["postgresql"]["parameters"]["unix_socket_directories"] = "/dev/shm"
+
+    cluster = context.make(ttl=5, edit=socket_directory, dcs={"synchronous_mode": False, "postgresql": REMOVES})
+    cluster.start()
+    primary, standby = roles(cluster)
+    wait_for("the standby streams", lambda: streaming(primary), 120, 0.3)
+    context.load()
+    standby.exec("sh", "-c", "chmod 755 /dev/shm", user="root")
+    os.kill(standby.postmaster(), signal.SIGKILL)
+    wait_for("four failed starts", lambda: standby.logs().count("could not create lock file") >= 4
+             or standby.logs().count("could not open lock file") >= 4
+             or standby.logs().count("could not remove old lock file") >= 4, 90, 0.3)
+    standby.exec("chmod", "1777", "/dev/shm", user="root")
+    wait_for("the standby streams again", lambda: streaming(primary), 60, 0.3)
+    context.settle(sync=False)
+    wait_for("every acknowledged row on the standby", lambda: not context.writer.missing(standby), 60, 0.5)
+    assert not evidence.planned(standby, "pg_rewind")
+    never_cloned_again(standby)

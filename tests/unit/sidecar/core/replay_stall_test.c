@@ -1,0 +1,239 @@
+/* I3: a standby whose replay cannot progress. */
+#include "sidecar/core/replay_stall.h"
+
+#include <check.h>
+#include <string.h>
+
+#include "base/text.h"
+#include "sidecar/core/candidate.h"
+#include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
+
+static struct view view;
+
+/* An asynchronous standby that has replayed everything. */
+static void setup(void)
+{
+    view_of_standby(&view);
+    view.store.sync = (struct sync_state){ .exists = false };
+    view.store.confirmed_exists = false;
+    view.store.optime = view.pg.replayed = view.pg.position = VIEW_LSN;
+    replay_observe(&view);
+}
+
+static void pass(int seconds, bool leader_renews)
+{
+    for (int i = 0; i < seconds; i++) {
+        view.now = mono_add(view.now, 1000);
+        view.store.renewed_mod_revision += leader_renews;
+        replay_observe(&view);
+    }
+}
+
+static void starve(void)
+{
+    view.pg.streaming = false;
+    view.pg.starved = view.pg.wal_exhausted = true;
+    view.pg.replay_wait = REPLAY_AWAITS_WAL;
+}
+
+static const char *alarm_text(void)
+{
+    static struct alarms alarms;
+    const struct decision decision = { .reason = "the cluster is paused" };
+    alarm_clear(&alarms, ALARM_REPLAY_STALLED);
+    replay_alarm(&alarms, &view, &decision);
+    return alarms.message[ALARM_REPLAY_STALLED];
+}
+#define ALARM_SAYS(words) ck_assert_msg(strstr(alarm_text(), words) != NULL, "%s", alarm_text())
+
+static struct member shown(void)
+{
+    struct member member = { .role = MEMBER_ROLE_REPLICA,
+                             .xlog_location = view.pg.position,
+                             .receive_lsn = view.pg.position,
+                             .replay_lsn = view.pg.replayed };
+    replay_show(&view, &member);
+    return member;
+}
+
+static bool fit(void)
+{
+    char why[LIMIT_REASON];
+    return candidate_fit(&view, why);
+}
+
+START_TEST(idle_delayed_and_partly_received_are_no_stall)
+{
+    pass(100, true);
+    view.pg.position += 8192; /* perhaps the first part of a record */
+    pass(100, true);
+    view.pg.position += 40;
+    view.pg.streaming = false;
+    view.pg.replay_wait = REPLAY_DELAYED;
+    pass(100, true);
+    ck_assert_str_eq(alarm_text(), "");
+    ck_assert(fit());
+    ck_assert_uint_eq(shown().xlog_location, view.pg.position);
+}
+END_TEST
+
+START_TEST(the_keys_of_a_lost_leader_stall_nobody)
+{
+    starve();
+    view.store.optime += 1000;
+    pass(100, false);
+    ck_assert_str_eq(alarm_text(), "");
+    ck_assert(fit());
+}
+END_TEST
+
+START_TEST(a_stall_outlasts_the_leader_and_ends_with_progress)
+{
+    starve();
+    view.store.optime += 1000;
+    view.pg.upstream_check = UPSTREAM_REFUSES;
+    text_copy(view.pg.upstream_fault, LIMIT_REASON, "password authentication failed");
+    pass(12, true);
+    ALARM_SAYS("password authentication failed");
+    ck_assert(!shown().streaming && replay_is_broken(&view));
+    view.store.leader_exists = false;
+    pass(100, false);
+    ck_assert(!fit());
+    view_ask_failover(&view, "", "a");
+    view.store.failover.after_leader_loss = true;
+    ck_assert(fit());
+    view.store.failover.exists = false;
+    view.pg.replayed++;
+    pass(1, false);
+    ck_assert(fit());
+}
+END_TEST
+
+START_TEST(a_member_of_sync_stays_a_candidate_without_wal)
+{
+    view_of_standby(&view);
+    view.pg.replayed = view.pg.position;
+    view.store.optime = view.pg.position + 1000;
+    starve();
+    pass(20, true);
+    ALARM_SAYS("streaming delivers no WAL");
+    ck_assert(fit());
+    view.pg.replay_wait = REPLAY_RESTORING;
+    ALARM_SAYS("restore_command delivers no WAL");
+}
+END_TEST
+
+START_TEST(other_wal_on_the_same_timeline_shows_no_lag_of_zero)
+{
+    starve();
+    view.pg.replayed = view.pg.position = VIEW_LSN + 120;
+    view.pg.upstream_check = _i == 0 ? UPSTREAM_BEHIND : UPSTREAM_SERVES;
+    pass(20, true);
+    ALARM_SAYS("pgvigilctl reinit a");
+    ck_assert(!fit());
+    ck_assert(shown().xlog_location == LSN_NONE && shown().receive_lsn == LSN_NONE);
+}
+END_TEST
+
+START_TEST(a_hung_startup_process_bars_promotion)
+{
+    view.store.optime = view.pg.position += 40;
+    pass(14, false);
+    ck_assert(fit());
+    pass(3, false);
+    ALARM_SAYS("startup process");
+    ck_assert(!fit());
+    ck_assert_uint_eq(shown().xlog_location, VIEW_LSN);
+}
+END_TEST
+
+START_TEST(held_replay_is_reported_and_may_be_promoted)
+{
+    view.store.optime = view.pg.position += 40;
+    view.pg.replay_wait = _i == 0 ? REPLAY_PAUSED : REPLAY_BLOCKED;
+    pass(65, true);
+    ALARM_SAYS(_i == 0 ? "pg_wal_replay_resume" : "cancel the query");
+    ck_assert(fit() && !replay_is_broken(&view));
+    view.pg.replay_wait = REPLAY_UNKNOWN;
+    pass(1, true);
+    ck_assert_str_eq(alarm_text(), "");
+}
+END_TEST
+
+START_TEST(nostream_stalls_only_far_behind)
+{
+    starve();
+    view.tags.nostream = true;
+    pass(100, true);
+    ck_assert_str_eq(alarm_text(), "");
+    view.store.optime += 100 << 20;
+    pass(1, true);
+    ALARM_SAYS("restore_command");
+}
+END_TEST
+
+START_TEST(divergence_is_remembered_without_a_leader)
+{
+    struct peer *leader = view_edit_peer(&view, "b");
+    leader->member.timeline = 2;
+    leader->timeline = (struct timeline){ .tli = 2, .n = 1, .entries = { { 1, VIEW_LSN - 8 } } };
+    pass(1, true);
+    ck_assert(!fit() && shown().xlog_location == LSN_NONE);
+    ck_assert_str_eq(alarm_text(), "");
+    view.store.leader_exists = false;
+    pass(20, false);
+    ck_assert(!fit());
+    ALARM_SAYS("diverged");
+    view.store.leader_exists = true;
+    leader->timeline.entries[0].switch_at = VIEW_LSN;
+    pass(1, true);
+    ck_assert(fit());
+}
+END_TEST
+
+/* After a restart of the sidecar, /history is all that tells of the divergence. */
+START_TEST(wal_past_the_fork_does_not_count_in_an_asynchronous_race)
+{
+    view_of_leaderless(&view);
+    view.store.sync = (struct sync_state){ .exists = false };
+    view.store.confirmed_exists = false;
+    view.store.optime = view.pg.position;
+    view.store.n_peers = 0;
+    DECIDES(&view, "race", ACT_TAKE);
+    view.store.history_end = (struct timeline_entry){ 1, VIEW_LSN / 2 };
+    ck_assert(DECIDES(&view, "race", ACT_WAIT).refuses);
+}
+END_TEST
+
+START_TEST(a_start_that_cannot_stream_is_reported)
+{
+    view.pg.state = PG_STARTING;
+    view.pg.state_since = view.now;
+    view.pg.upstream_check = UPSTREAM_REFUSES;
+    pass(14, true);
+    ck_assert_str_eq(alarm_text(), "");
+    pass(1, true);
+    ALARM_SAYS("cannot stream from b");
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("core/replay_stall");
+    TCase *tests = tcase_create("replay_stall");
+    tcase_add_checked_fixture(tests, setup, NULL);
+    tcase_add_test(tests, idle_delayed_and_partly_received_are_no_stall);
+    tcase_add_test(tests, the_keys_of_a_lost_leader_stall_nobody);
+    tcase_add_test(tests, a_stall_outlasts_the_leader_and_ends_with_progress);
+    tcase_add_test(tests, a_member_of_sync_stays_a_candidate_without_wal);
+    tcase_add_loop_test(tests, other_wal_on_the_same_timeline_shows_no_lag_of_zero, 0, 2);
+    tcase_add_test(tests, a_hung_startup_process_bars_promotion);
+    tcase_add_loop_test(tests, held_replay_is_reported_and_may_be_promoted, 0, 2);
+    tcase_add_test(tests, nostream_stalls_only_far_behind);
+    tcase_add_test(tests, divergence_is_remembered_without_a_leader);
+    tcase_add_test(tests, wal_past_the_fork_does_not_count_in_an_asynchronous_race);
+    tcase_add_test(tests, a_start_that_cannot_stream_is_reported);
+    suite_add_tcase(suite, tests);
+    return suite_run(suite);
+}

@@ -1,0 +1,109 @@
+/* Pinning and trimming the WAL of a stopped server. */
+#include "sidecar/postgres/storage/wal_pin.h"
+
+#include <check.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/text.h"
+#include "sidecar/postgres/datadir/files.h"
+#include "sidecar/postgres/storage/wal_files.h"
+#include "tests/unit/support/suite.h"
+
+static const uint64_t size = 1 << 20;
+static struct place place;
+static char wal[LIMIT_PATH];
+
+static const char *segment_path(uint32_t tli, uint64_t number, char ret_path[LIMIT_PATH])
+{
+    char name[WAL_NAME_MAX];
+    return path_join(ret_path, wal, wal_file_name((struct wal_file){ tli, number }, size, name));
+}
+
+static void put_segment(uint32_t tli, uint64_t number)
+{
+    static char bytes[1 << 20];
+    char path[LIMIT_PATH];
+    const lsn_t position = number * size;
+    memset(bytes, 'w', sizeof(bytes));
+    memcpy(bytes + 8, &position, sizeof(position));
+    ck_assert_int_eq(file_replace_soon(segment_path(tli, number, path), bytes, size, 0600, NULL),
+                     ERR_OK);
+}
+
+static bool has(uint32_t tli, uint64_t number)
+{
+    char path[LIMIT_PATH];
+    return file_exists(segment_path(tli, number, path));
+}
+
+static void setup(void)
+{
+    text_copy(place.data, sizeof(place.data), "/tmp/wal_pin_test.XXXXXX");
+    ck_assert_ptr_nonnull(mkdtemp(place.data));
+    ck_assert_int_eq(dir_make(path_join(wal, place.data, "pg_wal"), 0700, NULL), ERR_OK);
+    for (uint64_t number = 1; number <= 6; number++)
+        put_segment(1, number);
+}
+
+static void teardown(void)
+{
+    ck_assert_int_eq(dir_remove(place.data, NULL), ERR_OK);
+}
+
+/* A segment past the fork would be replayed in place of one that the new timeline has yet to send. */
+START_TEST(restores_only_whole_segments_from_the_start_to_the_fork)
+{
+    char path[LIMIT_PATH];
+    wal_pin(&place);
+    ck_assert_int_eq(truncate(segment_path(1, 3, path), 0), 0); /* as pg_rewind does */
+    for (uint64_t number = 1; number <= 6; number++)
+        ck_assert_int_eq(unlink(segment_path(1, number, path)), 0);
+    ck_assert_int_eq(wal_pin_restore(&place, size, 2 * size + 40, 5 * size + 40, NULL), ERR_OK);
+    ck_assert(!has(1, 1) && has(1, 2) && !has(1, 3) && has(1, 4) && !has(1, 5) && !has(1, 6));
+    ck_assert(!file_exists(path_join(path, wal, "pgvigil_pins.DS_Store")));
+}
+END_TEST
+
+START_TEST(a_recycled_segment_gets_its_name_back)
+{
+    char from[LIMIT_PATH], to[LIMIT_PATH];
+    wal_pin(&place);
+    ck_assert_int_eq(rename(segment_path(1, 1, from), segment_path(1, 7, to)), 0);
+    ck_assert_int_eq(wal_pin_restore(&place, size, LSN_NONE, UINT64_MAX, NULL), ERR_OK);
+    ck_assert(has(1, 1) && has(1, 6) && !has(1, 7));
+}
+END_TEST
+
+START_TEST(trims_one_timeline_from_the_position_on)
+{
+    char path[LIMIT_PATH];
+    put_segment(2, 6);
+    ck_assert_int_eq(wal_trim(&place, 1, size, 5 * size, NULL), ERR_OK);
+    ck_assert(has(1, 4) && !has(1, 5) && !has(1, 6) && has(2, 6));
+    ck_assert_int_eq(wal_trim(&place, 1, size, 4 * size + 1000, NULL), ERR_OK);
+    FILE *file = fopen(segment_path(1, 4, path), "r");
+    ck_assert_ptr_nonnull(file);
+    ck_assert_int_eq(fseek(file, 999, SEEK_SET), 0);
+    ck_assert_int_eq(fgetc(file), 'w');
+    uint64_t zeros = 0;
+    while (fgetc(file) == 0)
+        zeros++;
+    (void)fclose(file);
+    ck_assert_uint_eq(zeros, size - 1000);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("postgres/wal_pin");
+    TCase *tests = tcase_create("wal_pin");
+    tcase_add_checked_fixture(tests, setup, teardown);
+    tcase_add_test(tests, restores_only_whole_segments_from_the_start_to_the_fork);
+    tcase_add_test(tests, a_recycled_segment_gets_its_name_back);
+    tcase_add_test(tests, trims_one_timeline_from_the_position_on);
+    suite_add_tcase(suite, tests);
+    return suite_run(suite);
+}
