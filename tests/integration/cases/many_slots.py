@@ -11,6 +11,8 @@ from .archive import roles
 from .cascade import set_tags
 from .slots import CDC, check_stream, consume, patch, slots_of, switch_over, wait_slot, wait_synchronized
 
+QUIET = "-c log_min_error_statement=panic"  # or the whole statement is logged for each logical slot
+
 
 def room(slots, **parameters):
     return {"postgresql": {"parameters": {
@@ -25,7 +27,7 @@ def make_by_hand(node, physical=(), logical=()):
     node.sql("select pg_create_physical_replication_slot(name, true) from unnest(%s::name[]) name",
              list(physical), timeout=300)
     node.sql("select pg_create_logical_replication_slot(name, 'test_decoding') from unnest(%s::name[]) name",
-             list(logical), timeout=300)
+             list(logical), timeout=300, options=QUIET)
 
 
 def wait_positions(node, wanted):
@@ -38,7 +40,8 @@ def wait_positions(node, wanted):
 
 def advance(node, slots):
     return dict(node.sql("select slot_name, (end_lsn - '0/0')::bigint from unnest(%s::name[]) name,"
-                         " pg_replication_slot_advance(name, pg_current_wal_flush_lsn())", slots, timeout=300))
+                         " pg_replication_slot_advance(name, pg_current_wal_flush_lsn())", slots, timeout=300,
+                         options=QUIET))
 
 
 def published(cluster):
