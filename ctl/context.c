@@ -83,17 +83,19 @@ static enum err_code load_tls(struct ctl *ctl, struct err *err)
     return code;
 }
 
-static void split(char *list, const char **items, size_t max)
+/* False: there are more than `max`. */
+static bool split(char *list, const char **items, size_t max)
 {
     char *save = NULL;
     size_t n = 0;
-    for (char *item = strtok_r(list, ",", &save); item != NULL && n < max;
-         item = strtok_r(NULL, ",", &save))
+    char *item = strtok_r(list, ",", &save);
+    for (; item != NULL && n < max; item = strtok_r(NULL, ",", &save))
         items[n++] = item;
     items[n] = NULL;
+    return item == NULL;
 }
 
-static void connect_etcd(struct ctl *ctl)
+static enum err_code connect_etcd(struct ctl *ctl, struct err *err)
 {
     const char *endpoints[LIMIT_ENDPOINTS + 1] = { NULL };
     const struct config *config = ctl->config;
@@ -101,7 +103,8 @@ static void connect_etcd(struct ctl *ctl)
     struct etcd_config etcd = { .endpoints = endpoints, .tls = ctl->etcd_tls };
     size_t n = 0;
     if (list != NULL) {
-        split(list, endpoints, LIMIT_ENDPOINTS);
+        if (!split(list, endpoints, LIMIT_ENDPOINTS))
+            return err_set(err, ERR_LIMIT, "--endpoints: specify at most %d", LIMIT_ENDPOINTS);
     } else if (config != NULL) {
         for (; n < config->etcd.endpoints.n && n < LIMIT_ENDPOINTS; n++)
             endpoints[n] = config->etcd.endpoints.item[n];
@@ -113,6 +116,7 @@ static void connect_etcd(struct ctl *ctl)
     }
     if (endpoints[0] != NULL || etcd.srv != NULL)
         ctl->etcd = etcd_new(ctl->loop, ctl->http, &etcd);
+    return ERR_OK;
 }
 
 static enum err_code await_endpoints(struct ctl *ctl, struct err *err)
@@ -176,7 +180,9 @@ enum err_code ctl_open(struct ctl *ctl, struct err *err)
         ctl->password = ctl->config->ctl.password;
     }
     if (args->rest == NULL)
-        connect_etcd(ctl);
+        code = connect_etcd(ctl, err);
+    if (code != ERR_OK)
+        return code;
     if (ctl->etcd == NULL && args->rest == NULL)
         return err_set(err, ERR_INVALID, "no etcd endpoint is configured; use -e or -d");
     return ctl->etcd != NULL ? await_endpoints(ctl, err) : ERR_OK;

@@ -78,8 +78,10 @@ static void read_members(struct etcd_table *table, struct cluster_view *view)
     while ((entry = etcd_table_next(table, KEY_MEMBERS, entry ? entry->name : "")) != NULL) {
         const char *name = entry->name + strlen(KEY_MEMBERS);
         struct err err;
+        if (view->n_members == LIMIT_MEMBERS && strcmp(name, view->leader) != 0)
+            continue; /* the members raise limit-exceeded */
         if (view->n_members == LIMIT_MEMBERS)
-            return;
+            view->n_members--; /* clients must find the leader */
         if (member_from_json(name, entry->value, entry->len, &view->members[view->n_members],
                              &err) == ERR_OK)
             view->n_members++;

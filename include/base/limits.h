@@ -1,6 +1,6 @@
 #pragma once
-/* Every ceiling of buffers, queues, lists and retries, in one place. Reaching one is ERR_LIMIT with
- * the name of what was too long. */
+/* The limits that several components share. Beyond one, the input is refused or an alarm is raised; a list is
+ * never cut silently. docs/limits.md lists those that a user can reach. */
 
 enum {
     LIMIT_NAME = 64,              /* bytes of a member, slot or role name with terminator */
@@ -35,5 +35,5 @@ enum {
     LIMIT_PROCESS_OUTPUT = 1 << 16, /* bytes kept of what a child printed */
     LIMIT_FRAME = 1 << 16,          /* bytes of a guard frame */
     LIMIT_EVENTS = 64,              /* ring of events and of recorded views */
-    LIMIT_KEYS = 512,               /* keys of the cluster in the store, gravestones included */
+    LIMIT_KEYS = 4096,              /* keys of the cluster in the store, gravestones included */
 };

@@ -41,11 +41,14 @@ bool wal_file_parse(const char *name, uint64_t segment_size, struct wal_file *re
     return true;
 }
 
-/* A full ledger keeps its oldest ranges, which keep the alarm raised. */
 static void add_pending(struct archive_ledger *ledger, struct wal_range range)
 {
-    if (range.from < range.to && ledger->n < ARCHIVE_RANGES_MAX)
+    if (range.from >= range.to)
+        return;
+    if (ledger->n < ARCHIVE_RANGES_MAX)
         ledger->pending[ledger->n++] = range;
+    else if (range.tli > ledger->untracked)
+        ledger->untracked = range.tli;
 }
 
 /* Recovery reads the segment that contains a switch point from the newer timeline. */
@@ -128,7 +131,8 @@ bool ledger_covers(const struct archive_ledger *ledger, const struct timeline *t
 {
     bool tracked = file.segment == WAL_HISTORY ||
                    (ledger->since <= file.segment && file.segment < ledger->next);
-    if (ledger->tli != timeline->tli || !tracked || is_pending(ledger, file))
+    if (ledger->tli != timeline->tli || !tracked || file.tli <= ledger->untracked ||
+        is_pending(ledger, file))
         return false;
     for (size_t i = 0; i < timeline->n; i++)
         if (timeline->entries[i].tli == file.tli)

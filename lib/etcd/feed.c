@@ -109,6 +109,13 @@ static void on_events(struct etcd_feed *feed, const struct etcd_news *news)
         feed->state.told = news->events[event].kv.mod_revision;
     }
     feed->state.behind = false;
+    if (etcd_table_full(&feed->state.table)) {
+        /* A key may have been left out, and must not be taken for absent. */
+        feed->state.loaded = false;
+        changed = true;
+        stop_listening(feed);
+        read_begin(feed);
+    }
     if (changed)
         feed->spec.changed(feed->spec.arg);
 }
@@ -237,7 +244,8 @@ static void forget_other_store(struct etcd_feed *feed, const struct etcd_header 
         feed->spec.forgotten(feed->spec.arg);
 }
 
-static void take_snapshot(struct etcd_feed *feed, const struct etcd_range_result *result)
+/* False: the table had no room for all of it. */
+static bool take_snapshot(struct etcd_feed *feed, const struct etcd_range_result *result)
 {
     struct etcd_table *table = &feed->state.table;
     int64_t revision = result->outcome.header.revision;
@@ -248,10 +256,12 @@ static void take_snapshot(struct etcd_feed *feed, const struct etcd_range_result
     (void)etcd_table_end(table, revision);
     note_word(feed, &result->outcome.header);
     feed->state.told = revision;
-    feed->state.loaded = true;
+    bool whole = !etcd_table_full(table);
+    feed->state.loaded = whole;
     feed->spec.changed(feed->spec.arg);
     etcd_table_settle(table, revision);
     feed->told_revision = feed->settle_revision = revision;
+    return whole;
 }
 
 static void on_read(void *arg, const struct etcd_range_result *result)
@@ -263,15 +273,14 @@ static void on_read(void *arg, const struct etcd_range_result *result)
         go_on_elsewhere(feed, result->outcome.error);
         return;
     }
-    take_snapshot(feed, result);
+    bool whole = take_snapshot(feed, result);
     etcd_feed_heard(feed, feed->read_sent, header->revision, header->raft_term);
-    if (etcd_table_full(&feed->state.table)) {
+    if (!whole) {
         /* Something may be missing: nothing may be decided on it. */
         log_debug(
             "etcd: more than %d keys under %s; ignoring the result. Delete the keys that do not belong to this cluster",
             LIMIT_KEYS, feed->prefix);
-        feed->state.loaded = false;
-        source_arm_in(feed->timer, FULL_PAUSE_MS);
+        source_arm_in(feed->timer, etcd_table_full(&feed->state.table) ? FULL_PAUSE_MS : 0);
         return;
     }
     watch_begin(feed, header->revision);

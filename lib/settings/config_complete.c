@@ -49,8 +49,10 @@ static void warn_name(const char *name, struct text *warnings)
 }
 
 /* "/service/scope/": one slash between and around, however many were written. */
-static void complete_prefix(struct config *config)
+static enum err_code complete_prefix(struct config *config, struct err *err)
 {
+    if (strlen(config->namespace_) >= LIMIT_PATH / 2)
+        return err_set(err, ERR_INVALID, "namespace: longer than %d bytes", LIMIT_PATH / 2 - 1);
     struct text joined = text_new(LIMIT_PATH);
     const char *at = config->namespace_;
     text_add(&joined, "/");
@@ -64,6 +66,7 @@ static void complete_prefix(struct config *config)
     if (config->scope != NULL)
         text_addf(&joined, "%s/", config->scope);
     config->prefix = text_take(&joined);
+    return ERR_OK;
 }
 
 /* Python's words for the levels are what Patroni's files have. */
@@ -164,6 +167,9 @@ static enum err_code add_header(struct text_list *headers, const char *name, con
     if (code != ERR_OK)
         return code;
     text_addf(&line, "%s: %s", name, text_str(&text));
+    if (line.overflow)
+        return err_set(err, ERR_INVALID, "restapi: extra header %s: longer than %d bytes", name,
+                       LIMIT_HTTP_HEADER);
     text_list_add(headers, text_take(&line));
     return ERR_OK;
 }
@@ -395,8 +401,8 @@ enum err_code config_complete(struct config *config, bool witness, struct text *
         config_warn_methods(config, warnings);
         warn_name(config->name, warnings);
     }
-    complete_prefix(config);
-    return config_complete_scripts(&config->scripts, err);
+    code = complete_prefix(config, err);
+    return code == ERR_OK ? config_complete_scripts(&config->scripts, err) : code;
 }
 
 enum err_code config_complete_ctl(struct config *config, struct err *err)
@@ -410,6 +416,6 @@ enum err_code config_complete_ctl(struct config *config, struct err *err)
     if (code == ERR_OK)
         code = config_complete_etcd(config, &unsaid, err);
     if (code == ERR_OK)
-        complete_prefix(config);
+        code = complete_prefix(config, err);
     return code;
 }

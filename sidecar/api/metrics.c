@@ -283,5 +283,5 @@ struct reply api_metrics(const struct api_state *state, const struct request *re
     if (!state->witness)
         add_patroni(&to, state);
     add_ours(&to, state, request->now);
-    return (struct reply){ .status = 200, .kind = REPLY_METRICS, .body = text_take(&to.text) };
+    return reply_take(200, REPLY_METRICS, &to.text);
 }

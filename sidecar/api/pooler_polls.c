@@ -13,7 +13,7 @@
 #include "sidecar/core/poolers.h"
 
 /* An acknowledgement is sent beside the poll that is already open. */
-enum { OPEN_MAX = 2 * LIMIT_POOLERS };
+enum { OPEN_MAX = 2 * LIMIT_POOLERS, REFUSED_MS = 15000 };
 
 struct open_poll {
     struct api_pending *pending;
@@ -27,6 +27,8 @@ struct pooler_polls {
     size_t n_open;
     struct open_poll open[OPEN_MAX]; /* the oldest first */
     struct source *timer;
+    char refused[LIMIT_URL];
+    struct mono refused_until;
 };
 
 /* --- the answer --- */
@@ -140,6 +142,18 @@ static bool is_authorized(const struct config *config, const char *authorization
            CRYPTO_memcmp(authorization, expected, strlen(expected)) == 0;
 }
 
+static int refuse(struct pooler_polls *polls, const char *name)
+{
+    (void)text_copy(polls->refused, sizeof(polls->refused), name);
+    polls->refused_until = mono_add(loop_now(polls->spec.loop), REFUSED_MS);
+    return 503;
+}
+
+const char *pooler_polls_refused(const struct pooler_polls *polls)
+{
+    return mono_before(loop_now(polls->spec.loop), polls->refused_until) ? polls->refused : NULL;
+}
+
 /* The HTTP status. */
 static int admit(struct pooler_polls *polls, const struct api_pooler_poll *poll)
 {
@@ -153,7 +167,7 @@ static int admit(struct pooler_polls *polls, const struct api_pooler_poll *poll)
         poolers_remove(&polls->roster, poll->name);
     else if (!poolers_register(&polls->roster, poll->name, poll->paused,
                                loop_now(polls->spec.loop)))
-        return 503;
+        return refuse(polls, poll->name);
     if (polls->roster.n != before)
         log_info("pooler: %s %s", poll->name, poll->leaving ? "left" : "registered");
     if (run->running && run_step(run)->kind == STEP_PAUSE_POOLERS)

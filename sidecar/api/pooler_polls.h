@@ -25,6 +25,8 @@ struct pooler_polls *pooler_polls_new(const struct pooler_polls_spec *spec,
 void pooler_polls_free(struct pooler_polls *polls);
 
 struct poolers_view pooler_polls_observe(struct pooler_polls *polls, struct mono now);
+/* The name of a pooler that has recently found the roster full, or NULL. */
+const char *pooler_polls_refused(const struct pooler_polls *polls);
 /* After each cycle. */
 void pooler_polls_update(struct pooler_polls *polls);
 /* Logs the poolers that have not acknowledged the running plan's pause. */

@@ -34,11 +34,19 @@ struct reply reply_textf(int status, const char *format, ...)
     return (struct reply){ .status = status, .kind = REPLY_TEXT, .body = text_take(&text) };
 }
 
+struct reply reply_take(int status, enum reply_kind kind, struct text *body)
+{
+    if (!body->overflow)
+        return (struct reply){ .status = status, .kind = kind, .body = text_take(body) };
+    text_done(body);
+    return reply_textf(500, "the response would exceed %zu bytes", body->max);
+}
+
 struct reply reply_json(int status, const json_t *json)
 {
     struct text text = text_new(LIMIT_HTTP_BODY);
     json_write_python(&text, json);
-    return (struct reply){ .status = status, .kind = REPLY_JSON, .body = text_take(&text) };
+    return reply_take(status, REPLY_JSON, &text);
 }
 
 struct reply reply_order(enum api_order_kind kind)

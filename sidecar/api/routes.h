@@ -83,6 +83,8 @@ void reply_done(struct reply *reply);
 struct reply reply_bare(int status);
 struct reply reply_text(int status, const char *text);
 struct reply reply_textf(int status, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Takes the content of `body`. One that was cut becomes status 500. */
+struct reply reply_take(int status, enum reply_kind kind, struct text *body);
 struct reply reply_json(int status, const json_t *json); /* borrows; Python's separators */
 struct reply reply_html(int status,
                         const char *message); /* an error page as Patroni's server sends */

@@ -370,6 +370,11 @@ static int on_request(struct lws *wsi)
         exchange->request.authorization = exchange->authorization;
     if (exchange->route.unsafe)
         check_access(exchange, state_for(exchange->server, &exchange->route));
+    /* A health check must not pass on part of its conditions. */
+    if (exchange->refusal.status == 0 &&
+        lws_hdr_fragment_length(wsi, WSI_TOKEN_HTTP_URI_ARGS, REQUEST_ARGS) > 0)
+        exchange->refusal =
+            reply_textf(400, "at most %d query parameters are allowed", REQUEST_ARGS);
     if (!expects_body(exchange))
         answer(exchange);
     return deliver(wsi);

@@ -306,7 +306,7 @@ static struct reply recorded_views(const struct api_state *state)
 {
     struct text text = text_new(LIMIT_HTTP_BODY);
     view_ring_write(state->views, &text);
-    return (struct reply){ .status = 200, .kind = REPLY_JSON, .body = text_take(&text) };
+    return reply_take(200, REPLY_JSON, &text);
 }
 
 static struct reply pooler_poll(const struct request *request)

@@ -313,6 +313,11 @@ bool cluster_next(const struct cluster *cluster, const char *prefix, const char 
     return true;
 }
 
+size_t cluster_count_keys(const struct cluster *cluster)
+{
+    return cluster->state->table.n;
+}
+
 const char *cluster_prefix(const struct cluster *cluster)
 {
     return cluster->prefix;

@@ -56,6 +56,7 @@ const char *cluster_value(const struct cluster *cluster, const char *name);
 bool cluster_next(const struct cluster *cluster, const char *prefix, const char *after,
                   struct cluster_key *ret_key);
 
+size_t cluster_count_keys(const struct cluster *cluster); /* at most LIMIT_KEYS */
 const char *cluster_prefix(const struct cluster *cluster);
 const char *cluster_self(const struct cluster *cluster);
 int64_t cluster_revision(const struct cluster *cluster); /* of the store, the highest heard of */

@@ -148,6 +148,12 @@ static void read_failsafe(const struct etcd_table *table, struct store_view *vie
         if (!names_full(&view->failsafe) && strlen(name) < LIMIT_NAME)
             names_add(&view->failsafe, name);
     }
+    if (view->failsafe.n == json_object_size(json))
+        return;
+    /* A primary must hear from every member that is named, so a partial list must not be enough. */
+    if (names_full(&view->failsafe))
+        view->failsafe.n--;
+    names_add(&view->failsafe, "/unreadable");
 }
 
 static void read_self(struct etcd_table *table, const char *self, struct store_view *view)
@@ -180,9 +186,27 @@ static void read_member(struct etcd_entry *entry, const char *self, struct store
         peer->timeline.tli = 1; /* which has no history */
 }
 
+/* With more members than the view has room for, the leader and those in /sync come first. */
+static void read_essential_members(struct etcd_table *table, const char *self,
+                                   struct store_view *view)
+{
+    struct etcd_entry *entry = NULL;
+    size_t n = 0;
+    while ((entry = etcd_table_next(table, KEY_MEMBERS, entry ? entry->name : "")) != NULL)
+        n++;
+    while (n > LIMIT_MEMBERS &&
+           (entry = etcd_table_next(table, KEY_MEMBERS, entry ? entry->name : "")) != NULL) {
+        const char *name = entry->name + strlen(KEY_MEMBERS);
+        if (strcmp(name, view->leader) == 0 || strcmp(name, view->sync.leader) == 0 ||
+            names_has(&view->sync.standbys, name))
+            read_member(entry, self, view);
+    }
+}
+
 static void read_peers(struct etcd_table *table, const char *self, struct store_view *view)
 {
     struct etcd_entry *entry = NULL;
+    read_essential_members(table, self, view);
     while ((entry = etcd_table_next(table, KEY_MEMBERS, entry ? entry->name : "")) != NULL)
         read_member(entry, self, view);
     while ((entry = etcd_table_next(table, KEY_DATA, entry ? entry->name : "")) != NULL) {

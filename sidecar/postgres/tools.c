@@ -52,6 +52,7 @@ struct tools {
 };
 
 static void on_next(void *arg);
+static void check_environment(const struct tools *tools);
 
 void tools_set_bin_dir(struct tools *tools, const char *bin_dir)
 {
@@ -95,6 +96,7 @@ struct tools *tools_new(struct loop *loop, struct guard_client *guard, const cha
     tools->configured = bin_dir != NULL;
     tools_set_bin_dir(tools, bin_dir);
     tools->next = loop_timer(loop, on_next, tools);
+    check_environment(tools);
     return tools;
 }
 
@@ -147,12 +149,13 @@ size_t tools_program(const struct tools *tools, const char *program, char *ret_a
 
 static char **copy_argv(const struct tools *tools, const struct tool_spec *spec)
 {
-    char **argv = mem_array(LIMIT_ARGV + 1, sizeof(char *));
+    size_t count = 0;
+    while (spec->args[count] != NULL)
+        count++;
+    char **argv = mem_array(count + 3, sizeof(char *)); /* the program takes up to two */
     size_t n = tools_program(tools, spec->program, argv);
-    for (size_t i = 0; spec->args[i] != NULL; i++) {
-        assert(n < LIMIT_ARGV);
+    for (size_t i = 0; i < count; i++)
         argv[n++] = mem_strdup(spec->args[i]);
-    }
     return argv;
 }
 
@@ -168,6 +171,19 @@ static size_t default_env(const struct tools *tools, bool tool, const char *ret_
             ret_env[n++] = *variable;
         }
     return n;
+}
+
+static void check_environment(const struct tools *tools)
+{
+    const char *passed[TOOLS_ENV_MAX];
+    size_t n = default_env(tools, false, passed) - 1, wanted = 0; /* without PATH */
+    for (char *const *variable = environ; *variable != NULL; variable++)
+        wanted += env_is_inherited(*variable, false);
+    if (wanted > n)
+        log_warn(
+            "the environment is too large: PostgreSQL and its tools get %zu of the sidecar's %zu "
+            "variables, and the others only if the guard has them too",
+            n, wanted);
 }
 
 size_t tools_environment(const struct tools *tools, const char *ret_env[TOOLS_ENV_MAX])
@@ -266,13 +282,14 @@ struct tool_call *tool_call_free(struct tool_call *call)
 /* ---- running ---- */
 
 static void report(struct tool_call *call, enum err_code code, const struct err *err, int status,
-                   const char *output)
+                   const struct text *output)
 {
     const struct tool_result result = {
         .code = code,
         .err = err,
         .exit_code = code == ERR_OK && WIFEXITED(status) ? WEXITSTATUS(status) : -1,
-        .output = output,
+        .output = text_str(output),
+        .cut = output->overflow,
     };
     call->tools = NULL; /* nothing of ours holds it from here on */
     call->done(call->arg, &result);
@@ -285,11 +302,13 @@ static void keep(struct tool_run *run, const char *bytes, size_t len)
     if (len > output->max / 2) {
         bytes += len - output->max / 2;
         len = output->max / 2;
+        output->overflow = true;
     }
     if (output->max - output->len <= len) {
         size_t drop = output->len / 2;
         memmove(output->data, output->data + drop, output->len - drop + 1);
         output->len -= drop;
+        output->overflow = true;
         run->line_start = run->line_start > drop ? run->line_start - drop : 0;
     }
     text_add_bytes(output, bytes, len);
@@ -340,10 +359,15 @@ static void on_run_done(void *arg, enum err_code code, int wait_status)
         again = call != NULL && try_again(tools, call, code);
         source_arm_in(tools->next, again ? RETRY_MS : 0);
     }
-    if (code != ERR_OK)
+    if (code == ERR_LIMIT)
+        err_set(&err, code,
+                "not started: a command can have at most %d words, and %d kB with its environment; "
+                "use fewer or shorter options, or a script",
+                LIMIT_ARGV, LIMIT_FRAME >> 10);
+    else if (code != ERR_OK)
         err_set(&err, code, "guard: %s", err_code_name(code));
     if (call != NULL && !again)
-        report(call, code, &err, wait_status, text_str(&run->output));
+        report(call, code, &err, wait_status, &run->output);
     text_done(&run->output);
     free(run);
 }
@@ -381,7 +405,7 @@ static void on_next(void *arg)
     struct err err = { .code = ERR_OK };
     err_set(&err, ERR_TIMEOUT, "timed out waiting for another command to finish");
     source_arm_in(tools->next, 0);
-    report(call, ERR_TIMEOUT, &err, 0, "");
+    report(call, ERR_TIMEOUT, &err, 0, &(struct text){ .len = 0 });
 }
 
 /* ---- verdicts ---- */

@@ -17,6 +17,7 @@ struct tool_result {
     const struct err *err;
     int exit_code;      /* -1: ended by a signal */
     const char *output; /* stdout and stderr mixed, the last 64 kB; borrowed during the callback */
+    bool cut;           /* the beginning of the output is missing */
 };
 
 typedef void tool_line_fn(void *arg, const char *line);

@@ -23,7 +23,7 @@ struct snapshot {
     size_t walsenders_room, sender_facts_room, slots_room;
     struct api_key members[LIMIT_MEMBERS];
     struct api_key witnesses[WITNESS_MAX];
-    char pending[LIMIT_SSN * 2];
+    struct text pending;
     lsn_t noted_optime; /* settled SETTLED_MS after it was noted */
     struct mono noted_at;
 };
@@ -39,6 +39,7 @@ struct snapshot *snapshot_new(const struct snapshot_spec *spec)
 {
     struct snapshot *shot = mem_struct(struct snapshot);
     shot->spec = *spec;
+    shot->pending = text_new(LIMIT_FILE);
     struct api_state *state = &shot->state;
     state->scope = spec->scope;
     state->name = spec->name;
@@ -58,6 +59,7 @@ struct snapshot *snapshot_free(struct snapshot *shot)
     free(shot->walsenders);
     free(shot->sender_facts);
     free(shot->slots);
+    text_done(&shot->pending);
     free(shot);
     return NULL;
 }
@@ -141,11 +143,10 @@ static void fill_pending(const struct pg_facts *facts, struct snapshot *shot)
     if (facts->n_pending == 0)
         return;
     auto_json json_t *reason = member_key_pending_restart(facts);
-    auto_text struct text text = text_new(sizeof(shot->pending) - 1);
-    json_write(&text, reason);
-    (void)text_copy(shot->pending, sizeof(shot->pending), text_str(&text));
-    if (!text.overflow)
-        shot->state.pending_restart_reason = shot->pending;
+    text_clear(&shot->pending);
+    json_write(&shot->pending, reason);
+    if (!shot->pending.overflow)
+        shot->state.pending_restart_reason = text_str(&shot->pending);
 }
 
 /* A load balancer must not go on with a server that stands still. The rules wait longer: who answers slowly

@@ -28,6 +28,7 @@ struct pass {
     const char *database; /* of the session; NULL: postgresql.database */
     size_t at;
     unsigned changes; /* of the current task */
+    size_t granted;   /* its recorded memberships when they were last observed */
     bool present;     /* its object existed when it was last observed */
     bool no_ledger;
     bool *skipped; /* by task */
@@ -121,6 +122,10 @@ static void change(struct pass *pass, const json_t *state)
     auto_text struct text sql = text_new(SQL_MAX);
     struct err err;
     pass->present = json_is_true(json_object_get(state, "present"));
+    size_t granted = json_array_size(json_object_get(state, "granted"));
+    if (pass->changes > 0 && granted < pass->granted)
+        pass->changes = 1; /* many revocations take several rounds */
+    pass->granted = granted;
     if (declared_sql_change(task, &facts, &sql, &err) != ERR_OK)
         fail(pass, err.text, NULL);
     else if (sql.overflow)

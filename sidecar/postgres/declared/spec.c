@@ -85,6 +85,8 @@ static bool is_name(const json_t *value)
     return len > 0 && len < LIMIT_NAME && strlen(json_string_value(value)) == len;
 }
 
+_Static_assert(LIMIT_DECLARED == 4096, "the message below names it");
+
 /* What the value should have been; NULL: it is valid. */
 static const char *expectation(const json_t *value, enum value_type type)
 {
@@ -105,7 +107,7 @@ static const char *expectation(const json_t *value, enum value_type type)
     case VALUE_LIST:
         return json_is_array(value) && json_array_size(value) <= LIMIT_DECLARED
                    ? NULL
-                   : "a list of at most 256 entries";
+                   : "a list of at most 4096 entries";
     case VALUE_POLICY:
         return is_one_of(json_string_value(value), policies) ? NULL : "always or on-change";
     case VALUE_PROVIDER:

@@ -202,14 +202,18 @@ static bool is_declared_member(const struct task *task, const char *group)
     return false;
 }
 
+/* As many as fit into `sql`. */
 static void change_revoked(const struct task *task, const json_t *state, struct text *sql)
 {
+    enum { ONE_MAX = 1024 }; /* bytes for one membership */
     size_t at;
     const json_t *granted;
     json_array_foreach (json_object_get(state, "granted"), at, granted) {
         const char *group = state_text(granted, "role");
         if (group == NULL || is_declared_member(task, group))
             continue;
+        if (sql->len > 0 && sql->max - sql->len < ONE_MAX)
+            return;
         if (holds(granted, "present"))
             add(sql, "REVOKE %I FROM %I; ", group, task->name);
         add(sql, "DELETE FROM pgvigil.memberships WHERE member = %L AND role = %L;", task->name,

@@ -22,7 +22,7 @@ struct pg_walsender_fact {
     int sync_priority;
 };
 
-enum { PG_PENDING_MAX = 16, PG_VALUE_MAX = 256 };
+enum { PG_PENDING_MAX = 16, PG_VALUE_MAX = 1024 };
 
 /* A parameter that waits for a restart (pending_restart_reason). */
 struct pg_pending {
@@ -76,7 +76,7 @@ struct pg_facts {
     size_t n_slots;
     struct pg_slot_fact *slots; /* all but temporary ones, sorted by name */
     size_t n_pending;           /* > 0: pending_restart */
-    struct pg_pending pending[PG_PENDING_MAX];
+    struct pg_pending *pending;
     bool hide_pending;             /* their values must not be published */
     char ssn[LIMIT_SSN];           /* synchronous_standby_names as the session shows it */
     char collations[LIMIT_REASON]; /* databases whose collations have another version here; "" */

@@ -390,7 +390,8 @@ static void on_pending(void *arg, const struct session_answer *answer)
         return;
     }
     probe->settings_due = false;
-    probe_read_pending(answer->result, &probe->round.next);
+    probe_lists_read_settings(probe->round.lists, PQgetvalue(answer->result, 0, 0),
+                              &probe->round.next);
     ask_replication(probe);
 }
 

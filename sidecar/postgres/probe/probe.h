@@ -20,7 +20,6 @@ struct probe_setting {
     char value[PG_VALUE_MAX]; /* cut where longer */
     bool pending;             /* the server itself says that it waits for a restart */
 };
-enum { PROBE_SETTINGS_MAX = 32 };
 
 /* What the last rounds brought, of the postmaster that runs now. */
 struct probe_state {
@@ -38,7 +37,7 @@ struct probe_state {
     struct pg_facts facts;   /* state, role, pending, progress are others' to fill */
     unsigned settings_round; /* counts answers; 0: none yet */
     size_t n_settings;       /* those of the command line, and those that wait for a restart */
-    struct probe_setting settings[PROBE_SETTINGS_MAX];
+    struct probe_setting *settings;
     struct mono not_streaming_since;   /* standby; MONO_NEVER once a stream works */
     lsn_t stream_lost_at;              /* the replay position at that time */
     struct mono stream_seen_since;     /* 0: the last round saw none */

@@ -13,6 +13,7 @@ void probe_lists_done(struct probe_lists *lists)
 {
     free(lists->slots);
     free(lists->senders);
+    free(lists->settings);
     *lists = (struct probe_lists){ .slots = NULL };
 }
 
@@ -161,4 +162,30 @@ enum err_code probe_lists_read_senders(struct probe_lists *lists, const char *js
         }
     }
     return ERR_OK;
+}
+
+/* ---- parameters ---- */
+
+void probe_lists_keep_settings(struct probe_lists *lists, struct probe_state *state)
+{
+    list_reserve(lists->settings, lists->settings_room, state->n_settings);
+    for (size_t i = 0; i < state->n_settings; i++)
+        lists->settings[i] = state->settings[i];
+    state->settings = lists->settings;
+}
+
+void probe_lists_read_settings(struct probe_lists *lists, const char *json,
+                               struct probe_state *state)
+{
+    auto_json json_t *rows = parse_rows(json);
+    state->n_settings = json_array_size(rows);
+    state->settings = list_reserve(lists->settings, lists->settings_room, state->n_settings);
+    for (size_t i = 0; i < state->n_settings; i++) {
+        const json_t *row = json_array_get(rows, i);
+        struct probe_setting *setting = &state->settings[i];
+        setting->pending = json_is_true(json_array_get(row, 2));
+        text_copy(setting->name, sizeof(setting->name), string_at(row, 0));
+        text_copy(setting->value, sizeof(setting->value), string_at(row, 1));
+    }
+    state->settings_round++;
 }

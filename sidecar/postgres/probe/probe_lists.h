@@ -1,16 +1,17 @@
 #pragma once
-/* The replication slots and WAL senders of one probe round. The lists are always complete: a slot that they
- * lack does not exist. Only the server's max_replication_slots and max_wal_senders bound them. */
+/* The replication slots, WAL senders and parameters of one probe round. The lists are always complete: a slot that they
+ * lack does not exist. Only the server's settings bound them. */
 #include "base/err.h"
-#include "sidecar/core/view.h"
-#include "sidecar/postgres/probe/facts.h"
+#include "sidecar/postgres/probe/probe.h"
 
-/* The storage that the lists in `struct pg_facts` point into. */
+/* The storage that the lists in `struct probe_state` point into. */
 struct probe_lists {
     struct pg_slot_fact *slots;
     size_t slots_room;
     struct pg_walsender_fact *senders;
     size_t senders_room;
+    struct probe_setting *settings;
+    size_t settings_room;
 };
 
 void probe_lists_done(struct probe_lists *lists);
@@ -23,3 +24,8 @@ enum err_code probe_lists_read_slots(struct probe_lists *lists, const char *json
 enum err_code probe_lists_read_senders(struct probe_lists *lists, const char *json,
                                        const struct names *members, struct pg_facts *facts,
                                        struct pg_view *view, struct err *err);
+/* Most rounds do not ask for parameters, and keep those of `state`. */
+void probe_lists_keep_settings(struct probe_lists *lists, struct probe_state *state);
+/* `json` is the result of probe_pending_sql. */
+void probe_lists_read_settings(struct probe_lists *lists, const char *json,
+                               struct probe_state *state);

@@ -18,7 +18,10 @@ const char *const probe_hello_sql =
 
 /* The version is the C library's or ICU's: the one that the database was made with, and this server's. */
 const char *const probe_collations_sql =
-    "SELECT string_agg(datname, ', ' ORDER BY datname) FROM pg_database"
+    "SELECT CASE WHEN sum(octet_length(datname::text) + 2) < 300"
+    " THEN string_agg(datname, ', ' ORDER BY datname) ELSE"
+    " array_to_string((array_agg(datname ORDER BY datname))[:4], ', ') || ' and ' || count(*) - 4"
+    " || ' more' END FROM pg_database"
     " WHERE datcollversion <> coalesce(pg_database_collation_actual_version(oid), '')";
 
 /* Parameters that wait for a restart. What we gave on the command line never says so itself
@@ -141,24 +144,6 @@ static const char *string_at(const json_t *row, size_t index)
 {
     const char *text = json_string_value(json_array_get(row, index));
     return text != NULL ? text : "";
-}
-
-void probe_read_pending(const PGresult *result, struct probe_state *ret)
-{
-    json_t *list = json_loads(PQgetvalue(result, 0, 0), 0, NULL);
-    size_t index;
-    json_t *row;
-    ret->n_settings = 0;
-    json_array_foreach (list, index, row) {
-        if (ret->n_settings == PROBE_SETTINGS_MAX)
-            break;
-        struct probe_setting *setting = &ret->settings[ret->n_settings++];
-        setting->pending = json_is_true(json_array_get(row, 2));
-        text_copy(setting->name, sizeof(setting->name), string_at(row, 0));
-        text_copy(setting->value, sizeof(setting->value), string_at(row, 1));
-    }
-    ret->settings_round++;
-    json_decref(list);
 }
 
 /* Returns the receiver's timeline; 0: there is no receiver. */
@@ -298,6 +283,7 @@ enum err_code probe_read_main(const PGresult *result, struct mono now, struct pr
     struct pg_facts *facts = &ret->next.facts;
     struct pg_view *view = &ret->next.view;
     clear_round(ret);
+    probe_lists_keep_settings(ret->lists, &ret->next);
     ret->in_recovery = strcmp(column(result, COL_RECOVERY), "1") == 0;
     facts->archiver_failed = strcmp(column(result, COL_ARCHIVER_FAILED), "t") == 0;
     text_copy(facts->ssn, sizeof(facts->ssn), column(result, COL_SSN));

@@ -26,4 +26,3 @@ struct probe_round {
 void probe_read_hello(const PGresult *result, struct probe_state *ret);
 enum err_code probe_read_main(const PGresult *result, struct mono now, struct probe_round *ret,
                               struct err *err);
-void probe_read_pending(const PGresult *result, struct probe_state *ret);

@@ -104,13 +104,20 @@ static bool led_before(const struct view *view)
            strchr(leader, '/') == NULL;
 }
 
-/* Who is away in pause is away on purpose: its time stands still (patroni-compat 1.9). */
+/* The view is full of members with keys, so one that it lacks may be present. */
+static bool may_lack_members(const struct store_view *store)
+{
+    return store->n_peers == LIMIT_MEMBERS && store->peers[LIMIT_MEMBERS - 1].has_key;
+}
+
+/* member_slots_ttl does not run in pause, or while absence is not known. */
 static void begin_look(struct slots *slots, const struct view *view, int64_t ttl_s)
 {
     for (size_t i = 0; i < slots->n; i++) {
         struct owner *owner = &slots->owners[i];
         owner->there = owner->pinned = false;
-        if (view->policy.pause && is_expected(owner, view->now, ttl_s))
+        if ((view->policy.pause && is_expected(owner, view->now, ttl_s)) ||
+            (may_lack_members(&view->store) && owner->made && !owner->gone))
             owner->known_at = view->now;
     }
 }

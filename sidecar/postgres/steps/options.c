@@ -7,14 +7,17 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/clean.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "base/text.h"
 
+/* What is cut here is still too much for the guard, so tools_run fails and never runs part of a command. */
 void arguments_add(struct arguments *arguments, const char *format, ...)
 {
-    struct text text = text_new(2 * LIMIT_PATH);
+    struct text text = text_new(LIMIT_FRAME);
     va_list args;
-    if (arguments->n == LIMIT_ARGV - 2) /* the program's own name takes up to two */
+    if (arguments->n == LIMIT_ARGV)
         return;
     va_start(args, format);
     text_vaddf(&text, format, args);
@@ -94,12 +97,7 @@ static void add_option(struct arguments *arguments, const char *name, const json
 /* "name" or "name=value" */
 static void add_text(struct arguments *arguments, const char *text, const char *const *refused)
 {
-    char name[LIMIT_NAME];
-    size_t len = strcspn(bare(text), "=");
-    if (len >= sizeof(name))
-        return;
-    memcpy(name, bare(text), len);
-    name[len] = '\0';
+    auto_free char *name = mem_strndup(bare(text), strcspn(bare(text), "="));
     if (is_in(name, refused))
         log_warn("ignoring option %s, which is managed by pgvigil", name);
     else

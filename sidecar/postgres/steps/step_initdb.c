@@ -35,6 +35,8 @@ static enum err_code add_hba(struct op_job *job, const char *data, struct err *e
     path_join(path, data, "pg_hba.conf");
     enum err_code code = file_read(path, &text, err);
     text_add(&text, job->text);
+    if (text.overflow)
+        return err_set(err, ERR_LIMIT, "%s would exceed %zu bytes", path, text.max);
     return code == ERR_OK || code == ERR_NOT_FOUND /* Debian keeps it elsewhere: no backup has it */
                ? file_replace(path, text_str(&text), text.len, 0600, err)
                : code;
@@ -48,6 +50,8 @@ static enum err_code order_recovery(struct op_job *job, const char *data, struct
     path_join(path, data, "postgresql.auto.conf");
     enum err_code code = file_read(path, &text, err);
     text_add(&text, job->recovery);
+    if (text.overflow)
+        return err_set(err, ERR_LIMIT, "%s would exceed %zu bytes", path, text.max);
     if (code == ERR_OK || code == ERR_NOT_FOUND)
         code = file_replace(path, text_str(&text), text.len, 0600, err);
     path_join(path, data, "recovery.signal");

@@ -11,7 +11,7 @@
 
 void add_arg(struct argv *argv, const char *format, ...)
 {
-    struct text text = text_new(LIMIT_PATH + LIMIT_URL);
+    struct text text = text_new(LIMIT_FRAME);
     va_list args;
     if (argv->n == LIMIT_ARGV)
         return;

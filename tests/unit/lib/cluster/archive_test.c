@@ -83,6 +83,21 @@ START_TEST(ranges_are_bounded)
 }
 END_TEST
 
+START_TEST(files_that_found_no_room_are_not_covered)
+{
+    struct archive_ledger ledger = { .tli = 1, .since = 1, .next = 3, .n = ARCHIVE_RANGES_MAX };
+    auto_text struct text json = text_new(4096);
+    ledger_take_over(&ledger, &third, SIZE);
+    ledger.n = 0;
+    ledger_write(&json, &ledger);
+    ledger = ledger_from_json(text_str(&json));
+    ck_assert_uint_eq(ledger.untracked, 2);
+    ck_assert(!ledger_covers(&ledger, &third, SIZE, FILE_AT(1, 4)));
+    ledger.untracked = 0;
+    ck_assert(ledger_covers(&ledger, &third, SIZE, FILE_AT(1, 4)));
+}
+END_TEST
+
 START_TEST(only_tracked_files_of_this_history_are_covered)
 {
     struct archive_ledger ledger = {
@@ -118,6 +133,7 @@ int main(void)
     tcase_add_test(tests, promotion_inherits_the_backlog);
     tcase_add_test(tests, files_take_turns_and_leave_in_any_order);
     tcase_add_test(tests, ranges_are_bounded);
+    tcase_add_test(tests, files_that_found_no_room_are_not_covered);
     tcase_add_test(tests, only_tracked_files_of_this_history_are_covered);
     tcase_add_loop_test(tests, reports_and_malformed_values, 0, 2);
     suite_add_tcase(suite, tests);

@@ -13,6 +13,7 @@
 #include "../../support/loopback.h"
 #include "../../support/pki.h"
 #include "../../support/rest_client.h"
+#include "base/clean.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "http/http.h"
@@ -146,6 +147,20 @@ START_TEST(body_limits)
     ck_assert_int_eq(answer.status, 200);
     ck_assert_str_eq(answer.body, "{\"a\":1}");
     free(big);
+    api_process_stop(&child);
+}
+END_TEST
+
+START_TEST(too_many_query_parameters)
+{
+    struct api_process child = api_process_start(&plain, "leader");
+    auto_text struct text path = text_new(LIMIT_PATH);
+    text_add(&path, "/liveness?a=1");
+    for (int i = 1; i < REQUEST_ARGS; i++)
+        text_addf(&path, "&a%d=1", i);
+    ck_assert_int_eq(api_process_ask(&child, "GET", text_str(&path), NULL).status, 200);
+    text_add(&path, "&tag_last=1");
+    ck_assert_int_eq(api_process_ask(&child, "GET", text_str(&path), NULL).status, 400);
     api_process_stop(&child);
 }
 END_TEST
@@ -487,6 +502,7 @@ static Suite *suite(void)
     tcase_add_test(tcase, closes_when_asked);
     tcase_add_test(tcase, head_options_and_slashes);
     tcase_add_test(tcase, queries_are_decoded);
+    tcase_add_test(tcase, too_many_query_parameters);
     tcase_add_test(tcase, body_rules);
     tcase_add_test(tcase, body_limits);
     tcase_add_test(tcase, orders_answer_later);

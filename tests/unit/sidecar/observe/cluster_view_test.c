@@ -140,15 +140,18 @@ START_TEST(history_gives_content_to_its_leader_only)
 }
 END_TEST
 
-/* A member too many is left out, without writing past the end. */
-START_TEST(too_many_members_are_cut)
+START_TEST(too_many_members_hide_neither_leader_nor_synchronous_standby)
 {
     for (int member = 0; member < LIMIT_MEMBERS + 5; member++) {
         char name[32];
         (void)snprintf(name, sizeof(name), "members/m%02d", member);
         put(name, "{\"state\":\"running\"}");
     }
+    put("leader", "m20");
+    put("sync", "{\"leader\":\"m20\",\"sync_standby\":\"m19\"}");
     ck_assert_uint_eq(read()->n_peers, LIMIT_MEMBERS);
+    ck_assert_str_eq(words.view.peers[0].member.name, "m19");
+    ck_assert_str_eq(words.view.peers[1].member.name, "m20");
 }
 END_TEST
 
@@ -173,7 +176,8 @@ START_TEST(the_failsafe_list_is_bounded)
     put("failsafe", text_str(&list));
     text_done(&list);
     ck_assert(names_full(&read()->failsafe));
-    ck_assert_str_eq(words.view.failsafe.name[0], "m0");
+    ck_assert(names_has(&words.view.failsafe, "m0"));
+    ck_assert(names_has(&words.view.failsafe, "/unreadable"));
 }
 END_TEST
 
@@ -222,7 +226,7 @@ int main(void)
     tcase_add_test(tcase, an_unreadable_key_closes_the_way);
     tcase_add_test(tcase, an_emptied_wish_is_none);
     tcase_add_test(tcase, history_gives_content_to_its_leader_only);
-    tcase_add_test(tcase, too_many_members_are_cut);
+    tcase_add_test(tcase, too_many_members_hide_neither_leader_nor_synchronous_standby);
     tcase_add_test(tcase, an_unreadable_failsafe_key_is_not_empty);
     tcase_add_test(tcase, the_failsafe_list_is_bounded);
     tcase_add_test(tcase, keys_with_impossible_names_are_not_members);

@@ -77,7 +77,8 @@ START_TEST(pending_restart_in_the_key)
 {
     struct pg_facts facts = { .state = MEMBER_RUNNING,
                               .n_pending = 1,
-                              .pending = { { "shared_buffers", "128MB", "32768" } } };
+                              .pending =
+                                  &(struct pg_pending){ "shared_buffers", "128MB", "32768" } };
     expect_extras(&facts, NULL,
                   "{\"pending_restart_reason\":{\"shared_buffers\":{\"old_value\":\"128MB\","
                   "\"new_value\":\"256MB\"}}}");

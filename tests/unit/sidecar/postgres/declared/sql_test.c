@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/limits.h"
 #include "base/mem.h"
 #include "settings/yaml.h"
 #include "tests/unit/support/suite.h"
@@ -121,6 +122,25 @@ START_TEST(statements_follow_from_entry_and_state)
 }
 END_TEST
 
+START_TEST(lists_are_read_whole_or_refused)
+{
+    int n = _i == 0 ? 1000 : LIMIT_DECLARED + 1;
+    auto_text struct text yaml = text_new(LIMIT_FILE);
+    text_add(&yaml, "databases: [{name: d, extensions: [e");
+    for (int i = 1; i < 1000; i++)
+        text_addf(&yaml, ", e%d", i);
+    text_add(&yaml, "]}");
+    for (int i = 1; i < n; i++)
+        text_addf(&yaml, ", {name: d%d}", i);
+    text_add(&yaml, "]");
+    struct declared_spec *spec = spec_of(text_str(&yaml));
+    ck_assert_uint_eq(spec != NULL ? spec->n : 0, _i == 0 ? 2000 : 0);
+    for (size_t i = 0; spec != NULL && i < spec->n; i++)
+        ck_assert_ptr_null(spec->tasks[i].problem);
+    declared_spec_free(spec);
+}
+END_TEST
+
 static const char *const mistakes[] = {
     "roles: [{name: replicator}, {name: good}]",
     "roles: [{name: pg_x}, {name: good}]",
@@ -192,6 +212,7 @@ int main(void)
     tcase_add_loop_test(tcase, a_mistake_fails_only_its_own_task, 0, N(mistakes));
     tcase_add_test(tcase, a_file_of_another_shape_is_refused);
     tcase_add_test(tcase, tasks_follow_what_they_depend_on);
+    tcase_add_loop_test(tcase, lists_are_read_whole_or_refused, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

@@ -1,0 +1,9 @@
+#pragma once
+/* The alarm limit-exceeded: the cluster has more members, keys or poolers than docs/limits.md allows. */
+#include "cluster/alarm.h"
+#include "sidecar/api/pooler_polls.h"
+#include "sidecar/observe/cluster.h"
+
+/* `polls` may be NULL. */
+void limit_alarm_add(const struct cluster *cluster, const struct pooler_polls *polls,
+                     struct alarms *alarms);
