@@ -108,6 +108,11 @@ static bool parse(struct options *options, char **words)
     options->command = *words != NULL && words[1] != NULL ? words + 1 : NULL;
     if (options->observe != NULL)
         return true;
+    for (int count = 0; options->command != NULL && options->command[count] != NULL; count++)
+        if (count == LIMIT_ARGV) {
+            (void)fprintf(stderr, "pgvigil-guard: COMMAND has more than %d words\n", LIMIT_ARGV);
+            return false;
+        }
     if (options->supervise)
         return options->command != NULL;
     return options->guard.socket_path != NULL &&

@@ -119,6 +119,7 @@ static void new_controls(struct sidecar *sidecar)
         .arg = sidecar,
     };
     sidecar->pooler_polls = pooler_polls_new(&poolers, &sidecar->control);
+    announcer_set_limits(sidecar->announcer, sidecar->cluster, sidecar->pooler_polls);
 }
 
 /* --- the server --- */

@@ -161,8 +161,28 @@ struct pod *pod_table_find(struct pod_table *table, const char *name, const char
     return &table->pods.pod[at];
 }
 
+static void remove_at(struct pod_table *table, size_t at)
+{
+    table->pods.n--;
+    table->full = false;
+    memmove(&table->pods.pod[at], &table->pods.pod[at + 1],
+            (table->pods.n - at) * sizeof(table->pods.pod[0]));
+    memmove(&table->listed[at], &table->listed[at + 1],
+            (table->pods.n - at) * sizeof(table->listed[0]));
+}
+
+/* Poolers and jobs must not keep a member or a controller out of a full table. */
+static void make_room(struct pod_table *table)
+{
+    for (size_t at = table->pods.n; table->pods.n == LIMIT_PODS && at-- > 0;)
+        if (table->pods.pod[at].component == COMPONENT_OTHER)
+            remove_at(table, at);
+}
+
 static bool add(struct pod_table *table, const struct pod *pod)
 {
+    if (pod->component != COMPONENT_OTHER)
+        make_room(table);
     size_t at = table->pods.n;
     if (at == LIMIT_PODS) {
         if (!table->full)
@@ -200,16 +220,6 @@ bool pod_table_put(struct pod_table *table, const struct pod *pod)
     known->maybe_primary = former.maybe_primary;
     known->cordoned = former.cordoned;
     return true;
-}
-
-static void remove_at(struct pod_table *table, size_t at)
-{
-    table->pods.n--;
-    table->full = false;
-    memmove(&table->pods.pod[at], &table->pods.pod[at + 1],
-            (table->pods.n - at) * sizeof(table->pods.pod[0]));
-    memmove(&table->listed[at], &table->listed[at + 1],
-            (table->pods.n - at) * sizeof(table->listed[0]));
 }
 
 bool pod_table_remove(struct pod_table *table, const char *name, const char *uid)

@@ -27,6 +27,7 @@ static const struct known_alarm {
     { "password-failed", "alarms", LEVEL_WARNING,
       "Correct the cause, or restore the previous password" },
     { "reconcile-failed", "alarms", LEVEL_WARNING, "Correct the declared role or database" },
+    { "limit-exceeded", "alarms", LEVEL_WARNING, "Reduce what the alarm names" },
     { "script-failed", "alarms", LEVEL_WARNING,
       "Correct the script, then run \"pgvigilctl reload\"" },
     { "reinit-required", "alarms", LEVEL_CRITICAL,

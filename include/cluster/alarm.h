@@ -30,6 +30,7 @@
     X(SCRIPT_FAILED, "script-failed")                                                              \
     X(PASSWORD_FAILED, "password-failed")                                                          \
     X(RECONCILE_FAILED, "reconcile-failed")                                                        \
+    X(LIMIT_EXCEEDED, "limit-exceeded")                                                            \
     X(PLAINTEXT, "plaintext")
 
 #define ALARM_ENUM(name, text) ALARM_##name,

@@ -34,6 +34,7 @@ struct archive_ledger {
     bool history_pending; /* nor has it archived the history file of `tli` */
     size_t n;
     struct wal_range pending[ARCHIVE_RANGES_MAX]; /* left by earlier primaries, oldest first */
+    uint32_t untracked; /* files up to this timeline may be pending but found no room; 0: none */
 };
 
 /* The value of ARCHIVE_REPORT_PREFIX + name, written by a former primary under its lease. */

@@ -17,6 +17,7 @@ struct archive_ledger ledger_from_json(const char *text)
         .since = number(json_object_get(json, "since")),
         .next = number(json_object_get(json, "next")),
         .history_pending = json_object_get(json, "history_pending") == json_true(),
+        .untracked = (uint32_t)number(json_object_get(json, "untracked")),
     };
     for (size_t i = 0; i < ARCHIVE_RANGES_MAX; i++) {
         const json_t *row = json_array_get(json_object_get(json, "pending"), i);
@@ -37,7 +38,10 @@ void ledger_write(struct text *to, const struct archive_ledger *ledger)
     for (size_t i = 0; i < ledger->n; i++)
         text_addf(to, "%s[%u,%" PRIu64 ",%" PRIu64 "]", i > 0 ? "," : "", ledger->pending[i].tli,
                   ledger->pending[i].from, ledger->pending[i].to);
-    text_add(to, "]}");
+    text_add(to, "]");
+    if (ledger->untracked != 0)
+        text_addf(to, ",\"untracked\":%u", ledger->untracked);
+    text_add(to, "}");
 }
 
 struct archive_report archive_report_from_json(const char *text)

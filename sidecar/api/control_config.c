@@ -72,6 +72,11 @@ static void swap(struct store_op *op, const struct etcd_kv *old)
 {
     auto_free char *key = store_op_key(op, KEY_CONFIG);
     auto_free char *value = compact(op->value);
+    if (strlen(value) > LIMIT_FILE && strlen(value) > old->value_len) {
+        store_op_endf(op, 400, "config: it would exceed %d bytes; remove entries first",
+                      LIMIT_FILE);
+        return;
+    }
     struct etcd_txn *txn = etcd_txn_new();
     etcd_txn_compare(txn, key, ETCD_MOD_REVISION, ETCD_EQUAL, old->mod_revision);
     struct etcd_put put = { .key = key, .value = value, .value_len = strlen(value) };

@@ -112,8 +112,8 @@ struct postgres {
     struct follower followers[LIMIT_MEMBERS];
     struct mono followed_at; /* the probe's view that they were last judged by */
     struct pg_facts facts;
-    size_t n_pending; /* parameters that wait for a restart */
-    struct pg_pending pending[PG_PENDING_MAX];
+    size_t n_pending, pending_room; /* parameters that wait for a restart */
+    struct pg_pending *pending;
     unsigned pending_for; /* the answer of the probe that they were made from */
     const struct settings *pending_settings;
     char trouble[512]; /* of the last step that failed, until something works again */

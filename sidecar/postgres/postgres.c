@@ -77,6 +77,7 @@ struct postgres *postgres_free(struct postgres *postgres)
     passwords_free(postgres->passwords);
     stall_watch_free(postgres->stall);
     probe_free(postgres->probe);
+    free(postgres->pending);
     slots_free(postgres->slots);
     slot_upkeep_free(postgres->slot_upkeep);
     declared_free(postgres->declared);

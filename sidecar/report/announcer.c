@@ -26,6 +26,8 @@ struct announcer {
     char collations_said[LIMIT_REASON];
     const struct tls_state *tls_state; /* NULL without pgvigil.tls */
     const struct tls_view *tls_view;
+    const struct cluster *cluster;
+    const struct pooler_polls *polls;
     struct alarms alarms;
     struct alarm_history alarm_history;
 };
@@ -55,6 +57,13 @@ void announcer_set_scripts(struct announcer *announcer, const struct scripts *sc
 void announcer_set_watchdog(struct announcer *announcer, const char *trouble)
 {
     announcer->watchdog_trouble = trouble;
+}
+
+void announcer_set_limits(struct announcer *announcer, const struct cluster *cluster,
+                          const struct pooler_polls *polls)
+{
+    announcer->cluster = cluster;
+    announcer->polls = polls;
 }
 
 void announcer_set_tls(struct announcer *announcer, const struct tls_state *state,
@@ -193,6 +202,8 @@ static void collect_alarms(struct announcer *announcer)
                     announcer->watchdog_trouble);
     if (announcer->tls_state != NULL)
         tls_alarms(announcer->tls_state, announcer->tls_view, &announcer->alarms);
+    if (announcer->cluster != NULL)
+        limit_alarm_add(announcer->cluster, announcer->polls, &announcer->alarms);
     alarms_from_view(&announcer->alarms, announcer->machine->view, &announcer->machine->decision);
 }
 

@@ -8,6 +8,7 @@
 #include "sidecar/core/tls_stage.h"
 #include "sidecar/hooks/script.h"
 #include "sidecar/postgres/postgres.h"
+#include "sidecar/report/limit_alarm.h"
 
 struct announcer;
 
@@ -26,6 +27,9 @@ const struct alarms *announcer_alarms(const struct announcer *announcer);
 void announcer_set_scripts(struct announcer *announcer, const struct scripts *scripts);
 /* Where the cause for the alarm watchdog-failed is kept; borrowed. */
 void announcer_set_watchdog(struct announcer *announcer, const char *trouble);
+/* The sources of the alarm limit-exceeded; borrowed. */
+void announcer_set_limits(struct announcer *announcer, const struct cluster *cluster,
+                          const struct pooler_polls *polls);
 /* The source of the TLS alarms; borrowed. */
 void announcer_set_tls(struct announcer *announcer, const struct tls_state *state,
                        const struct tls_view *view);

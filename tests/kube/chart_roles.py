@@ -74,3 +74,14 @@ def wrong_roles(release):
         {"name": "d", "extensions": [{"name": "e", "version": 1.1}]},
     ):
         refused(release, {"databases": [database]}, "databases")
+
+
+@check
+def a_thousand_roles_and_databases(release):
+    names = [f"tenant_{number}" for number in range(1000)]
+    roles = [{"name": name, "login": True} for name in names]
+    databases = [{"name": f"{name}_db", "owner": name} for name in names]
+    found = declared(render(release, {"roles": [*roles, {"name": "all", "inRoles": names}], "databases": databases}))
+    assert [role["password_secret"]["dbname"] for role in found["roles"][:-1]] == [d["name"] for d in databases]
+    assert found["roles"][-1]["in_roles"] == names and len(found["databases"]) == 1000
+    refused(release, {"databases": [{"name": f"d{number}"} for number in range(4097)]}, "databases")

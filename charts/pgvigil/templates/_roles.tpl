@@ -14,7 +14,7 @@
 {{ .role.secretName | default (printf "%s-role-%s" (include "pgvigil.fullname" .root) $slug) }}
 {{- end }}
 
-{{/* One entry of roles, with the keys of pgvigil.roles_file, as JSON. */}}
+{{/* One entry of roles, with the keys of pgvigil.roles_file, as JSON. .owned maps owners to databases. */}}
 {{- define "pgvigil.declaredRole" -}}
 {{- $role := .role -}}
 {{- $entry := pick $role "name" "login" "superuser" "createdb" "createrole" "replication" "bypassrls" "inherit" -}}
@@ -25,8 +25,7 @@
 {{- else if eq $role.name (include "pgvigil.appRole" .root) -}}
 {{- $_ := set $entry "login" (ne (toString $role.login) "false") -}}
 {{- else if and $role.login (ne (toString $role.generatePassword) "false") -}}
-{{- $database := .root.Values.postgresql.database | default "postgres" -}}
-{{- range reverse (.root.Values.databases | default list) }}{{ if eq (.owner | default "") $role.name }}{{ $database = .name }}{{ end }}{{ end -}}
+{{- $database := get (.owned | default dict) $role.name | default .root.Values.postgresql.database | default "postgres" -}}
 {{- $_ := set $entry "password_secret" (dict "name" (include "pgvigil.roleSecret" .) "key" "password" "generate" true "dbname" $database) -}}
 {{- end -}}
 {{- toJson $entry -}}
@@ -34,9 +33,11 @@
 
 {{/* What the controller reads, as JSON. */}}
 {{- define "pgvigil.declared" -}}
+{{- $owned := dict -}}
+{{- range reverse (.Values.databases | default list) }}{{ if .owner }}{{ $_ := set $owned .owner .name }}{{ end }}{{ end -}}
 {{- $roles := list -}}
 {{- range .Values.roles -}}
-{{- $roles = append $roles (include "pgvigil.declaredRole" (dict "root" $ "role" .) | fromJson) -}}
+{{- $roles = append $roles (include "pgvigil.declaredRole" (dict "root" $ "role" . "owned" $owned) | fromJson) -}}
 {{- end -}}
 {{- $databases := list -}}
 {{- range .Values.databases -}}

@@ -74,6 +74,13 @@ static void add_links(struct text *lines, const char *data)
         add_link(lines, path_join(link, path, name), prefix);
 }
 
+/* A path that was cut would name another directory. */
+static enum err_code too_many_links(struct err *err)
+{
+    return err_set(err, ERR_LIMIT, "the locations of the tablespaces take more than %d kB",
+                   LIMIT_FILE >> 10);
+}
+
 static void add_recorded(struct text *lines, const char *path)
 {
     auto_text struct text text = text_new(LIMIT_FILE);
@@ -95,6 +102,8 @@ enum err_code marker_write(const struct place *place, enum marker marker, const 
         add_links(&links, owner);
     if (strstr(text_str(&text), text_str(&links)) == NULL)
         text_add(&text, text_str(&links));
+    if (text.overflow || links.overflow)
+        return too_many_links(err);
     enum err_code code = dir_make_all(place->state_dir, 0700, err);
     if (code == ERR_OK)
         code = file_remove(path_join(opts, place->data, "postmaster.opts"), err);
@@ -154,6 +163,8 @@ enum err_code marker_clear_linked(const struct place *place, struct err *err)
     auto_text struct text linked = text_new(LIMIT_FILE);
     add_recorded(&recorded, marker_path(path, place));
     add_links(&linked, place->data);
+    if (linked.overflow)
+        return too_many_links(err);
     int64_t written = time_of(path, STATX_MTIME);
     enum err_code code = clear_folders(&recorded, 0, err);
     return code == ERR_OK && written != 0 ? clear_folders(&linked, written + 1, err) : code;

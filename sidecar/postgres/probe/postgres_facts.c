@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/list.h"
 #include "base/text.h"
 #include "settings/option.h"
 #include "sidecar/postgres/context.h"
@@ -82,9 +83,8 @@ static bool same_value(const char *a, const char *b)
 static void add_pending(struct postgres *postgres, const struct probe_setting *setting,
                         const char *wanted)
 {
-    if (postgres->n_pending == PG_PENDING_MAX)
-        return;
-    struct pg_pending *pending = &postgres->pending[postgres->n_pending++];
+    struct pg_pending *pending =
+        list_append(postgres->pending, postgres->n_pending, postgres->pending_room);
     *pending = (struct pg_pending){ .name = "" };
     text_copy(pending->name, sizeof(pending->name), setting->name);
     text_copy(pending->old_value, sizeof(pending->old_value), setting->value);
@@ -147,7 +147,7 @@ static void fill_pending(struct postgres *postgres, const struct probe_state *pr
     find_pending(postgres, probe);
     facts->n_pending = postgres->n_pending;
     facts->hide_pending = postgres->parts.config->restapi.authenticate_config;
-    memcpy(facts->pending, postgres->pending, sizeof(facts->pending));
+    facts->pending = postgres->pending;
 }
 
 static const char *trouble_of(const struct postgres *postgres, const struct probe_state *probe)

@@ -282,7 +282,10 @@ static void after_source(struct pg_op *op, const struct tool_result *result)
     struct arguments options = { .n = 0 };
     struct text folders = text_new(LIMIT_FILE);
     struct op_job *job = op_job_new(op);
-    bool known = tool_verdict(result, "psql", &err) == ERR_OK;
+    if (result->cut)
+        (void)err_set(&err, ERR_LIMIT, "their locations take more than %d kB",
+                      LIMIT_PROCESS_OUTPUT >> 10);
+    bool known = !result->cut && tool_verdict(result, "psql", &err) == ERR_OK;
     if (!known)
         log_warn("clone: could not list the tablespaces: %s; if the clone fails, remove "
                  "its tablespace files manually",

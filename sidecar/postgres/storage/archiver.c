@@ -89,6 +89,15 @@ static void update_gap_alarm(struct archiver *archiver)
     char first[WAL_NAME_MAX];
     if (!archiver->leads || ledger->n == 0)
         archiver->inherited_failure = PUSH_DONE;
+    if (archiver->leads && ledger->untracked != 0) {
+        alarm_raise(&archiver->pg->alarms, ALARM_ARCHIVE_GAP,
+                    "too many primaries have left WAL unarchived to keep track of it, so "
+                    "point-in-time recovery may stop on timeline %u or earlier. Repair archiving, "
+                    "take a new base backup and run \"pgvigilctl edit-config -s "
+                    "archive_ignore_before=%08X.history\"",
+                    ledger->untracked, ledger->tli);
+        return;
+    }
     if (archiver->inherited_failure == PUSH_DONE) {
         alarm_clear(&archiver->pg->alarms, ALARM_ARCHIVE_GAP);
         return;
@@ -334,6 +343,8 @@ static void lead(struct archiver *archiver, const struct view *view)
     ledger_remove(ledger, (struct wal_range){ ignored.tli, 0, ignored.segment });
     while (ledger->n > 0 && ledger->pending[0].tli < ignored.tli)
         ledger_remove(ledger, (struct wal_range){ ledger->pending[0].tli, 0, UINT64_MAX });
+    if (ledger->untracked < ignored.tli)
+        ledger->untracked = 0;
 }
 
 void archiver_update(struct archiver *archiver, const struct view *view,

@@ -131,6 +131,20 @@ START_TEST(ended_pods_without_data_are_gone)
 }
 END_TEST
 
+START_TEST(poolers_make_room_for_a_member)
+{
+    static struct pod_table table;
+    struct pod pod = { .component = COMPONENT_OTHER, .uid = "u", .version = 1 };
+    for (int i = 0; i < LIMIT_PODS; i++) {
+        (void)snprintf(pod.name, sizeof(pod.name), "db-pooler-%d", i);
+        ck_assert(pod_table_put(&table, &pod));
+    }
+    pod = (struct pod){ .component = COMPONENT_DATA, .name = "db-0", .uid = "u", .version = 1 };
+    ck_assert(pod_table_put(&table, &pod));
+    ck_assert_ptr_nonnull(pod_table_find(&table, "db-0", "u"));
+}
+END_TEST
+
 /* The answer to a patch may overtake the watch; a list is right even where etcd was set back. */
 START_TEST(versions)
 {
@@ -157,6 +171,7 @@ int main(void)
     tcase_add_test(tcase, whether_it_was_ever_ready);
     tcase_add_test(tcase, ended_pods_without_data_are_gone);
     tcase_add_test(tcase, versions);
+    tcase_add_test(tcase, poolers_make_room_for_a_member);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
