@@ -34,8 +34,8 @@ static bool is_older(int64_t time_s, int64_t age_s)
 /* What was known in another role may be outdated. The catalog stays until it has been read again. */
 static void follow_role(struct agent *agent)
 {
-    static const char *const stale[] = { "read", "repository_error", "failure", "interrupted",
-                                         "next" };
+    static const char *const stale[] = { "read", "repository_error", "failure",       "interrupted",
+                                         "next", "foreign_timeline", "timeline_clash" };
     json_t *role = agent_value(agent->orders, "role");
     json_object_del(agent->status, "running");
     if (json_equal(role, agent_value(agent->status, "role")))

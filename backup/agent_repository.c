@@ -1,6 +1,7 @@
 /* The pgBackRest commands that pgvigil-backup runs. */
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "backup/agent.h"
 #include "backup/core/due.h"
@@ -8,6 +9,8 @@
 #include "backup/pgbackrest.h"
 #include "base/clean.h"
 #include "base/log.h"
+#include "cluster/backup.h"
+#include "cluster/timeline.h"
 #include "json/json.h"
 
 enum { READ_MS = 120000, VERDICT_MS = 2000, INFO_MAX = 1 << 26 };
@@ -24,18 +27,24 @@ static bool proceed(void *arg)
                                                              agent_value(agent->orders, "role")));
 }
 
+static enum err_code ask_text(struct agent *agent, const char *const *args, struct text *result,
+                              struct err *err)
+{
+    return pgbackrest_run(&(struct pgbackrest_call){ .loop = agent->loop,
+                                                     .config = &agent->config->backup,
+                                                     .args = args,
+                                                     .timeout_ms = READ_MS,
+                                                     .result = result,
+                                                     .proceed = proceed,
+                                                     .arg = agent },
+                          err);
+}
+
 static enum err_code ask(struct agent *agent, const char *const *args, json_t **ret_json,
                          struct err *err)
 {
     auto_text struct text result = text_new(INFO_MAX);
-    enum err_code code = pgbackrest_run(&(struct pgbackrest_call){ .loop = agent->loop,
-                                                                   .config = &agent->config->backup,
-                                                                   .args = args,
-                                                                   .timeout_ms = READ_MS,
-                                                                   .result = &result,
-                                                                   .proceed = proceed,
-                                                                   .arg = agent },
-                                        err);
+    enum err_code code = ask_text(agent, args, &result, err);
     return code == ERR_OK ? json_parse(text_str(&result), result.len, args[0], ret_json, err)
                           : code;
 }
@@ -60,9 +69,9 @@ static void set_variable(const char *name, const char *value)
         (void)setenv(name, value, 1);
 }
 
-/* PGHOST, because pg1-socket-path cannot be a TCP address. */
+/* PGHOST, because pg1-socket-path cannot be a TCP address. `another` option may be NULL. */
 static enum err_code run_on_server(struct agent *agent, const char *command, const char *option,
-                                   int64_t timeout_ms, struct err *err)
+                                   const char *another, int64_t timeout_ms, struct err *err)
 {
     const struct config_login *login = &agent->config->postgresql.superuser;
     char path[2 * LIMIT_PATH], port[LIMIT_NAME], user[2 * LIMIT_NAME];
@@ -73,7 +82,7 @@ static enum err_code run_on_server(struct agent *agent, const char *command, con
     set_variable("PGPASSFILE", agent_text(agent->orders, "pgpass"));
     set_variable("PGSSLCERT", login->sslcert);
     set_variable("PGSSLKEY", login->sslkey);
-    const char *const args[] = { command, option, path, port, user, NULL };
+    const char *const args[] = { command, option, path, port, user, another, NULL };
     return pgbackrest_run(&(struct pgbackrest_call){ .loop = agent->loop,
                                                      .config = &agent->config->backup,
                                                      .args = args,
@@ -94,7 +103,14 @@ enum err_code agent_take_backup(struct agent *agent, const char *type, struct er
 {
     char option[LIMIT_NAME];
     (void)snprintf(option, sizeof(option), "--type=%s", type);
-    enum err_code code = run_on_server(agent, "backup", option, 0, err);
+    /* The last verification's result would expire with the backup that it is attached to. */
+    json_t *verification = agent_value(agent->status, "catalog.verification");
+    auto_text struct text annotation = text_new(LIMIT_FILE);
+    text_add(&annotation, "--annotation=" BACKUP_VERIFY_ANNOTATION "=");
+    if (verification != NULL)
+        json_write(&annotation, verification);
+    enum err_code code = run_on_server(agent, "backup", option,
+                                       verification != NULL ? text_str(&annotation) : NULL, 0, err);
     if (code == ERR_OK || code == ERR_CANCELLED)
         return code;
     auto_source struct source *timer = loop_timer(agent->loop, on_waited, agent->loop);
@@ -139,19 +155,50 @@ static enum err_code find_interrupted(struct agent *agent, json_t *catalog, stru
     return ERR_OK;
 }
 
+/* 0.2.0 stored the result in a file. The later of the two counts. */
 void agent_read_verification(struct agent *agent)
 {
     char name[2 * LIMIT_NAME];
     struct err err;
     (void)snprintf(name, sizeof(name), "%s.verify.json", agent->config->backup.stanza);
     const char *const args[] = { "repo-get", "--raw", "--ignore-missing", IO_TIMEOUT, name, NULL };
-    auto_json json_t *result = NULL;
-    enum err_code code = ask(agent, args, &result, &err);
-    json_t *verification = output_verification(result);
-    if (verification != NULL)
-        json_object_set_new(agent->status, "verification", verification);
+    auto_json json_t *file = NULL;
+    enum err_code code = ask(agent, args, &file, &err);
+    auto_json json_t *filed = output_verification(file);
+    json_t *result = agent_value(agent->status, "catalog.verification");
+    if (filed != NULL && agent_number(filed, "time") >= agent_number(result, "time"))
+        result = filed;
+    if (result != NULL)
+        json_object_set(agent->status, "verification", result);
     else if (code == ERR_NOT_FOUND)
         json_object_del(agent->status, "verification");
+}
+
+/* A restored copy that archives adds a timeline above the primary's. If the cluster is then promoted to
+ * that number, the archive has another history file under the same name. */
+static enum err_code find_foreign_timeline(struct agent *agent, json_t *catalog, struct err *err)
+{
+    char directory[4 * LIMIT_NAME], file[5 * LIMIT_NAME];
+    uint32_t own = (uint32_t)agent_number(agent->orders, "role.timeline");
+    (void)snprintf(directory, sizeof(directory), "archive/%s/%s", agent->config->backup.stanza,
+                   agent_text(catalog, "archive_id"));
+    (void)snprintf(file, sizeof(file), "%s/%08X.history", directory, own);
+    const char *const list[] = { "repo-ls", "--output=json", IO_TIMEOUT, directory, NULL };
+    const char *const get[] = { "repo-get", IO_TIMEOUT, file, NULL };
+    auto_json json_t *listing = NULL;
+    auto_text struct text history = text_new(TIMELINE_FILE_MAX);
+    enum err_code code = ask(agent, list, &listing, err);
+    if (code == ERR_OK && json_object_get(listing, file + strlen(directory) + 1) != NULL)
+        code = ask_text(agent, get, &history, err);
+    if (code != ERR_OK)
+        return code;
+    uint32_t newest = output_newest_timeline(listing);
+    bool clash =
+        output_history_differs(own, text_str(&history), agent_value(agent->orders, "history"));
+    json_object_set_new(agent->status, "foreign_timeline",
+                        json_integer(newest > own || clash ? newest : 0));
+    json_object_set_new(agent->status, "timeline_clash", json_boolean(clash));
+    return ERR_OK;
 }
 
 static int64_t last_stop(json_t *catalog)
@@ -168,12 +215,14 @@ enum err_code agent_read_repository(struct agent *agent, struct err *err)
     if (code == ERR_NOT_FOUND || code == ERR_CONFLICT)
         json_object_del(agent->status, "catalog");
     if (code == ERR_NOT_FOUND && primary) {
-        code = run_on_server(agent, "stanza-create", IO_TIMEOUT, READ_MS, err);
+        code = run_on_server(agent, "stanza-create", IO_TIMEOUT, NULL, READ_MS, err);
         if (code == ERR_OK)
             code = read_catalog(agent, &catalog, err);
     }
     if (code == ERR_OK && primary && agent_value(agent->status, "interrupted") == NULL)
         code = find_interrupted(agent, catalog, err);
+    if (code == ERR_OK && primary)
+        code = find_foreign_timeline(agent, catalog, err);
     if (code != ERR_OK)
         return code;
     /* The configuration has returned to an earlier repository, which lacks the WAL since then. */

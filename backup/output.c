@@ -1,11 +1,13 @@
 #include "backup/output.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/clean.h"
 #include "base/limits.h"
+#include "cluster/archive.h"
 #include "cluster/backup.h"
 #include "json/json.h"
 
@@ -116,6 +118,19 @@ static bool starts_window(const json_t *backup, const json_t *archive, lsn_t arc
            strcmp(oldest, text_of(at(backup, "archive", "start"))) <= 0;
 }
 
+/* Backups come oldest first, and a later one may carry a copy of an earlier result. */
+static void note_verification(json_t *catalog, const json_t *backup)
+{
+    const char *text = text_of(at(backup, "annotation", BACKUP_VERIFY_ANNOTATION));
+    auto_json json_t *stored = json_loads(text, 0, NULL);
+    auto_json json_t *result = output_verification(stored);
+    if (strcmp(text, "off") == 0)
+        json_object_del(catalog, "verification");
+    else if (result != NULL && json_integer_value(json_object_get(result, "time")) >=
+                                   json_integer_value(at(catalog, "verification", "time")))
+        json_object_set(catalog, "verification", result);
+}
+
 static json_t *summarize(const json_t *stanza, const json_t *database, lsn_t archived_since,
                          json_t *history)
 {
@@ -130,6 +145,7 @@ static json_t *summarize(const json_t *stanza, const json_t *database, lsn_t arc
     json_array_foreach (json_object_get(stanza, "backup"), i, item) {
         if (!json_equal(at(item, "database", "id"), id))
             continue; /* from before a major upgrade */
+        note_verification(catalog, item);
         json_t *entry = entry_of(item);
         json_object_set(newest, text_of(json_object_get(entry, "type")), entry);
         if (json_object_get(catalog, "recoverable_from") == NULL &&
@@ -139,6 +155,7 @@ static json_t *summarize(const json_t *stanza, const json_t *database, lsn_t arc
         if (++count > BACKUP_LISTED_MAX)
             json_array_remove(list, 0);
     }
+    json_object_set_new(catalog, "archive_id", bounded(json_object_get(archive, "id"), LIMIT_NAME));
     json_object_set_new(catalog, "count", json_integer(count));
     return catalog;
 }
@@ -169,6 +186,29 @@ enum err_code output_catalog(const json_t *info, uint64_t system_id, lsn_t archi
                        theirs, system_id);
     *ret_catalog = summarize(stanza, database, archived_since, history);
     return ERR_OK;
+}
+
+uint32_t output_newest_timeline(json_t *listing)
+{
+    const char *name;
+    json_t *entry;
+    struct wal_file file;
+    uint32_t newest = 0;
+    json_object_foreach (listing, name, entry)
+        if (strstr(name, ".history") != NULL && wal_file_parse(name, 1, &file) && file.tli > newest)
+            newest = file.tli;
+    return newest;
+}
+
+bool output_history_differs(uint32_t tli, const char *text, json_t *history)
+{
+    char name[sizeof("00000001")];
+    struct timeline archived;
+    if (history == NULL || timeline_parse(tli, text, &archived, NULL) != ERR_OK || archived.n == 0)
+        return false;
+    const struct timeline_entry *last = &archived.entries[archived.n - 1];
+    (void)snprintf(name, sizeof(name), "%08X", last->tli);
+    return (lsn_t)json_integer_value(json_object_get(history, name)) != last->switch_at;
 }
 
 json_t *output_verification(const json_t *result)

@@ -1,6 +1,7 @@
 #pragma once
 /* Reading what pgBackRest prints. */
 #include <jansson.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"
@@ -18,5 +19,9 @@ enum err_code output_error(const char *output, struct err *err);
  * repository is another cluster's), ERR_REFUSED. */
 enum err_code output_catalog(const json_t *info, uint64_t system_id, lsn_t archived_since,
                              json_t *history, json_t **ret_catalog, struct err *err);
+/* The highest timeline that has a history file in the JSON of `pgbackrest repo-ls`; 0: none. */
+uint32_t output_newest_timeline(json_t *listing);
+/* Whether the history file `text` of timeline `tli` begins elsewhere than the primary's `history`. */
+bool output_history_differs(uint32_t tli, const char *text, json_t *history);
 /* The known keys of a verification's result, with bounded texts. New reference; NULL if it is not one. */
 json_t *output_verification(const json_t *result);

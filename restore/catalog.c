@@ -50,6 +50,7 @@ static json_int_t number_in(const json_t *object, const char *part, const char *
 static bool read_backup(const json_t *json, struct backup *backup)
 {
     *backup = (struct backup){ .damaged = json_is_true(json_object_get(json, "error")),
+                               .began = { number_in(json, "timestamp", "start") * 1000 },
                                .ended = { (number_in(json, "timestamp", "stop") + 1) * 1000 } };
     (void)text_copy(backup->last_segment, sizeof(backup->last_segment),
                     text_of(json_object_get(json, "archive"), "stop"));
@@ -129,8 +130,32 @@ void catalog_done(struct catalog *catalog)
     *catalog = (struct catalog){ .exists = false };
 }
 
-static bool leads_to(const struct backup *backup, const struct timeline *timeline)
+static bool fits(const struct catalog *catalog, uint64_t size)
 {
+    struct wal_file file;
+    for (size_t i = 0; i < catalog->n; i++) {
+        const struct backup *backup = &catalog->backups[i];
+        if (!wal_file_parse(backup->last_segment, size, &file) ||
+            backup->end < file.segment * size || backup->end > (file.segment + 1) * size)
+            return false;
+    }
+    return true;
+}
+
+uint64_t catalog_segment_size(const struct catalog *catalog)
+{
+    const uint64_t usual = 16 << 20;
+    for (uint64_t size = 1 << 20; !fits(catalog, usual) && size <= 1 << 30; size *= 2)
+        if (fits(catalog, size))
+            return size;
+    return usual;
+}
+
+bool catalog_leads_to(const struct backup *backup, const struct timeline *timeline)
+{
+    /* Older than the entries at hand. PostgreSQL checks the whole file before it replays anything. */
+    if (timeline->n == LIMIT_TIMELINES && backup->tli < timeline->entries[0].tli)
+        return backup->end <= timeline->entries[0].switch_at;
     for (uint32_t i = 0; i < timeline->n; i++)
         if (timeline->entries[i].tli == backup->tli)
             return backup->end <= timeline->entries[i].switch_at;
@@ -141,7 +166,7 @@ void catalog_follow(struct catalog *catalog, const struct timeline *timeline)
 {
     size_t kept = 0;
     for (size_t i = 0; i < catalog->n; i++)
-        if (leads_to(&catalog->backups[i], timeline))
+        if (catalog_leads_to(&catalog->backups[i], timeline))
             catalog->backups[kept++] = catalog->backups[i];
     catalog->n = kept;
 }

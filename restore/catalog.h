@@ -11,7 +11,8 @@ struct backup {
     char label[LIMIT_NAME];
     char last_segment[WAL_NAME_MAX];
     uint32_t tli;
-    lsn_t end;         /* the first consistent position */
+    lsn_t end; /* the first consistent position */
+    struct wall began;
     struct wall ended; /* rounded up, since pgBackRest records whole seconds */
     bool damaged;      /* pgBackRest saw page checksum errors while it took the backup */
 };
@@ -21,8 +22,9 @@ struct catalog {
     bool exists; /* the stanza does */
     char version[16];
     char archive_id[32];
-    char last_segment[WAL_NAME_MAX]; /* of the highest timeline; "": no WAL */
-    struct wall last_archived;       /* when that was stored; 0: unknown */
+    char last_segment
+        [WAL_NAME_MAX];        /* of the timeline to follow, at first the highest; "": no WAL */
+    struct wall last_archived; /* when that was stored; 0: unknown */
     size_t n;
     struct backup *backups; /* oldest first */
 };
@@ -32,6 +34,10 @@ struct catalog {
 enum err_code catalog_parse(const char *json, struct catalog *ret_catalog, struct err *err);
 void catalog_done(struct catalog *catalog);
 
+/* Of WAL files, as the backups' positions and file names imply. */
+uint64_t catalog_segment_size(const struct catalog *catalog);
+
+bool catalog_leads_to(const struct backup *backup, const struct timeline *timeline);
 /* Drops the backups from which recovery cannot reach `timeline`. */
 void catalog_follow(struct catalog *catalog, const struct timeline *timeline);
 

@@ -25,7 +25,7 @@ const char options_usage[] =
     "restore:\n"
     "  --latest | --time=TIME | --lsn=LSN | --name=RESTORE_POINT\n"
     "  --exclusive           stop just before the time or LSN\n"
-    "  --timeline=N          the timeline to follow (the newest in the archive)\n"
+    "  --timeline=N          the timeline to follow (the source cluster's newest)\n"
     "  --backup=LABEL        the backup to start from (chosen by the target)\n"
     "  --waldir=DIR          an empty directory for pg_wal\n"
     "  --password-file=FILE  the new password of --user\n"

@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "restore/inherited.h"
 #include "restore/say.h"
+#include "restore/survey.h"
 #include "sidecar/postgres/datadir/files.h"
 
 enum err_code recovery_add_window(const struct recovery *recovery, const char *end, struct err *err)
@@ -19,24 +20,48 @@ enum err_code recovery_add_window(const struct recovery *recovery, const char *e
     return err_set(err, ERR_INVALID, "%s", text_str(&text));
 }
 
-/* PostgreSQL's own search for the latest timeline stops at the first missing history file, and a
- * promotion that was cut short can leave such a gap. */
-static enum err_code follow_timeline(struct recovery *recovery, struct err *err)
+/* PostgreSQL's own search for the latest timeline stops at the first missing history file, and takes a
+ * restored copy's timeline for the cluster's. */
+static enum err_code choose_timeline(struct recovery *recovery, const struct lineage *lineage,
+                                     struct err *err)
+{
+    const struct catalog *catalog = &recovery->catalog;
+    const struct target *target = &recovery->options->target;
+    uint32_t newest = segment_timeline(catalog->last_segment);
+    if (target->kind == TARGET_CONSISTENT) {
+        recovery->timeline = catalog->backups[catalog->n - 1].tli;
+        return lineage_check(lineage, catalog, recovery->timeline, err);
+    }
+    recovery->timeline = target->timeline;
+    if (target->timeline != 0)
+        return ERR_OK;
+    enum err_code code = lineage_choose(lineage, catalog, &recovery->timeline, err);
+    if (code == ERR_OK && recovery->timeline < newest)
+        say("ignoring timeline %u, which a restored copy has archived: the latest backup was taken "
+            "later, on timeline %u",
+            newest, catalog->backups[catalog->n - 1].tli);
+    return code;
+}
+
+static enum err_code follow_timeline(struct recovery *recovery, const struct lineage *lineage,
+                                     struct err *err)
 {
     struct catalog *catalog = &recovery->catalog;
-    const struct target *target = &recovery->options->target;
+    const struct branch *branch = lineage_find(lineage, recovery->timeline);
+    auto_text struct text history = text_new(TIMELINE_FILE_MAX);
     struct timeline timeline;
     uint32_t newest = segment_timeline(catalog->last_segment);
-    recovery->timeline = target->timeline != 0 ? target->timeline : newest;
-    if (newest == 0)
-        return err_set(err, ERR_INVALID, "the repository has backups but no archived WAL");
-    if (target->kind == TARGET_CONSISTENT)
-        return ERR_OK;
-    enum err_code code = repository_timeline(&recovery->options->source, catalog,
-                                             recovery->timeline, &timeline, err);
+    uint32_t of_last_backup = catalog->backups[catalog->n - 1].tli;
+    enum err_code code =
+        repository_history(&recovery->options->source, catalog, recovery->timeline, &history, err);
+    if (code == ERR_OK)
+        code = timeline_parse(recovery->timeline, text_str(&history), &timeline, err);
     if (code != ERR_OK)
         return code;
-    uint32_t of_last_backup = catalog->backups[catalog->n - 1].tli;
+    if (branch != NULL) {
+        memcpy(catalog->last_segment, branch->last_segment, sizeof(catalog->last_segment));
+        catalog->last_archived = branch->last_archived;
+    }
     catalog_follow(catalog, &timeline);
     if (catalog->n == 0)
         return err_set(err, ERR_INVALID,
@@ -44,6 +69,21 @@ static enum err_code follow_timeline(struct recovery *recovery, struct err *err)
                        "latest backup is on timeline %u; set the target's timeline accordingly",
                        recovery->timeline, newest, of_last_backup);
     return ERR_OK;
+}
+
+static enum err_code find_timeline(struct recovery *recovery, struct err *err)
+{
+    struct lineage lineage = { .n = 0 };
+    if (segment_timeline(recovery->catalog.last_segment) == 0)
+        return err_set(err, ERR_INVALID, "the repository has backups but no archived WAL");
+    enum err_code code =
+        survey_archive(&recovery->options->source, &recovery->catalog, &lineage, err);
+    if (code == ERR_OK)
+        code = choose_timeline(recovery, &lineage, err);
+    if (code == ERR_OK && recovery->options->target.kind != TARGET_CONSISTENT)
+        code = follow_timeline(recovery, &lineage, err);
+    free(lineage.branches);
+    return code;
 }
 
 static enum err_code choose(struct recovery *recovery, struct err *err)
@@ -59,11 +99,8 @@ static enum err_code choose(struct recovery *recovery, struct err *err)
         return err_set(err, ERR_NOT_FOUND,
                        "the repository has no %s \"%s\"; check its bucket, path and stanza",
                        catalog->exists ? "backup of stanza" : "stanza", options->source.stanza);
-    if ((code = follow_timeline(recovery, err)) != ERR_OK)
+    if ((code = find_timeline(recovery, err)) != ERR_OK)
         return code;
-    if (options->target.kind == TARGET_TIME || options->target.kind == TARGET_LSN ||
-        options->target.backup != NULL)
-        repository_date(&options->source, catalog);
     code = catalog_choose(catalog, &options->target, clock_wall(), &recovery->chosen, err);
     return code == ERR_OK ? code : recovery_add_window(recovery, NULL, err);
 }
@@ -75,7 +112,8 @@ static enum err_code make_work(struct recovery *recovery, struct err *err)
     if (mkdtemp(path) == NULL)
         return err_errno(err, errno, "could not create a directory in /tmp");
     (void)text_copy(recovery->work, sizeof(recovery->work), path);
-    /* On the command line, this option is refused unless archive-async is set. */
+    /* "restore" empties the spool of asynchronous archiving, which may be a live server's. On the command
+     * line, this option is refused unless archive-async is set. */
     (void)setenv("PGBACKREST_SPOOL_PATH", path, 1);
     return ERR_OK;
 }

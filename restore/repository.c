@@ -68,11 +68,10 @@ static int on_line(void *arg, const char *printed)
     return 0;
 }
 
-static enum err_code run(struct command_line *command, const char *input, struct text *output,
-                         struct err *err)
+static enum err_code run(struct command_line *command, struct text *output, struct err *err)
 {
     struct listener listener = { .said = clock_mono() };
-    const struct child_spec spec = { command, input, output, on_line, &listener };
+    const struct child_spec spec = { command, NULL, output, on_line, &listener };
     int status;
     command_add(command, "--log-level-console=%s", output != NULL ? "off" : "detail");
     command_add(command, "--log-level-stderr=%s", output != NULL ? "error" : "off");
@@ -96,50 +95,62 @@ enum err_code repository_catalog(const struct repository *repository, struct cat
     auto_text struct text output = text_new(INFO_MAX);
     begin(repository, "info", &command);
     command_add(&command, "--output=json");
-    enum err_code code = run(&command, NULL, &output, err);
+    enum err_code code = run(&command, &output, err);
     return code == ERR_OK ? catalog_parse(text_str(&output), ret_catalog, err) : code;
 }
 
-void repository_date(const struct repository *repository, struct catalog *catalog)
+static enum err_code list(const struct repository *repository, const char *path, const char *filter,
+                          json_t **ret_files, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
-    auto_text struct text output = text_new(LIMIT_FILE);
-    auto_json json_t *files = NULL;
+    auto_text struct text output = text_new(INFO_MAX);
     begin(repository, "repo-ls", &command);
     command_add(&command, "--output=json");
-    command_add(&command, "--filter=^%s-", catalog->last_segment);
-    command_add(&command, "archive/%s/%s/%.16s", repository->stanza, catalog->archive_id,
-                catalog->last_segment);
-    if (run(&command, NULL, &output, NULL) != ERR_OK ||
-        json_parse(text_str(&output), output.len, "repo-ls", &files, NULL) != ERR_OK)
-        return;
-    const json_t *file = json_object_iter_value(json_object_iter(files));
-    catalog->last_archived.ms = json_integer_value(json_object_get(file, "time")) * 1000;
+    if (filter != NULL)
+        command_add(&command, "--filter=%s", filter);
+    command_add(&command, "%s", path);
+    enum err_code code = run(&command, &output, err);
+    return code == ERR_OK ? json_parse(text_str(&output), output.len, "repo-ls", ret_files, err)
+                          : code;
 }
 
-enum err_code repository_timeline(const struct repository *repository,
-                                  const struct catalog *catalog, uint32_t tli,
-                                  struct timeline *ret_timeline, struct err *err)
+enum err_code repository_list_archive(const struct repository *repository,
+                                      const struct catalog *catalog, const char *directory,
+                                      const char *filter, json_t **ret_files, struct err *err)
+{
+    auto_text struct text path = text_new(LIMIT_PATH);
+    text_addf(&path, "archive/%s/%s", repository->stanza, catalog->archive_id);
+    if (directory != NULL)
+        text_addf(&path, "/%s", directory);
+    return list(repository, text_str(&path), filter, ret_files, err);
+}
+
+enum err_code repository_list_backups(const struct repository *repository, json_t **ret_files,
+                                      struct err *err)
+{
+    auto_text struct text path = text_new(LIMIT_PATH);
+    text_addf(&path, "backup/%s", repository->stanza);
+    return list(repository, text_str(&path), "^[0-9]{8}-[0-9]{6}F", ret_files, err);
+}
+
+enum err_code repository_history(const struct repository *repository, const struct catalog *catalog,
+                                 uint32_t tli, struct text *to, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
-    auto_text struct text history = text_new(LIMIT_FILE);
     struct listener listener = { .error = "" };
-    const struct child_spec spec = { &command, NULL, &history, on_line, &listener };
+    const struct child_spec spec = { &command, NULL, to, on_line, &listener };
     int status = 1;
     begin(repository, "repo-get", &command);
     command_add(&command, "--ignore-missing"); /* exit status 1 */
+    command_add(&command, "--log-level-console=off");
+    command_add(&command, "--log-level-stderr=error");
     command_add(&command, "archive/%s/%s/%08X.history", repository->stanza, catalog->archive_id,
                 tli);
     enum err_code code = tli > 1 ? restore_child_run(&spec, &status, err) : ERR_OK;
-    if (code != ERR_OK)
-        return code;
-    if (status > 1)
+    if (code == ERR_OK && status > 1)
         return err_set(err, ERR_SYSTEM, "could not read the history of timeline %u: %s", tli,
                        listener.error);
-    if (status == 0)
-        return timeline_parse(tli, text_str(&history), ret_timeline, err);
-    *ret_timeline = (struct timeline){ .tli = tli };
-    return ERR_OK;
+    return code;
 }
 
 static void add_destination(const struct destination *destination, struct command_line *command)
@@ -169,7 +180,7 @@ enum err_code repository_restore(const struct repository *repository, const char
         command_add(&command, "--reset-tablespace-map");
         command_add(&command, "--tablespace-map-all=%s", destination->tablespaces);
     }
-    return run(&command, NULL, NULL, err);
+    return run(&command, NULL, err);
 }
 
 /* PostgreSQL takes any exit status up to 125 for the end of the archive and would promote there. */
@@ -179,6 +190,7 @@ void repository_restore_command(const struct repository *repository,
     auto_command struct command_line command = { .n = 0 };
     begin(repository, "archive-get", &command);
     add_destination(destination, &command);
+    command_add(&command, "--no-archive-async"); /* before 2.59 it can hang at a timeline switch */
     command_add(&command, "--log-level-console=warn");
     for (size_t i = 0; i < command.n; i++) {
         text_add(to, "'");
@@ -192,13 +204,13 @@ void repository_restore_command(const struct repository *repository,
     text_add(to, "%f \"%p\" || exit $(($? == 1 ? 1 : 255))");
 }
 
-enum err_code repository_put(const struct repository *repository, const char *name,
-                             const char *content, struct err *err)
+enum err_code repository_annotate(const struct repository *repository, const char *label,
+                                  const char *key, const char *value, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
-    auto_text struct text output = text_new(LIMIT_FILE);
-    begin(repository, "repo-put", &command);
-    command_add(&command, "--raw");
-    command_add(&command, "%s", name);
-    return run(&command, content, &output, err);
+    begin(repository, "annotate", &command);
+    command_add(&command, "--log-level-file=off");
+    command_add(&command, "--set=%s", label);
+    command_add(&command, "--annotation=%s=%s", key, value);
+    return run(&command, NULL, err);
 }

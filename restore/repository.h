@@ -1,16 +1,24 @@
 #pragma once
-/* The pgBackRest commands that a restore needs. Only repository_put() writes to the repository. */
+/* The pgBackRest commands that a restore needs. Only repository_annotate() writes to the
+ * repository. */
+#include <jansson.h>
+
 #include "restore/catalog.h"
 #include "restore/options.h"
 
 enum err_code repository_catalog(const struct repository *repository, struct catalog *ret_catalog,
                                  struct err *err);
-/* Sets catalog->last_archived if the repository tells it. */
-void repository_date(const struct repository *repository, struct catalog *catalog);
-/* A timeline whose history file is not archived has no ancestors. */
-enum err_code repository_timeline(const struct repository *repository,
-                                  const struct catalog *catalog, uint32_t tli,
-                                  struct timeline *ret_timeline, struct err *err);
+/* The names in the WAL archive, or in one of its directories, that match a regular expression (NULL: all).
+ * An object, whose values have the "time" of a file. */
+enum err_code repository_list_archive(const struct repository *repository,
+                                      const struct catalog *catalog, const char *directory,
+                                      const char *filter, json_t **ret_files, struct err *err);
+/* The same for the labels of backups, including unfinished ones. */
+enum err_code repository_list_backups(const struct repository *repository, json_t **ret_files,
+                                      struct err *err);
+/* Appends a timeline's history file; nothing if that is not archived. */
+enum err_code repository_history(const struct repository *repository, const struct catalog *catalog,
+                                 uint32_t tli, struct text *to, struct err *err);
 
 struct destination {
     const char *data;
@@ -27,5 +35,5 @@ enum err_code repository_restore(const struct repository *repository, const char
 void repository_restore_command(const struct repository *repository,
                                 const struct destination *destination, struct text *to);
 
-enum err_code repository_put(const struct repository *repository, const char *name,
-                             const char *content, struct err *err);
+enum err_code repository_annotate(const struct repository *repository, const char *label,
+                                  const char *key, const char *value, struct err *err);

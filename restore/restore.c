@@ -7,6 +7,7 @@
 #include "base/clean.h"
 #include "cluster/restored.h"
 #include "restore/commands.h"
+#include "restore/history_file.h"
 #include "restore/inherited.h"
 #include "restore/recovery.h"
 #include "restore/say.h"
@@ -171,6 +172,20 @@ static enum err_code recover(struct recovery *recovery, struct err *err)
 
 /* ---- afterwards ---- */
 
+/* No one has seen the file yet. pg_rewind misjudges a history whose switch points decrease, and 0.2.0
+ * rejects it. */
+static enum err_code straighten_history(const char *data, uint32_t tli, struct err *err)
+{
+    char name[WAL_NAME_MAX], path[LIMIT_PATH];
+    auto_text struct text written = text_new(TIMELINE_FILE_MAX);
+    auto_text struct text straight = text_new(TIMELINE_FILE_MAX);
+    (void)snprintf(name, sizeof(name), "pg_wal/%08X.history", tli);
+    enum err_code code = file_read(path_join(path, data, name), &written, err);
+    if (code != ERR_OK || !history_file_straighten(text_str(&written), &straight))
+        return code;
+    return file_replace(path, text_str(&straight), straight.len, 0600, err);
+}
+
 static enum err_code finish(const struct recovery *recovery, struct err *err)
 {
     char path[LIMIT_PATH];
@@ -180,6 +195,8 @@ static enum err_code finish(const struct recovery *recovery, struct err *err)
     auto_text struct text manifest = text_new(LIMIT_PATH);
     text_addf(&manifest, "backup.history/%.4s/%s.manifest.gz\n", label, label);
     enum err_code code = inherited_return(data, text_str(&recovery->auto_conf), err);
+    if (code == ERR_OK)
+        code = straighten_history(data, log->new_timeline, err);
     if (code == ERR_OK)
         code = file_replace(path_join(path, data, RESTORED_FILE), text_str(&manifest), manifest.len,
                             0600, err);

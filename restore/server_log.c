@@ -1,6 +1,7 @@
 #include "restore/server_log.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/text.h"
@@ -31,6 +32,8 @@ static bool read_notice(struct server_log *log, const char *message)
         (void)snprintf(log->end, sizeof(log->end), "%.*s", (int)strcspn(rest, " "), rest);
     if ((rest = after(message, "last completed transaction was at log time ")) != NULL)
         (void)text_copy(log->committed, sizeof(log->committed), rest);
+    if ((rest = after(message, "selected new timeline ID: ")) != NULL)
+        log->new_timeline = (uint32_t)strtoul(rest, NULL, 10);
     log->ready |= strcmp(message, "database system is ready to accept connections") == 0;
     return text_starts_with(message, "recovery stopping") || strstr(message, "invalid") != NULL ||
            strstr(message, "incorrect") != NULL || strstr(message, "terminated by") != NULL;

@@ -14,6 +14,7 @@ struct server_log {
     bool ready;                  /* recovery has ended and the server accepts connections */
     bool not_reached;            /* the WAL ended before the target */
     bool too_early;              /* the target precedes the end of the backup */
+    uint32_t new_timeline;       /* on which the recovered server runs */
     char segment[WAL_NAME_MAX];  /* the furthest one fetched from the archive */
     char end[LSN_TEXT_MAX];      /* of the last replayed record */
     char committed[LIMIT_NAME];  /* time of the last replayed transaction */

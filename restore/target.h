@@ -27,7 +27,7 @@ struct target {
     struct wall time;
     lsn_t lsn;
     bool exclusive;
-    uint32_t timeline;  /* 0: the newest in the archive */
+    uint32_t timeline;  /* 0: the source cluster's own; see lineage.h */
     const char *backup; /* borrowed; NULL: chosen by the target */
 };
 

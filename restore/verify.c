@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "restore/commands.h"
 #include "restore/recovery.h"
+#include "restore/result.h"
 #include "restore/say.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "json/json.h"
@@ -82,15 +83,13 @@ static enum err_code restore_and_check(struct recovery *recovery, const char *di
 static enum err_code publish(const struct repository *repository, const char *label,
                              const char *failure, int64_t duration_s, struct err *err)
 {
-    auto_text struct text name = text_new(LIMIT_PATH);
     auto_text struct text content = text_new(LIMIT_FILE);
     auto_json json_t *result =
         json_pack("{s:I,s:b,s:s,s:I,s:s}", "time", (json_int_t)(clock_wall().ms / 1000), "ok",
                   failure == NULL, "backup", label, "duration_seconds", (json_int_t)duration_s,
                   "message", failure != NULL ? failure : "");
     json_write(&content, result);
-    text_addf(&name, "%s.verify.json", repository->stanza);
-    if (repository_put(repository, text_str(&name), text_str(&content), err) != ERR_OK)
+    if (result_store(repository, text_str(&content), err) != ERR_OK)
         return err_wrap(err, "could not store the result");
     return ERR_OK;
 }

@@ -5,6 +5,8 @@
 
 #define BACKUP_ORDERS_FILE "orders.json" /* written by the sidecar */
 #define BACKUP_STATUS_FILE "status.json" /* written by pgvigil-backup */
+/* The key of a pgBackRest annotation. Its value is the result of a verification in JSON, or "off". */
+#define BACKUP_VERIFY_ANNOTATION "pgvigil-verify"
 #define BACKUP_DISABLED "backups are not enabled; set backup.enabled (see docs/backup.md)"
 
 enum {

@@ -24,6 +24,7 @@ struct timeline {
     uint32_t tli;
     uint32_t n;
     struct timeline_entry entries[LIMIT_TIMELINES];
+    bool targeted; /* by its file, it began at a recovery target, which no failover does */
 };
 
 /* The content of `<tli>.history` (PostgreSQL's format). Timeline 1 has no file: text "" is fine.

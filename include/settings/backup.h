@@ -8,5 +8,6 @@ enum err_code config_complete_backup(struct config *config, struct err *err);
 /* These return new strings. */
 char *backup_archive_command(const struct config *config);
 /* Recovery waits for restore_command before it streams or promotes, so an unreachable repository would
- * delay both. Unless `for_recovery` is set, the command serves only pg_rewind and the archive ledger. */
-char *backup_restore_command(const struct config *config, bool for_recovery);
+ * delay both. Unless `for_recovery` is set, the command serves only pg_rewind and the archive ledger.
+ * Recovery is not told of timelines above `newest` (0: not known), which are another server's. */
+char *backup_restore_command(const struct config *config, bool for_recovery, uint32_t newest);

@@ -35,7 +35,8 @@ struct parameter_node {
     bool primary;       /* else the floors apply */
     int server_version; /* 170004; parameters that it does not know are left out; 0: 17 */
     struct parameter_floors floors;
-    bool needs_archive; /* a standby that must fetch WAL from the backup repository */
+    bool needs_archive;       /* a standby that must fetch WAL from the backup repository */
+    uint32_t newest_timeline; /* the cluster's, in that repository; 0: not known */
     const json_t
         *remote; /* a standby that follows the remote: standby_cluster's recovery parameters */
 };

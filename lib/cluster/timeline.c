@@ -59,6 +59,19 @@ void timeline_settle(struct timeline_entry *entries, size_t n)
             entries[i - 1].switch_at = entries[i].switch_at;
 }
 
+/* The reasons are those of getRecoveryStopReason(), which are not translated. */
+static bool names_target(const char *line)
+{
+    static const char *const reasons[] = { "before ", "after ", "at restore point ",
+                                           "reached consistency" };
+    for (int field = 0; field < 2; field++)
+        line = skip_blanks(line + strcspn(line, " \t\r\n"));
+    for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++)
+        if (strncmp(line, reasons[i], strlen(reasons[i])) == 0)
+            return true;
+    return false;
+}
+
 static enum err_code add_line(struct timeline *timeline, const char *line, struct err *err)
 {
     struct timeline_entry entry;
@@ -75,6 +88,7 @@ static enum err_code add_line(struct timeline *timeline, const char *line, struc
         memmove(&timeline->entries[0], &timeline->entries[1],
                 --timeline->n * sizeof(timeline->entries[0]));
     timeline->entries[timeline->n++] = entry;
+    timeline->targeted = names_target(line);
     return ERR_OK;
 }
 

@@ -100,11 +100,15 @@ char *backup_archive_command(const struct config *config)
     return text_take(&command);
 }
 
-char *backup_restore_command(const struct config *config, bool for_recovery)
+char *backup_restore_command(const struct config *config, bool for_recovery, uint32_t newest)
 {
     struct text command = text_new(LIMIT_FILE);
     if (!for_recovery)
         text_add(&command, "case \"%p\" in pg_wal/RECOVERY*) exit 1;; esac; ");
+    else if (newest != 0)
+        text_addf(&command,
+                  "f=%%f; case $f in *.history) [ $((0x${f%%%%.*})) -le %u ] || exit 1;; esac; ",
+                  newest);
     add_pgbackrest(&command, config);
     text_add(&command, " --no-archive-async archive-get %f \"%p\" || exit 1");
     return text_take(&command);

@@ -20,6 +20,7 @@ struct datadir {
     bool rewinding;                    /* pg_rewind began and did not end: only a clone may go on */
     char newest_segment[WAL_NAME_MAX]; /* that is marked .ready or .done */
     char trouble[512];                 /* DATA_DIR_BROKEN: what is wrong and the way out */
+    const char *manual_restore;        /* DATA_DIR_BROKEN: see manual_restore_sign() */
     struct conf_state conf;            /* what postgresql.conf says of what we write into it */
 };
 

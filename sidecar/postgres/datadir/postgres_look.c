@@ -277,6 +277,18 @@ static void begin(void *arg)
                            new_job(postgres));
 }
 
+static void update_restore_alarm(struct postgres *postgres, const char *sign)
+{
+    if (sign == NULL)
+        alarm_clear(&postgres->alarms, ALARM_MANUAL_RESTORE);
+    else
+        alarm_raise(&postgres->alarms, ALARM_MANUAL_RESTORE,
+                    "the data directory was restored by hand (it has %s) and is left untouched. To "
+                    "go back in time, restore into a new cluster with bootstrap.method: restore "
+                    "(docs/restore.md). To discard it and rejoin, run \"pgvigilctl reinit %s\"",
+                    sign, postgres->parts.config->name);
+}
+
 static void look_done(struct postgres *postgres)
 {
     struct look *look = &postgres->look;
@@ -287,6 +299,7 @@ static void look_done(struct postgres *postgres)
         return;
     }
     look->found = look->coming;
+    update_restore_alarm(postgres, dir->manual_restore);
     if (!look->dir_known && dir->dir == DATA_DIR_BROKEN)
         log_error("cannot start PostgreSQL on this data directory: %s", dir->trouble);
     if (!look->looked && dir->dir == DATA_DIR_VALID &&

@@ -26,6 +26,7 @@ struct op_job {
     enum conf_signal signal;
     bool starting;
     bool alone;            /* the guard holds PGDATA's lock and has no child */
+    bool spares_restore;   /* refuses a directory that was restored by hand */
     bool flag;             /* of the work's own meaning */
     enum fill_by by;       /* what is to make the data directory */
     char *text;            /* heap; owned by the job */

@@ -11,6 +11,7 @@
 #include "sidecar/postgres/conf/conf_inherited.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/datadir/fresh.h"
+#include "sidecar/postgres/datadir/manual_restore.h"
 #include "sidecar/postgres/steps/op.h"
 #include "sidecar/postgres/steps/options.h"
 #include "sidecar/postgres/storage/aside.h"
@@ -120,6 +121,8 @@ static enum err_code take_over(struct op_job *job, struct err *err)
         code = file_remove(job->place.rewinding, err);
     if (code == ERR_OK && job->text != NULL)
         code = inherited_adopt(fill_result(&job->place), job->text, err);
+    if (code == ERR_OK)
+        code = manual_restore_disown(fill_result(&job->place), err);
     if (code == ERR_OK)
         code = fill_finish_clone(&job->place, err);
     return code == ERR_OK ? obstacles_restore(&job->place, err) : code;

@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "sidecar/postgres/datadir/files.h"
+#include "sidecar/postgres/datadir/manual_restore.h"
 #include "sidecar/postgres/steps/op.h"
 #include "sidecar/postgres/storage/spool.h"
 
@@ -11,8 +12,7 @@
 static enum err_code seal(struct op_job *job, struct err *err)
 {
     char path[LIMIT_PATH];
-    enum err_code code =
-        file_replace(path_join(path, job->place.data, "standby.signal"), "", 0, 0600, err);
+    enum err_code code = manual_restore_disown(job->place.data, err);
     return code == ERR_OK
                ? wal_mark_ready(path_join(path, job->place.data, "pg_wal"), job->name, err)
                : code;

@@ -5,9 +5,11 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/log.h"
 #include "base/text.h"
 #include "sidecar/core/checkpoint.h"
 #include "sidecar/postgres/steps/op.h"
+#include "sidecar/postgres/storage/reserved_timelines.h"
 
 enum { PROBE_POLL_MS = 10, PROMOTE_POLL_MS = 4, PROMOTE_LOOKS = 40 };
 
@@ -73,10 +75,37 @@ static void when_promoting(struct pg_op *op, const struct session_answer *answer
     op_later(op, PROMOTE_POLL_MS, look_at_recovery);
 }
 
-void pg_promote(struct pg_op *op)
+static void request_promotion(struct pg_op *op)
 {
     op_query(op, "SELECT CASE WHEN pg_is_in_recovery() THEN pg_promote(false) ELSE true END",
              SESSION_ROW, 1, when_promoting);
+}
+
+static enum err_code reserve_timelines(struct op_job *job, struct err *err)
+{
+    return timelines_reserve(job->place.data, (uint32_t)(job->number >> 32), (uint32_t)job->number,
+                             err);
+}
+
+/* A primary that cannot archive is better than none, and has its alarm. */
+static void after_reserving(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    if (code != ERR_OK)
+        log_warn("could not skip the foreign timelines in the archive: %s", err->text);
+    request_promotion(op);
+}
+
+void pg_promote(struct pg_op *op)
+{
+    uint32_t own = probe_state(op->pg->probe)->view.timeline.tli;
+    uint32_t foreign = archiver_known_ledger(op->pg->archiver)->foreign;
+    if (own == 0 || foreign <= own) {
+        request_promotion(op);
+        return;
+    }
+    struct op_job *job = op_job_new(op);
+    job->number = (uint64_t)own << 32 | foreign;
+    op_work(op, job, reserve_timelines, after_reserving);
 }
 
 static void when_checkpointed(struct pg_op *op, const struct session_answer *answer)

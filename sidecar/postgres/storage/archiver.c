@@ -388,6 +388,19 @@ const struct archive_ledger *archiver_ledger(const struct archiver *archiver)
     return (archiver->leads || archiver->stands_by) && in_use ? &archiver->ledger : NULL;
 }
 
+const struct archive_ledger *archiver_known_ledger(const struct archiver *archiver)
+{
+    return &archiver->ledger;
+}
+
+void archiver_note_foreign(struct archiver *archiver, uint32_t tli)
+{
+    if (!archiver->leads || archiver->ledger.foreign == tli)
+        return;
+    archiver->ledger.foreign = tli;
+    postgres_changed(archiver->pg);
+}
+
 const struct archive_report *archiver_report(const struct archiver *archiver)
 {
     return archiver->report.tli != 0 && archiver->ledger.tli != 0 ? &archiver->report : NULL;

@@ -26,6 +26,11 @@ void archiver_update(struct archiver *archiver, const struct view *view,
 const struct archive_ledger *archiver_ledger(const struct archiver *archiver);
 const struct archive_report *archiver_report(const struct archiver *archiver);
 
+/* The ledger as this member knows it, whoever leads. */
+const struct archive_ledger *archiver_known_ledger(const struct archiver *archiver);
+/* The leader has looked at the archive; see archive_ledger.foreign. */
+void archiver_note_foreign(struct archiver *archiver, uint32_t tli);
+
 /* Files that this member is responsible for and has not archived. */
 uint64_t archiver_backlog(const struct archiver *archiver);
 uint64_t archiver_lag_s(const struct archiver *archiver);

@@ -321,7 +321,8 @@ def backup_verify(context):
 
     def verify(ok):
         program.run("verify", "--scratch=/tmp", ok=ok)
-        result = json.loads(s3.get(f"{SOURCE[1:]}/demo.verify.json"))
+        (stanza,) = json.loads(backup.pgbackrest(program.node, "info", "--output=json"))
+        result = json.loads(stanza["backup"][-1]["annotation"]["pgvigil-verify"])
         assert result["ok"] is ok and result["duration_seconds"] > 0, result
         assert not program.node.exec("sh", "-c", "ls -d /tmp/pgvigil-*; true") and not program.node.pids("postgres")
         return result

@@ -85,6 +85,37 @@ START_TEST(a_long_list_is_cut_but_keeps_the_full_backup)
 }
 END_TEST
 
+static json_int_t verified_at(const char *const annotations[3])
+{
+    auto_json json_t *info = info_of(3, "0001");
+    auto_json json_t *catalog = NULL;
+    for (size_t i = 0; i < 3; i++)
+        json_object_set_new(json_array_get(json_object_get(json_array_get(info, 0), "backup"), i),
+                            "annotation", json_pack("{s:s}", "pgvigil-verify", annotations[i]));
+    ck_assert_int_eq(output_catalog(info, 42, 0, NULL, &catalog, NULL), ERR_OK);
+    return json_integer_value(json_object_get(json_object_get(catalog, "verification"), "time"));
+}
+
+START_TEST(the_latest_verification_counts)
+{
+    static const char first[] = "{\"ok\":true,\"time\":1}", second[] = "{\"ok\":false,\"time\":2}";
+    ck_assert_int_eq(verified_at((const char *const[]){ second, first, "nonsense" }), 2);
+    ck_assert_int_eq(verified_at((const char *const[]){ first, second, "off" }), 0);
+}
+END_TEST
+
+START_TEST(finds_timelines_of_other_servers)
+{
+    auto_json json_t *listing =
+        json_pack("{s:{},s:{},s:{}}", "0000000A.history", "00000002.history", "0000000B00000000");
+    auto_json json_t *own = json_pack("{s:i,s:i}", "00000001", 0x50, "00000002", INT32_MAX);
+    ck_assert_uint_eq(output_newest_timeline(listing), 10);
+    ck_assert(!output_history_differs(2, "1\t0/50\tx\n", own));
+    ck_assert(!output_history_differs(2, "", own));
+    ck_assert(output_history_differs(2, "1\t0/40\tx\n", own));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("backup/output");
@@ -94,6 +125,8 @@ int main(void)
     tcase_add_test(tests, the_window_needs_continuous_wal);
     tcase_add_test(tests, the_window_skips_abandoned_branches);
     tcase_add_test(tests, a_long_list_is_cut_but_keeps_the_full_backup);
+    tcase_add_test(tests, the_latest_verification_counts);
+    tcase_add_test(tests, finds_timelines_of_other_servers);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -60,10 +60,10 @@ START_TEST(recovery_is_served_only_on_demand)
 {
     const struct config config = config_with(echo);
 #define GETS "--stanza=demo --pg1-path=/it's 100%p $(full) --no-archive-async archive-get F "
-    expect(backup_restore_command(&config, false), "pg_wal/RECOVERYXLOG", 1, "");
-    expect(backup_restore_command(&config, false), "pg_wal/RECOVERYHISTORY", 1, "");
-    expect(backup_restore_command(&config, false), "/d/pg_wal/F", 0, GETS "/d/pg_wal/F\n");
-    expect(backup_restore_command(&config, true), "pg_wal/RECOVERYXLOG", 0,
+    expect(backup_restore_command(&config, false, 0), "pg_wal/RECOVERYXLOG", 1, "");
+    expect(backup_restore_command(&config, false, 0), "pg_wal/RECOVERYHISTORY", 1, "");
+    expect(backup_restore_command(&config, false, 0), "/d/pg_wal/F", 0, GETS "/d/pg_wal/F\n");
+    expect(backup_restore_command(&config, true, 0), "pg_wal/RECOVERYXLOG", 0,
            GETS "pg_wal/RECOVERYXLOG\n");
 }
 END_TEST
@@ -72,7 +72,7 @@ START_TEST(a_missing_program_does_not_crash_the_server)
 {
     const struct config config = config_with(missing);
     expect(backup_archive_command(&config), "pg_wal/F", 1, "");
-    expect(backup_restore_command(&config, true), "pg_wal/RECOVERYXLOG", 1, "");
+    expect(backup_restore_command(&config, true, 0), "pg_wal/RECOVERYXLOG", 1, "");
 }
 END_TEST
 

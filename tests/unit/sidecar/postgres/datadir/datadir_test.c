@@ -1,5 +1,6 @@
 /* The data directory and <data>.new: what is ours, what is a person's, what a crash leaves. */
 #include "sidecar/postgres/datadir/datadir.h"
+#include "sidecar/postgres/datadir/manual_restore.h"
 
 #include <check.h>
 #include <stdio.h>
@@ -203,12 +204,41 @@ START_TEST(test_copy_was_no_primary)
     datadir_look(&place, &found.dir);
     ck_assert(findings_was_primary(&found));
     put(place.data, "backup_label", "START WAL LOCATION: 0/2000028\n");
+    put(place.data, "standby.signal", "");
     datadir_look(&place, &found.dir);
     ck_assert(!findings_was_primary(&found));
 }
 END_TEST
 
-/* What a person restored into a cluster that is there takes part in the race like any data. */
+static const struct {
+    const char *files[3], *auto_conf;
+    bool untouched;
+} restores[] = {
+    { { "recovery.signal" }, "", true },
+    { { "backup_label" }, "", true },
+    { { "standby.signal" }, " Recovery_Target_Time='2026-01-01'", true },
+    { { "standby.signal", "backup_label" },
+      "recovery_target = ''\nrecovery_target_timeline = 'latest'\n#recovery_target_lsn = '0/1'\n" },
+    { { NULL }, "recovery_target_name = 'long ago'\n" },
+};
+
+START_TEST(test_restored_by_hand)
+{
+    struct datadir dir;
+    make_cluster(place.data);
+    for (const char *const *name = restores[_i].files; *name != NULL; name++)
+        put(place.data, *name, "");
+    put(place.data, "postgresql.auto.conf", restores[_i].auto_conf);
+    datadir_look(&place, &dir);
+    ck_assert_int_eq(dir.dir, restores[_i].untouched ? DATA_DIR_BROKEN : DATA_DIR_VALID);
+    ck_assert_int_eq(manual_restore_check(&place, NULL) != ERR_OK, restores[_i].untouched);
+    ck_assert_int_eq(manual_restore_disown(place.data, NULL), ERR_OK);
+    datadir_look(&place, &dir);
+    ck_assert(dir.dir == DATA_DIR_VALID && dir.standby_signal);
+}
+END_TEST
+
+/* Only the recovery of bootstrap.method is resumed. */
 START_TEST(test_restoring)
 {
     struct datadir dir;
@@ -492,6 +522,7 @@ int main(void)
     tcase_add_test(tcase, test_links_of_a_command);
     tcase_add_test(tcase, test_copy_was_no_primary);
     tcase_add_test(tcase, test_restoring);
+    tcase_add_loop_test(tcase, test_restored_by_hand, 0, sizeof(restores) / sizeof(restores[0]));
     tcase_add_test(tcase, test_used_by_others);
     tcase_add_test(tcase, test_mount_point);
     tcase_add_test(tcase, test_fresh);

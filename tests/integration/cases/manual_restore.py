@@ -1,0 +1,56 @@
+"""Data directories that an administrator has restored with pgBackRest."""
+
+from lab.cluster import wait_for
+from lab.docker import run
+
+from . import case
+from .archive import roles
+from .restore_histories import PGDATA, SOURCE, archive_all, step, with_backups
+
+FINGERPRINT = f"cd {PGDATA}; find . -type f -printf '%p %s %T@\\n' | sort | md5sum"
+
+
+def restore_by_hand(node, options, then="true"):
+    """On a stopped node. Returns the fingerprint of the result."""
+    script = (
+        f"pgbackrest --stanza=demo --repo1-path={SOURCE['repo1-path']} --pg1-path={PGDATA} --log-level-file=off"
+        f" --log-level-console=off --delta {options} restore; cd {PGDATA}; {then}; {FINGERPRINT}"
+    )
+    container = ["--rm", "--user", "postgres", "--network", "none", "--volumes-from", node.container]
+    return run("docker", "run", *container, "--entrypoint", "sh", node.cluster.image, "-ec", script, timeout=120)
+
+
+def stays_untouched_until_reinit(context, node, fingerprint):
+    cluster = context.cluster
+    alarm = wait_for("the alarm", lambda: node.alarms().get("manual-restore"), 60, 0.3)
+    cluster.wait_leader(90, other_than=node)
+    context.writer.wait_writes(60)
+    step(cluster, "later")
+    assert node.postmaster() is None and node.exec("sh", "-c", FINGERPRINT) == fingerprint
+    assert f"pgvigilctl reinit {node.name}" in alarm
+    node.ctl("reinit", node.name, "--force")
+    cluster.wait_sync(120, standby=node)
+    wait_for("the alarm clears", lambda: "manual-restore" not in node.alarms(), 20)
+
+
+@case("restore-by-hand")
+def restore_by_hand_is_left_alone(context):
+    """A primary and a standby restored by hand stay untouched while the other member serves; reinit heals."""
+    cluster = with_backups(context, dcs={"postgresql": {"remove_data_directory_on_rewind_failure": True}})
+    primary, standby = roles(cluster)
+    time = step(cluster, "a")
+    step(cluster, "b")
+    archive_all(primary)
+    for node in (standby, primary):
+        node.kill()
+    fingerprint = restore_by_hand(primary, f"--type=time '--target={time}'", "test -f recovery.signal")
+    cluster.start(cluster.data)
+    stays_untouched_until_reinit(context, primary, fingerprint)
+
+    # The same member is a standby now. pgBackRest removes its copy of the manifest after pg_control is in place.
+    for options, then in (("--type=none", "true"), ("", "rm global/pg_control; touch backup.manifest")):
+        primary.kill()
+        fingerprint = restore_by_hand(primary, options, then)
+        primary.start()
+        stays_untouched_until_reinit(context, primary, fingerprint)
+    context.settle()
