@@ -221,8 +221,9 @@ enum err_code agent_read_repository(struct agent *agent, struct err *err)
     }
     if (code == ERR_OK && primary && agent_value(agent->status, "interrupted") == NULL)
         code = find_interrupted(agent, catalog, err);
-    if (code == ERR_OK && primary)
-        code = find_foreign_timeline(agent, catalog, err);
+    /* A failure of this check alone does not stop backups; the last finding stays. */
+    if (code == ERR_OK && primary && find_foreign_timeline(agent, catalog, err) == ERR_CANCELLED)
+        code = ERR_CANCELLED;
     if (code != ERR_OK)
         return code;
     /* The configuration has returned to an earlier repository, which lacks the WAL since then. */

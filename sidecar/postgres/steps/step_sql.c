@@ -98,7 +98,8 @@ static void after_reserving(struct pg_op *op, enum err_code code, const struct e
 void pg_promote(struct pg_op *op)
 {
     uint32_t own = probe_state(op->pg->probe)->view.timeline.tli;
-    uint32_t foreign = archiver_known_ledger(op->pg->archiver)->foreign;
+    const struct archive_ledger *ledger = archiver_known_ledger(op->pg->archiver);
+    uint32_t foreign = ledger != NULL ? ledger->foreign : 0;
     if (own == 0 || foreign <= own) {
         request_promotion(op);
         return;

@@ -390,7 +390,7 @@ const struct archive_ledger *archiver_ledger(const struct archiver *archiver)
 
 const struct archive_ledger *archiver_known_ledger(const struct archiver *archiver)
 {
-    return &archiver->ledger;
+    return archiver->keys_known ? &archiver->ledger : NULL;
 }
 
 void archiver_note_foreign(struct archiver *archiver, uint32_t tli)

@@ -26,7 +26,7 @@ void archiver_update(struct archiver *archiver, const struct view *view,
 const struct archive_ledger *archiver_ledger(const struct archiver *archiver);
 const struct archive_report *archiver_report(const struct archiver *archiver);
 
-/* The ledger as this member knows it, whoever leads. */
+/* The ledger as this member knows it, whoever leads. NULL: not read yet. */
 const struct archive_ledger *archiver_known_ledger(const struct archiver *archiver);
 /* The leader has looked at the archive; see archive_ledger.foreign. */
 void archiver_note_foreign(struct archiver *archiver, uint32_t tli);

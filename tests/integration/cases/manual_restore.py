@@ -8,6 +8,10 @@ from .archive import roles
 from .restore_histories import PGDATA, SOURCE, archive_all, step, with_backups
 
 FINGERPRINT = f"cd {PGDATA}; find . -type f -printf '%p %s %T@\\n' | sort | md5sum"
+RECOVER = (
+    "pg_ctl start -t 120 -D . -l /tmp/log -o '-c archive_mode=off -c hot_standby=off' >&2;"
+    " while test -e recovery.signal; do sleep 0.2; done; pg_ctl stop -D . >&2"
+)
 
 
 def restore_by_hand(node, options, then="true"):
@@ -47,10 +51,18 @@ def restore_by_hand_is_left_alone(context):
     cluster.start(cluster.data)
     stays_untouched_until_reinit(context, primary, fingerprint)
 
-    # The same member is a standby now. pgBackRest removes its copy of the manifest after pg_control is in place.
+    # The same member is a standby now. The second restore looks like one that was interrupted.
     for options, then in (("--type=none", "true"), ("", "rm global/pg_control; touch backup.manifest")):
         primary.kill()
         fingerprint = restore_by_hand(primary, options, then)
         primary.start()
         stays_untouched_until_reinit(context, primary, fingerprint)
-    context.settle()
+
+    # The administrator also completes the recovery, which leaves only the new timeline's history as a sign.
+    primary.kill()
+    restore_by_hand(primary, f"--type=time '--target={time}' --target-action=promote --target-timeline=current", RECOVER)
+    primary.start()
+    wait_for("the alarm", lambda: "by hand" in primary.alarms().get("reinit-required", ""), 90, 0.3)
+    assert "pg_rewind" not in primary.exec("cat", f"{PGDATA}/backup_label.old")
+    primary.ctl("reinit", primary.name, "--force")
+    context.settle(timeout=120)

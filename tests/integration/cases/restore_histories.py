@@ -45,7 +45,7 @@ def switch_over(cluster):
 def archive_all(node):
     node.sql("select pg_logical_emit_message(true, 'test', 'end')", timeout=30)
     name = node.sql("select pg_walfile_name(pg_switch_wal())", timeout=30)[0][0]
-    wait_for(f"{name} in the archive", lambda: node.exec("find", "/shared", "-name", f"{name}-*z"), 90, 0.5)
+    wait_for(f"{name} in the archive", lambda: node.exec("find", "/shared", "-name", f"{name}-*"), 90, 0.5)
 
 
 def rewind_the_primary(context):
@@ -189,7 +189,7 @@ def restore_foreign_timeline(context):
         pg_ctl stop -D .""",
         timeout=180,
     )
-    assert trial.exec("find", "/shared", "-name", "00000002*z")
+    assert trial.exec("find", "/shared", "-name", "00000002????????????????-*")
     step(cluster, "b")
     archive_all(primary)
     program = Program(trial)
