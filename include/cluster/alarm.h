@@ -26,6 +26,8 @@
     X(ARCHIVE_GAP, "archive-gap")                                                                  \
     X(BACKUP_FAILING, "backup-failing")                                                            \
     X(BACKUP_VERIFY_FAILED, "backup-verify-failed")                                                \
+    X(FOREIGN_TIMELINE, "foreign-timeline")                                                        \
+    X(MANUAL_RESTORE, "manual-restore")                                                            \
     X(ARCHIVE_FAILING, "archive-failing")                                                          \
     X(SCRIPT_FAILED, "script-failed")                                                              \
     X(PASSWORD_FAILED, "password-failed")                                                          \

@@ -276,7 +276,8 @@ static void put_backup(struct building *building, const struct config *config)
     if (!config->backup.enabled)
         return;
     auto_free char *archive = backup_archive_command(config);
-    auto_free char *restore = backup_restore_command(config, building->node->needs_archive);
+    auto_free char *restore = backup_restore_command(config, building->node->needs_archive,
+                                                     building->node->newest_timeline);
     put(building, "archive_mode", "on");
     put(building, "archive_timeout", "60s");
     if (parameters_find(building->settings->parameters, "archive_library") == NULL)

@@ -116,6 +116,8 @@ static void make_report(struct backups *backups)
     copy(report, "verification", status, "verification");
     copy(report, "request", status, "request");
     copy(report, "next", current, "next");
+    copy(report, "foreign_timeline", current, "foreign_timeline");
+    copy(report, "timeline_clash", current, "timeline_clash");
     copy(report, "running", obstacle(backups) == NULL ? current : NULL, "running");
     copy(report, "queued", backups->request, "id");
     if (message != NULL)
@@ -144,11 +146,31 @@ static void add_isolation_alarm(const struct backups *backups, struct alarms *al
                 "isolated=null\" and \"pgvigilctl restart --pending\"");
 }
 
+static void add_timeline_alarm(const struct backups *backups, struct alarms *alarms)
+{
+    int64_t foreign = number_at(backups->report, "foreign_timeline");
+    int64_t own = number_at(backups->role, "timeline");
+    if (json_is_true(json_object_get(backups->report, "timeline_clash")))
+        alarm_raise(alarms, ALARM_FOREIGN_TIMELINE,
+                    "another server has archived a timeline %" PRId64 " of its own, so this "
+                    "cluster's WAL cannot be archived. Stop that server, and point the cluster at "
+                    "an unused repository path (the chart's backup.path, or repo1-path)",
+                    own);
+    else if (foreign != 0)
+        alarm_raise(alarms, ALARM_FOREIGN_TIMELINE,
+                    "the archive has timeline %" PRId64 " of another server, probably a restored "
+                    "copy, and the cluster is on timeline %" PRId64 ". Stop that server's "
+                    "archiving, then run \"pgvigilctl switchover\" and \"pgvigilctl backup --type "
+                    "full\"",
+                    foreign, own);
+}
+
 void backups_add_alarms(const struct backups *backups, struct alarms *alarms)
 {
     json_t *verification = json_object_get(backups->report, "verification");
     const char *failure = text_at(backups->report, "failure.message");
     const char *label = text_at(verification, "backup"), *why = text_at(verification, "message");
+    add_timeline_alarm(backups, alarms);
     if (failure != NULL)
         alarm_raise(alarms, ALARM_BACKUP_FAILING, "%s", failure);
     add_isolation_alarm(backups, alarms);
@@ -220,6 +242,9 @@ static void on_polled(void *arg)
         json_decref(take(backups->request));
     send_orders(backups);
     make_report(backups);
+    json_t *foreign = json_object_get(backups->report, "foreign_timeline");
+    if (foreign != NULL)
+        archiver_note_foreign(backups->pg->archiver, (uint32_t)json_integer_value(foreign));
     announce(backups);
 }
 

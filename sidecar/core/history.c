@@ -198,6 +198,15 @@ static bool rewind_or_clone(const struct view *view, struct decision *decision,
     return stay_out(view, decision, verdict, why);
 }
 
+/* Our timeline began at a recovery target, and the cluster has never been on it. */
+static bool recovered_by_hand(const struct view *view)
+{
+    const struct timeline *own = &view->pg.timeline;
+    lsn_t fork = history_fork(view);
+    return own->targeted && own->n > 0 && !view->policy.standby_cluster && fork != LSN_NONE &&
+           fork <= own->entries[own->n - 1].switch_at;
+}
+
 bool history_mend(const struct view *view, struct decision *decision, enum history_verdict verdict)
 {
     const char *fact = verdict == HISTORY_UNKNOWN ? "may have diverged from" : "has diverged from";
@@ -222,6 +231,10 @@ bool history_mend(const struct view *view, struct decision *decision, enum histo
             decision, ACT_WAIT,
             "the local timeline %s that of %s; waiting because /sync still names this member", fact,
             view->store.leader);
+    if (recovered_by_hand(view))
+        return stay_out(view, decision, verdict,
+                        "this member was recovered to a target by hand. Its data is kept: see "
+                        "docs/restore.md to go back in time, or discard it");
     if (verdict == HISTORY_SURPLUS)
         return say(decision, ACT_TRIM_WAL,
                    "this standby has received WAL that %s lacks, and has not replayed it",

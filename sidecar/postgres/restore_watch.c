@@ -58,6 +58,26 @@ static void use_repository(struct postgres *postgres, struct view *view, bool he
     conf_compare(postgres);
 }
 
+/* Until the leader has archived its history file, the latest one in the archive may be a foreign one. */
+static void follow_ledger(struct postgres *postgres)
+{
+    struct restore_watch *watch = &postgres->restore;
+    const struct archive_ledger *ledger = archiver_known_ledger(postgres->archiver);
+    if (ledger == NULL ||
+        (watch->ledger_read && (ledger->tli == watch->newest_timeline || ledger->history_pending)))
+        return;
+    watch->ledger_read = true;
+    watch->newest_timeline = ledger->tli;
+    if (watch->from_repository)
+        conf_compare(postgres);
+}
+
+/* The first start can come before the ledger is read, and PostgreSQL keeps a history file that it got. */
+uint32_t restore_watch_newest_timeline(const struct postgres *postgres)
+{
+    return postgres->restore.ledger_read ? postgres->restore.newest_timeline : 1;
+}
+
 void restore_watch_update(struct postgres *postgres, struct view *view)
 {
     struct restore_watch *watch = &postgres->restore;
@@ -79,6 +99,7 @@ void restore_watch_update(struct postgres *postgres, struct view *view)
     watch->promoting = promoting;
     watch->needed &= !healthy;
     watch->ask_at = mono_min(watch->ask_at, mono_add(view->now, pace_ms));
+    follow_ledger(postgres);
     use_repository(postgres, view, healthy);
     if (watch->bypassed)
         end_bypass(postgres, view, healthy);

@@ -18,7 +18,12 @@ struct restore_watch {
     struct mono useless_at; /* when a bypass that has not helped ends */
     bool needed;            /* a bypass did not help: do not repeat it, except to promote */
     bool from_repository;   /* recovery may read the backup repository; see settings/backup.h */
+    bool ledger_read;
+    uint32_t newest_timeline; /* the cluster's newest with an archived history; 0: no ledger */
 };
+
+/* The highest timeline that recovery may learn of from the backup repository; 0: any. */
+uint32_t restore_watch_newest_timeline(const struct postgres *postgres);
 
 /* Once per cycle, after view->pg is filled. Sets view->pg.restore_stalled_ms. */
 void restore_watch_update(struct postgres *postgres, struct view *view);

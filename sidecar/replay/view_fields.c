@@ -76,6 +76,7 @@ static const struct field entry_fields[] = {
 static const struct field timeline_fields[] = {
     AT(struct timeline, FIELD_U32, tli),
     LIST_AT(struct timeline, entries, n, entry_fields),
+    AT(struct timeline, FIELD_BOOL, targeted),
     END,
 };
 

@@ -11,6 +11,7 @@
 #include "sidecar/postgres/datadir/bootstrap_trust.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/datadir/lost_found.h"
+#include "sidecar/postgres/storage/reserved_timelines.h"
 
 enum { PRIVATE_FILE = 0600, PRIVATE_DIR = 0700 };
 
@@ -195,6 +196,8 @@ enum err_code conf_write(const struct conf_write *write, struct err *err)
         code = write_conf_files(write, err);
     if (code == ERR_OK && write->starting)
         code = clean_auto_conf(place, write->signal == CONF_SIGNAL_RECOVERY, err);
+    if (code == ERR_OK && write->starting)
+        code = timelines_release_unused(place->data, err);
     if (code == ERR_OK)
         code = set_signal(place, write->signal, err);
     return code;

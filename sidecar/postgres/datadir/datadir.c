@@ -12,6 +12,7 @@
 #include "settings/data_dir.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/datadir/fill.h"
+#include "sidecar/postgres/datadir/manual_restore.h"
 #include "sidecar/postgres/datadir/marker.h"
 #include "sidecar/postgres/storage/spool.h"
 #include "sidecar/postgres/storage/wal_files.h"
@@ -76,6 +77,8 @@ static enum data_dir classify(const struct place *place, struct datadir *dir)
         return without_data(place, dir);
     if (place->fixed && file_exists(place->fresh))
         return in_doubt(place, dir, place->fresh);
+    if ((dir->manual_restore = manual_restore_sign(place)) != NULL)
+        return broken(dir, "was restored by hand and is left untouched", place->data);
     if (!exists_in(place->data, "PG_VERSION") || !exists_in(place->data, "global/pg_control"))
         return broken(dir,
                       "is not empty and is not a PostgreSQL data directory; move its contents "

@@ -1,4 +1,5 @@
 #include "sidecar/postgres/steps/op.h"
+#include "sidecar/postgres/datadir/manual_restore.h"
 
 #include <assert.h>
 #include <signal.h>
@@ -62,6 +63,9 @@ struct op_job *op_job_new(struct pg_op *op)
     job->op = op;
     job->place = op->pg->place;
     job->alone = op_guard(op)->child == GUARD_CHILD_NONE && op_guard(op)->lock_held;
+    job->spares_restore = job->alone && op->writes && !op->reinit &&
+                          op->step.kind != STEP_BASE_BACKUP && op->step.kind != STEP_INITDB &&
+                          op->step.kind != STEP_ADOPT_NEW;
     return job;
 }
 
@@ -82,6 +86,8 @@ static void do_work(void *arg)
 {
     struct op_job *job = arg;
     job->code = job->alone ? datadir_check_unused(&job->place, &job->err) : ERR_OK;
+    if (job->code == ERR_OK && job->spares_restore)
+        job->code = manual_restore_check(&job->place, &job->err);
     if (job->code == ERR_OK)
         job->code = job->work(job, &job->err);
 }
