@@ -1,5 +1,6 @@
 #include "sidecar/relocation/detach.h"
 
+#include <errno.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/stat.h>
@@ -77,8 +78,6 @@ static enum err_code isolate(const struct config *config, struct err *err)
     static const char *const outward[] = { "archive_", "max_logical_replication_workers", NULL };
     const char *data = config->postgresql.data_dir;
     char path[LIMIT_PATH];
-    if (!file_exists(path_join(path, data, "PG_VERSION")))
-        return ERR_OK;
     auto_json json_t *settings = json_file_read(data, DATADIR_DYNAMIC);
     if (settings == NULL)
         settings = settings_default_config(config);
@@ -99,7 +98,13 @@ enum err_code detach_volumes(const struct config *config, enum relocation as, st
     enum err_code code = config->managed.name != NULL ? member_disk_give_up(config, err) : ERR_OK;
     if (code != ERR_OK || config->postgresql.data_dir == NULL)
         return code;
+    char path[LIMIT_PATH];
     code = forget_upstream(config, err);
+    if (code == ERR_OK &&
+        access(path_join(path, config->postgresql.data_dir, "PG_VERSION"), F_OK) != 0 &&
+        errno == ENOENT)
+        return file_remove(path_join(path, config->state_dir, "state.json"),
+                           err); /* a new member */
     if (code == ERR_OK)
         code = forget_members(config, err);
     if (code == ERR_OK && as == RELOCATION_COPY)
