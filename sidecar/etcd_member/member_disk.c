@@ -141,26 +141,36 @@ static void scan_marks(const struct places *places, struct member_disk_facts *fa
     }
 }
 
-/* etcd takes a directory with any .wal file for one with data. */
+/* etcd takes a directory with any .wal file for one with data. One that cannot be read counts too, because
+ * "no data" lets the others remove this member or bootstrap (E1, E3). */
 static bool has_wal(const struct places *places, struct member_disk_facts *facts)
 {
     char path[LIMIT_PATH];
     (void)snprintf(path, sizeof(path), "%.*s/member/wal", PATH_ROOM, places->etcd_data);
     DIR *dir = opendir(path);
     if (dir == NULL) {
-        if (errno != ENOENT && errno != ENOTDIR)
-            (void)snprintf(facts->trouble, sizeof(facts->trouble), "%.100s: %s", path,
-                           strerror(errno));
-        return false;
+        if (errno == ENOENT || errno == ENOTDIR)
+            return false;
+        (void)snprintf(facts->trouble, sizeof(facts->trouble), "%.100s: %s", path, strerror(errno));
+        return true;
     }
     bool found = false;
     const struct dirent *entry = NULL;
+    errno = 0;
     while (!found && (entry = readdir(dir)) != NULL) {
         size_t len = strlen(entry->d_name);
         found = len > 4 && strcmp(entry->d_name + len - 4, ".wal") == 0;
     }
+    bool failed = !found && errno != 0;
+    if (failed)
+        (void)snprintf(facts->trouble, sizeof(facts->trouble), "%.100s: %s", path, strerror(errno));
     closedir(dir);
-    return found;
+    return found || failed;
+}
+
+static bool may_exist(const char *path)
+{
+    return access(path, F_OK) == 0 || (errno != ENOENT && errno != ENOTDIR);
 }
 
 static bool has_pgdata(const struct places *places)
@@ -173,10 +183,10 @@ static bool has_pgdata(const struct places *places)
     if (access(path, F_OK) == 0)
         return false;
     (void)snprintf(path, sizeof(path), "%.*s/PG_VERSION", PATH_ROOM, places->pgdata);
-    if (access(path, F_OK) == 0)
+    if (may_exist(path))
         return true;
     (void)snprintf(path, sizeof(path), "%.*s/global/pg_control", PATH_ROOM, places->pgdata);
-    return access(path, F_OK) == 0;
+    return may_exist(path);
 }
 
 static void scan(const struct places *places, struct member_disk_facts *facts)
@@ -265,16 +275,16 @@ static int is_aside(const struct dirent *entry)
     return text_starts_with(entry->d_name, aside);
 }
 
-/* A volume for one etcd has no room for every former one. */
-static void remove_oldest(const char *dir)
+/* A volume for one etcd has no room for every former one. `newest` stays even if the clock was set back. */
+static void remove_oldest(const char *dir, const char *newest)
 {
     struct dirent **entries = NULL;
     int n = scandir(dir, &entries, is_aside, alphasort);
-    for (int at = 0; at < n; at++) {
+    for (int at = 0, excess = n - KEPT_ASIDE; at < n; at++) {
         char path[LIMIT_PATH];
         struct err err;
         (void)snprintf(path, sizeof(path), "%.*s/%.60s", PATH_ROOM, dir, entries[at]->d_name);
-        if (at < n - KEPT_ASIDE && file_remove_tree(path, &err) != ERR_OK)
+        if (strcmp(path, newest) != 0 && excess-- > 0 && file_remove_tree(path, &err) != ERR_OK)
             log_debug("etcd-member: %s; ignored", err.text);
         free(entries[at]);
     }
@@ -292,7 +302,7 @@ static enum err_code set_aside(const struct places *places, struct err *err)
     if (rename(from, to) != 0)
         return err_errno(err, errno, "could not rename %s", from);
     log_debug("etcd-member: renamed %s to %s", from, to);
-    remove_oldest(places->etcd_data);
+    remove_oldest(places->etcd_data, to);
     return sync_dir(places->etcd_data, err);
 }
 
@@ -302,8 +312,7 @@ enum err_code member_disk_give_up(const struct config *config, struct err *err)
     char path[LIMIT_PATH];
     find_places(config, &places);
     (void)snprintf(path, sizeof(path), "%.*s/member", PATH_ROOM, places.etcd_data);
-    bool absent = access(path, F_OK) != 0 && errno == ENOENT;
-    enum err_code code = absent ? ERR_OK : set_aside(&places, err);
+    enum err_code code = may_exist(path) ? set_aside(&places, err) : ERR_OK;
     return code == ERR_OK ? forget_marks(&places, err) : code;
 }
 

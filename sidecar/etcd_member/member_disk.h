@@ -11,7 +11,7 @@
 
 /* <parent of etcd's data>/pgvigil/mark.json, and <state_dir>/mark.json on data nodes. */
 struct member_disk_facts {
-    bool data;  /* etcd has a write-ahead log */
+    bool data;  /* etcd has a write-ahead log, or that cannot be ruled out; likewise pgdata */
     bool plain; /* with pgvigil.tls: that data is of a member without TLS */
     bool pgdata;
     bool mark;                  /* on any volume, readable or not */

@@ -24,7 +24,7 @@ static void show_formation(struct membership *membership)
     const struct member_view *view = &membership->view;
     const struct member_peer *us = &view->peers[view->self];
     auto_text struct text json = text_new(FORMATION_MAX);
-    if (view->disk_known || view->guard.alive)
+    if (view->disk_known || (view->guard.alive && member_disk_facts(membership->disk) != NULL))
         formation_write(&json, us->name, &us->word, membership->decision.reason);
     else
         formation_write_starting(&json, us->name);

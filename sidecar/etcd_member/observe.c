@@ -23,6 +23,7 @@ enum {
     SCAN_PGDATA_MS = 5000,
     LIST_FRESH_MS = 3000, /* beyond the time until the next one is due */
     FOUNDING_MS = 60000,  /* so long after the order a new quorum may be about to be there */
+    SAMPLES_MAX = 1024,   /* etcd keeps the counters of removed members until it restarts */
     CHANCES = 5,          /* who is just starting knows its disk after so many answers */
 };
 
@@ -290,18 +291,28 @@ static void note_unheard(struct membership *membership, struct mono now)
     }
 }
 
+static bool is_listed(const struct membership *membership, uint64_t id)
+{
+    for (size_t at = 0; at < membership->list.n; at++)
+        if (membership->list.members[at].id == id)
+            return true;
+    return false;
+}
+
 /* Bytes are counted on, so that a sample that was missed hides nothing; until the next one nothing is
  * known of the time since. */
 static void on_metrics(void *arg, const struct http_result *result)
 {
     struct membership *membership = arg;
     struct heard_watch *heard = &membership->heard;
-    struct heard_sample samples[LIMIT_MEMBERS];
-    if (result->code == ERR_OK && result->status == 200) {
-        size_t n = heard_parse(result->body, samples, LIMIT_MEMBERS);
+    struct heard_sample samples[SAMPLES_MAX];
+    bool answered = result->code == ERR_OK && result->status == 200;
+    size_t n = answered ? heard_parse(result->body, samples, SAMPLES_MAX) : 0;
+    if (answered && n < SAMPLES_MAX) { /* a member that did not fit would seem silent */
         heard->sampled = heard->asked;
         for (size_t at = 0; at < n; at++)
-            note_sample(heard, &samples[at], heard->asked);
+            if (is_listed(membership, samples[at].id))
+                note_sample(heard, &samples[at], heard->asked);
         note_unheard(membership, heard->asked);
     }
     heard->call = http_call_free(heard->call);

@@ -119,12 +119,25 @@ bool member_rule_disputed(const struct member_view *view, struct member_decision
         beside->name, member_us(view)->name);
 }
 
+/* A list stays fresh for a moment after our own etcd has ended, and may have been ours alone. */
+static bool others_are_a_majority(const struct member_view *view)
+{
+    const struct member_listed *ours = member_listed_peer(view, member_us(view));
+    size_t voters = 0, others = 0;
+    for (size_t at = 0; at < view->list.n; at++) {
+        const struct member_listed *listed = &view->list.members[at];
+        voters += !listed->learner;
+        others += !listed->learner && listed != ours;
+    }
+    return view->list.fresh && others > voters / 2;
+}
+
 /* E3: who was removed never comes back under its old id; a quorum has said so. Where the mark does not
  * tell whose the data are (they were put back from elsewhere), etcd does: it ends with status 0. */
 bool member_rule_removed(const struct member_view *view, struct member_decision *decision)
 {
     const struct member_word *us = &member_us(view)->word;
-    if (!us->data || !view->list.fresh || us->cluster_id != view->list.cluster_id)
+    if (!us->data || !others_are_a_majority(view) || us->cluster_id != view->list.cluster_id)
         return false;
     if (view->guard.retired >= RETIRED)
         return member_say(decision, MEMBER_SET_ASIDE,
@@ -139,7 +152,7 @@ bool member_rule_removed(const struct member_view *view, struct member_decision 
 bool member_rule_spoilt(const struct member_view *view, struct member_decision *decision)
 {
     const struct member_word *us = &member_us(view)->word;
-    if (!us->data || view->guard.data_failures < MEMBER_SPOILT || !view->list.fresh ||
+    if (!us->data || view->guard.data_failures < MEMBER_SPOILT || !others_are_a_majority(view) ||
         us->cluster_id != view->list.cluster_id)
         return false;
     for (size_t at = 0; at < view->n; at++) {

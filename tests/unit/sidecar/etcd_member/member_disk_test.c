@@ -204,6 +204,31 @@ START_TEST(few_are_kept_aside)
 }
 END_TEST
 
+START_TEST(newest_stays_after_the_clock_was_set_back)
+{
+    make_file("etcd/data/member.old-9000000001/wal", "0.wal", "");
+    make_file("etcd/data/member.old-9000000002/wal", "0.wal", "");
+    make_file("etcd/data/member/wal", "0.wal", "");
+    ck_assert_int_eq(member_disk_give_up(&config, NULL), ERR_OK);
+    ck_assert(!exists("member") && !exists("member.old-9000000001"));
+    ck_assert(exists("member.old-9000000002"));
+}
+END_TEST
+
+/* A link to itself fails for root too. */
+START_TEST(unreadable_is_not_empty)
+{
+    make_file("etcd", "other", "");
+    make_file("pg", "other", "");
+    ck_assert_int_eq(symlink(etcd_dir, etcd_dir), 0);
+    ck_assert_int_eq(symlink(pgdata, pgdata), 0);
+    struct member_disk_facts facts = scan();
+    ck_assert(facts.data);
+    ck_assert(facts.pgdata);
+    ck_assert_str_ne(facts.trouble, "");
+}
+END_TEST
+
 /* Without a state directory of its own (one volume) the mark is one file. */
 START_TEST(one_place)
 {
@@ -227,6 +252,8 @@ int main(void)
     tcase_add_test(tcase, marks);
     tcase_add_test(tcase, jobs);
     tcase_add_test(tcase, few_are_kept_aside);
+    tcase_add_test(tcase, newest_stays_after_the_clock_was_set_back);
+    tcase_add_test(tcase, unreadable_is_not_empty);
     tcase_add_test(tcase, one_place);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);

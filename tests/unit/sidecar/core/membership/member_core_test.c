@@ -359,6 +359,21 @@ START_TEST(spoilt_data_are_set_aside)
 }
 END_TEST
 
+/* With one or two voters nobody else is known to have the data, however fresh the last list is. */
+START_TEST(data_that_the_quorum_needs_are_kept)
+{
+    for (size_t n = 1; n <= 2; n++) {
+        struct member_view view = formed_view(FOUNDER);
+        view.n = view.list.n = n;
+        view.guard.alive = view.guard.running = false;
+        view.me = (struct member_self){ .answers = false };
+        view.guard.failures = view.guard.data_failures = view.guard.retired = MEMBER_SPOILT;
+        view.guard.start_at = mono_add(view.now, 1);
+        expect(&view, "pause", MEMBER_WAIT);
+    }
+}
+END_TEST
+
 /* E3: replaced only if nobody has heard the old one for 10 s and a quorum remains; every way to miss
  * that is tried. */
 START_TEST(replacement)
@@ -505,6 +520,7 @@ int main(void)
                                    spoilt_data_are_set_aside,
                                    replacement,
                                    two_came_back_empty,
+                                   data_that_the_quorum_needs_are_kept,
                                    absence_removes_nobody,
                                    foreign_volume_stays_out,
                                    url_is_updated,
