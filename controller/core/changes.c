@@ -90,6 +90,14 @@ static bool is_node_lost(struct watched_pod *watch, const struct pod *pod, struc
            mono_is_so_for(watch->unheard, now, LOST_MS);
 }
 
+/* A command that is cut off could name another claim or node. */
+static void drop_cut_commands(struct change *change, const struct pod *pod, const char *what)
+{
+    if (change != NULL && strlen(change->text) == sizeof(change->text) - 1)
+        say(change, "pod %s %s on node %s, which may be lost; see docs/kubernetes.md", pod->name,
+            what, pod->node);
+}
+
 static void look_at_node(struct watched_pod *watch, const struct pod *pod, struct mono now,
                          struct change_list *list)
 {
@@ -106,9 +114,10 @@ static void look_at_node(struct watched_pod *watch, const struct pod *pod, struc
         return;
     }
     say(change,
-        "pod %s %s on node %s, which may be lost; its claims are %s. If the node is permanently lost, make sure it is powered off. With network storage, run: kubectl taint nodes %s node.kubernetes.io/out-of-service=nodeshutdown:NoExecute. With local disks, run: kubectl cordon %s, then kubectl delete pvc %s --wait=false, then kubectl delete pod %s --force --grace-period=0. Finally run: kubectl delete node %s",
-        pod->name, what, pod->node, pod->claims, pod->node, pod->node, pod->claims, pod->name,
-        pod->node);
+        "pod %s %s on node %s, which may be lost. If the node is permanently lost, make sure it is powered off. With network storage, run: kubectl taint nodes %s node.kubernetes.io/out-of-service=nodeshutdown:NoExecute. With local disks, run: kubectl cordon %s, then kubectl delete pvc %s --wait=false -n %s, then kubectl delete pod %s --force --grace-period=0 -n %s. Finally run: kubectl delete node %s",
+        pod->name, what, pod->node, pod->node, pod->node, pod->claims, pod->namespace, pod->name,
+        pod->namespace, pod->node);
+    drop_cut_commands(change, pod, what);
 }
 
 /* ---- the witness ------------------------------------------------------------------------------ */

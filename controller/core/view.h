@@ -24,6 +24,7 @@ enum component { COMPONENT_OTHER, COMPONENT_DATA, COMPONENT_WITNESS, COMPONENT_C
 
 struct pod {
     char name[LIMIT_KUBE_NAME];
+    char namespace[LIMIT_LABEL];
     char uid[LIMIT_UID];
     enum component component;
     char node[LIMIT_KUBE_NAME];  /* "": not scheduled */
@@ -31,7 +32,7 @@ struct pod {
     char second[LIMIT_ADDRESS];  /* of the other family; "": none */
     char label[LIMIT_LABEL];     /* the role label's value; "": none */
     char revision[LIMIT_LABEL];  /* controller-revision-hash */
-    char claims[LIMIT_CLAIMS];   /* names of its volume claims, with blanks between; "": none */
+    char claims[LIMIT_CLAIMS];   /* the claims that only it uses, with blanks between; "": none */
     char
         pending[LIMIT_PENDING]; /* why it finds no node, in the scheduler's words; "": it has one */
     bool password_files;        /* its sidecar follows changes of <release>-credentials */

@@ -88,6 +88,14 @@ static void read_addresses(const json_t *status, struct pod *pod)
     }
 }
 
+/* A StatefulSet names a pod's own claims <volume>-<pod>. Any other claim, such as the backup volume, is shared. */
+static bool is_own_claim(const char *claim, const char *volume, const char *pod)
+{
+    size_t length = strlen(volume);
+    return strncmp(claim, volume, length) == 0 && claim[length] == '-' &&
+           strcmp(claim + length + 1, pod) == 0;
+}
+
 static void read_claims(const json_t *spec, struct pod *pod)
 {
     auto_text struct text names = text_new(sizeof(pod->claims) - 1);
@@ -96,7 +104,9 @@ static void read_claims(const json_t *spec, struct pod *pod)
     json_array_foreach (json_object_get(spec, "volumes"), at, volume) {
         pod->password_files |= strcmp(text_at(volume, "name"), "pgvigil-passwords") == 0;
         const char *name = text_at(json_object_get(volume, "persistentVolumeClaim"), "claimName");
-        if (name[0] != '\0')
+        /* A part of a name could be the name of another claim. */
+        bool fits = names.len + strlen(name) + 2 < sizeof(pod->claims);
+        if (fits && is_own_claim(name, text_at(volume, "name"), pod->name))
             text_addf(&names, "%s%s", names.len > 0 ? " " : "", name);
     }
     (void)text_copy(pod->claims, sizeof(pod->claims), text_str(&names));
@@ -121,6 +131,7 @@ enum err_code pod_from_json(const json_t *object, const char *label_key, struct 
         return code;
     pod.version = strtoll(version, NULL, 10);
     pod.component = component_of(labels);
+    (void)text_copy(pod.namespace, sizeof(pod.namespace), text_at(metadata, "namespace"));
     (void)text_copy(pod.label, sizeof(pod.label), text_at(labels, label_key));
     (void)text_copy(pod.revision, sizeof(pod.revision),
                     text_at(labels, "controller-revision-hash"));

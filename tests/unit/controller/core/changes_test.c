@@ -17,7 +17,7 @@ static char last_text[CHANGE_TEXT]; /* of the last change that was told */
 static void add_pod(const char *name, enum component component)
 {
     struct pod *pod = &pods.pod[pods.n++];
-    *pod = (struct pod){ .component = component, .ready = true, .node = "n" };
+    *pod = (struct pod){ .component = component, .ready = true, .node = "n", .namespace = "shop" };
     (void)text_copy(pod->name, sizeof(pod->name), name);
     (void)snprintf(pod->uid, sizeof(pod->uid), "uid-%.30s", name);
 }
@@ -92,13 +92,25 @@ START_TEST(witness_and_node)
     pods.pod[1].overstayed_ms = 10000;
     (void)text_copy(pods.pod[1].claims, LIMIT_CLAIMS, "data-db-1 etcd-db-1");
     ck_assert_str_eq(look_after(1000), "NodeLost:db-1");
-    ck_assert_ptr_nonnull(strstr(last_text, "kubectl delete pvc data-db-1 etcd-db-1 --wait=false"));
+    ck_assert_ptr_nonnull(
+        strstr(last_text, "kubectl delete pvc data-db-1 etcd-db-1 --wait=false -n shop,"));
     ck_assert_ptr_nonnull(strstr(last_text, "kubectl taint nodes"));
     ck_assert_str_eq(look_after(1000), "");
     pods.pod[2].deleting = true;
     pods.pod[2].overstayed_ms = 10000;
     ck_assert_str_eq(look_after(1000), "NodeLost:db-witness-b");
     ck_assert_ptr_nonnull(strstr(last_text, "has no volume"));
+}
+END_TEST
+
+START_TEST(no_command_is_cut_off)
+{
+    memset(pods.pod[1].node, 'n', LIMIT_KUBE_NAME - 1);
+    (void)text_copy(pods.pod[1].claims, LIMIT_CLAIMS, "data-db-1 etcd-db-1");
+    pods.pod[1].deleting = true;
+    pods.pod[1].overstayed_ms = 10000;
+    ck_assert_str_eq(look_after(1000), "NodeLost:db-1");
+    ck_assert_ptr_null(strstr(last_text, "kubectl"));
 }
 END_TEST
 
@@ -135,6 +147,7 @@ int main(void)
     tcase_add_checked_fixture(tcase, setup, NULL);
     tcase_add_test(tcase, standby_lost_and_back);
     tcase_add_test(tcase, witness_and_node);
+    tcase_add_test(tcase, no_command_is_cut_off);
     tcase_add_test(tcase, node_that_is_not_heard_of);
     tcase_add_test(tcase, nothing_while_the_cluster_is_not_known);
     suite_add_tcase(suite, tcase);

@@ -42,6 +42,27 @@ START_TEST(a_pod)
 }
 END_TEST
 
+/* The Event NodeLost tells the administrator to delete these claims. */
+START_TEST(shared_claims_are_not_its_own)
+{
+    static const char *const shared[][2] = { { "repository-backup", "db-backup" },
+                                             { "repository-restore", "data-db-0" },
+                                             { "exports", "exports" },
+                                             { "wal", "wal-db-01" } };
+    auto_json json_t *object = example();
+    json_object_set_new(json_object_get(object, "metadata"), "namespace", json_string("shop"));
+    json_t *volumes = json_object_get(json_object_get(object, "spec"), "volumes");
+    for (size_t i = 0; i < sizeof(shared) / sizeof(shared[0]); i++)
+        json_array_append_new(volumes,
+                              json_pack("{s:s,s:{s:s}}", "name", shared[i][0],
+                                        "persistentVolumeClaim", "claimName", shared[i][1]));
+    struct pod pod;
+    ck_assert_int_eq(pod_from_json(object, "role", &pod, NULL), ERR_OK);
+    ck_assert_str_eq(pod.claims, "data-db-0 etcd-db-0");
+    ck_assert_str_eq(pod.namespace, "shop");
+}
+END_TEST
+
 static struct pod with_readiness(const char *status, const char *changed)
 {
     auto_json json_t *object = example();
@@ -166,6 +187,7 @@ int main(void)
     Suite *suite = suite_create("pods");
     TCase *tcase = tcase_create("pods");
     tcase_add_test(tcase, a_pod);
+    tcase_add_test(tcase, shared_claims_are_not_its_own);
     tcase_add_test(tcase, a_pod_that_is_not_heard_of);
     tcase_add_test(tcase, a_pod_without_a_node);
     tcase_add_test(tcase, whether_it_was_ever_ready);
