@@ -101,7 +101,8 @@ restore:
 {{- if or .Release.IsUpgrade $kept }}
 
 NOTE: restore never replaces data. If the volumes of {{ $name }} already hold a database, the restore values have no
-effect on it; to restore, install a release under another name. A restore that has not succeeded yet uses these values.
+effect on it. To restore, install a release under another name, or follow "Reuse the release's name" in
+docs/restore.md. A restore that has not succeeded yet uses these values.
 {{- end }}
 
 To follow the restore, or to see why it failed:

@@ -28,7 +28,10 @@ apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
   name: {{ include "pgvigil.fullname" . }}-backup
-  labels: {{ include "pgvigil.labels" . | nindent 4 }}
+  {{- /* Without the labels by which the release's other claims are selected for deletion. */}}
+  labels:
+    {{- omit (include "pgvigil.labels" . | fromYaml) "app.kubernetes.io/name" "app.kubernetes.io/instance" | toYaml | nindent 4 }}
+    app.kubernetes.io/component: backup
   annotations:
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false,Delete=false

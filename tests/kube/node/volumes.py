@@ -1,5 +1,6 @@
 """The provisioner of StorageClass `local`: answers each claim that the scheduler has given a node with a
-`local` volume there, in a folder that all machines share. A released volume and its folder are removed.
+`local` volume there, in a folder that all machines share. A ReadWriteMany volume can be mounted on every node.
+A released volume and its folder are removed.
 
     volumes.py ACCESS   (JSON: server, ca, cert, key)"""
 import json
@@ -57,6 +58,7 @@ def provision(claim):
     name = f"local-{meta['uid']}"
     folder = os.path.join(FOLDER, name)
     os.makedirs(folder, mode=0o755, exist_ok=True)
+    where = {"operator": "Exists"} if "ReadWriteMany" in spec["accessModes"] else {"operator": "In", "values": [node]}
     call("/api/v1/persistentvolumes", "POST", {
         "apiVersion": "v1", "kind": "PersistentVolume",
         "metadata": {"name": name, "annotations": {"pv.kubernetes.io/provisioned-by": PROVISIONER}},
@@ -68,7 +70,7 @@ def provision(claim):
             "claimRef": {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "name": meta["name"],
                          "namespace": meta["namespace"], "uid": meta["uid"]},
             "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [
-                {"key": "kubernetes.io/hostname", "operator": "In", "values": [node]}]}]}}}})
+                {"key": "kubernetes.io/hostname", **where}]}]}}}})
     print(f"{meta['namespace']}/{meta['name']} -> {name} on {node}", flush=True)
 
 
