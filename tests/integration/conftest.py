@@ -68,10 +68,11 @@ def pytest_configure(config):
 
 
 def build_release(config, nodeids):
-    """Compiles the last release before any case with a time bound runs. On failure the case retries and reports it."""
-    if uses_containers(config) and any("[upgrade-from-release" in nodeid for nodeid in nodeids):
-        with contextlib.suppress(released.CommandFailed):
-            released.node_image(IMAGE)
+    """Compiles the releases before any case with a time bound runs. On failure the case retries and reports it."""
+    for prefix, version in (("[upgrade-from-release", released.V0_1_0), ("[upgrade-from-0.2.0", released.V0_2_0)):
+        if uses_containers(config) and any(prefix in nodeid for nodeid in nodeids):
+            with contextlib.suppress(released.CommandFailed):
+                released.node_image(IMAGE, version)
 
 
 def pytest_xdist_node_collection_finished(node, ids):

@@ -4,10 +4,9 @@ import json
 import pathlib
 import re
 import shlex
-import shutil
 
 import yaml
-from chart_values import COMPONENT, EVERYTHING, chart_copy, check, parent_chart, refused
+from chart_values import COMPONENT, EVERYTHING, check, parent_chart, refused
 
 from kubelab.release import CHART
 
@@ -165,17 +164,6 @@ def features_combined_in_a_subchart(release):
         objects = load(release, {"global": ALL["global"], "orders": {**own, "nameOverride": "db"}}, parent)
     assert_sound(objects, "shop-db")
     assert_shared_values(objects)
-
-
-@check
-def features_with_released_values(release):
-    with chart_copy() as chart:
-        shutil.copy(HERE / "released-values.yaml", chart / "values.yaml")
-        for values in ({}, {"backup": BACKUP}, {"pooler": {"enabled": True}}, {"roles": ROLES}, VOLUME,
-                       {"restore": ALL["restore"]}, ALL):
-            assert_sound(load(release, values, chart))
-        refused(release, {"backup": {"enabled": True}}, "no repository is configured", chart)
-        refused(release, {"restore": {"enabled": True}}, "no repository is configured", chart)
 
 
 @check

@@ -1,34 +1,49 @@
-"""The release that upgrade tests start from, built from this repository's history.
+"""The releases that upgrade tests start from, built from this repository's history.
 
-Its programs are compiled once and kept in the cache directory. Its images are those programs and Debian's etcd on top
-of the current base images, so nothing is downloaded or installed."""
+A release's programs are compiled once and kept in the cache directory. Its images are those programs on top of the
+current base images, so nothing is downloaded or installed."""
 import fcntl
 import os
 import shutil
 import tempfile
 from pathlib import Path
+from typing import NamedTuple
 
 from .docker import CommandFailed, docker, run
 
-COMMIT = "e5b45f2a38884aa0c202d2f20bfa083c921fc829"
-TAG = COMMIT[:7]
-ETCD_VERSION = "3.5.16"
 REPOSITORY = Path(__file__).resolve().parents[3]
-SIDECAR = ("pgvigil-guard", "pgvigil-sidecar", "pgvigilctl")
+
+
+class Version(NamedTuple):
+    name: str
+    commit: str
+    programs: tuple[str, ...]  # of the sidecar image
+    debian_etcd: str | None  # None: it shipped the etcd of the base images
+
+    @property
+    def tag(self) -> str:
+        return self.commit[:7]
+
+
+# The programs and the chart of 0.1.0 call themselves 0.2.0.
+V0_1_0 = Version("0.1.0", "e5b45f2a38884aa0c202d2f20bfa083c921fc829",
+                 ("pgvigil-guard", "pgvigil-sidecar", "pgvigilctl"), "3.5.16")
+V0_2_0 = Version("0.2.0", "05d1a51625366e36ed66929cf91267c5d543ef08",
+                 (*V0_1_0.programs, "pgvigil-backup", "pgvigil-pooler", "pgvigil-restore"), None)
 
 
 class NoHistory(CommandFailed):
     """The checkout does not contain the release: it is a shallow clone or an exported tree."""
 
 
-def _build(folder: Path) -> None:
+def _build(version: Version, folder: Path) -> None:
     try:
-        run("git", "-C", str(REPOSITORY), "cat-file", "-e", f"{COMMIT}^{{commit}}")
+        run("git", "-C", str(REPOSITORY), "cat-file", "-e", f"{version.commit}^{{commit}}")
     except CommandFailed:
-        raise NoHistory(f'needs commit {TAG} from the git history; run "git fetch --unshallow"') from None
+        raise NoHistory(f'needs commit {version.tag} from the git history; run "git fetch --unshallow"') from None
     with tempfile.TemporaryDirectory(dir=folder.parent) as scratch:
         archive, source = f"{scratch}/source.tar", f"{scratch}/source"
-        run("git", "-C", str(REPOSITORY), "archive", "--prefix=source/", "-o", archive, COMMIT)
+        run("git", "-C", str(REPOSITORY), "archive", "--prefix=source/", "-o", archive, version.commit)
         run("tar", "-xf", archive, "-C", scratch)
         # A clean environment keeps the calling make's variables out. The low priority protects the time bounds of
         # cases that run alongside.
@@ -37,45 +52,50 @@ def _build(folder: Path) -> None:
         shutil.move(source, folder)
 
 
-def tree() -> Path:
+def tree(version: Version = V0_1_0) -> Path:
     """The release's source tree, with its programs in build/."""
     cache = Path(os.environ.get("PGVIGIL_CACHE") or Path.home() / ".cache/pgvigil")
     cache.mkdir(parents=True, exist_ok=True)
-    folder = cache / f"release-{TAG}"
+    folder = cache / f"release-{version.tag}"
     with open(f"{folder}.lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not folder.exists():
-            _build(folder)
+            _build(version, folder)
     return folder
 
 
-def _programs(*names: str) -> list[str]:
-    return [str(tree() / "build" / name) for name in names]
+def _programs(version: Version, *names: str) -> list[str]:
+    return [str(tree(version) / "build" / name) for name in names]
 
 
-def _etcd() -> list[str]:
-    version = run("/usr/bin/etcd", "--version").split()[2]
-    if version != ETCD_VERSION:
-        raise CommandFailed(f"release {TAG} shipped etcd {ETCD_VERSION}, but /usr/bin/etcd is {version}; "
+def _etcd(version: Version) -> list[str]:
+    if version.debian_etcd is None:
+        return []
+    found = run("/usr/bin/etcd", "--version").split()[2]
+    if found != version.debian_etcd:
+        raise CommandFailed(f"release {version.name} shipped etcd {version.debian_etcd}, but /usr/bin/etcd is {found}; "
                             "run the test in the dev container")
     return ["/usr/bin/etcd", "/usr/bin/etcdctl"]
 
 
-def _image(name: str, base: str, programs: list[str]) -> str:
-    image = f"pgvigil/{name}:{TAG}"
+def _image(version: Version, name: str, base: str, programs: list[str]) -> str:
+    image = f"pgvigil/{name}:{version.tag}"
     base_id = docker("image", "inspect", "-f", "{{.Id}}", base)
-    if docker("image", "inspect", "-f", '{{index .Config.Labels "pgvigil.base"}}', image, check=False) != base_id:
+    if not programs:
+        docker("tag", base, image)
+    elif docker("image", "inspect", "-f", '{{index .Config.Labels "pgvigil.base"}}', image, check=False) != base_id:
         run(str(REPOSITORY / "scripts/setup/program_image.sh"), base, image, f"LABEL pgvigil.base={base_id}", *programs,
             timeout=600)
     return image
 
 
-def node_image(current: str) -> str:
+def node_image(current: str, version: Version = V0_1_0) -> str:
     """The released counterpart of a node image."""
-    return _image("node", current, _programs(*SIDECAR) + _etcd())
+    return _image(version, "node", current, _programs(version, *version.programs) + _etcd(version))
 
 
-def chart_images(current: dict[str, str]) -> dict[str, str]:
+def chart_images(current: dict[str, str], version: Version = V0_1_0) -> dict[str, str]:
     """The released counterparts of the sidecar, controller and etcd images."""
-    programs = {"sidecar": _programs(*SIDECAR), "controller": _programs("pgvigil-controller"), "etcd": _etcd()}
-    return {part: _image(part, current[part], files) for part, files in programs.items()}
+    programs = {"sidecar": _programs(version, *version.programs),
+                "controller": _programs(version, "pgvigil-controller"), "etcd": _etcd(version)}
+    return {part: _image(version, part, current[part], files) for part, files in programs.items()}

@@ -1,4 +1,4 @@
-"""Upgrade from the last release to this tree."""
+"""Upgrade from release 0.1.0 to this tree."""
 from lab import released
 from lab.cluster import IMAGE, wait_for
 
@@ -27,7 +27,7 @@ def upgrade(context, order):
     roles = {"primary": primary, "witness": cluster.witness,
              "standby": next(node for node in cluster.data if node is not primary)}
     assert all(is_released(node) for node in cluster.nodes)
-    assert released.ETCD_VERSION in cluster.etcd("endpoint", "status")
+    assert released.V0_1_0.debian_etcd in cluster.etcd("endpoint", "status")
     primary.sql("create table before_upgrade as select id, md5(id::text) as value from generate_series(1, 10000) id")
     assert primary.rest("/config", "PATCH", {"postgresql": {"parameters": {"work_mem": "7MB"}}})[0] == 200
     checksum, before = primary.sql(CHECKSUM), identity(cluster)

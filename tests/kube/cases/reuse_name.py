@@ -123,7 +123,8 @@ def reuse_name(context):
         wait_for("the first backup of the restored release", lambda: backup_labels(release), 180, 2)
         procedure.follow(7)
 
-    assert "db-copy" not in release.kubectl("get", "all,pvc,secrets,configmaps,leases", "-o", "name")
+    kinds = "all,pvc,secrets,configmaps,leases"
+    wait_for("the copy to be gone", lambda: "db-copy" not in release.kubectl("get", kinds, "-o", "name"), 120, 2)
     assert claims(release)["db-backup"] == old_claims["db-backup"]
     assert repository(release, "db-0", "/var/lib/pgbackrest-restore") == backups, "the old repository has changed"
     wait_for("the old logins", lambda: [user_of(release, uri) for uri in logins] == ["app", "shop"], 120, 2)

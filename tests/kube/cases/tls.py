@@ -76,14 +76,6 @@ def wait_rollout(release):
     wait_for("the rollout", lambda: succeeds(release, *command), ROLLOUT_S, 3)
 
 
-def released_images():
-    with open(f"{CHART}/values.yaml", encoding="utf-8") as source:
-        defaults = yaml.safe_load(source)
-    old = released.chart_images({part: defaults[part]["image"] for part in ("sidecar", "controller", "etcd")})
-    images.load(list(old.values()))
-    return {f"{part}.image": image for part, image in old.items()}
-
-
 def sync(release, chart, **values):
     """As Argo CD does it: no lookup, and Release.IsInstall."""
     words = [word for key, value in values.items() for word in ("--set", f"{key}={value}")]
@@ -152,7 +144,7 @@ def upgrade(context):
     release = context.release
     context.tear_down()
     release.make_namespace()
-    sync(release, str(released.tree() / "charts/pgvigil"), **DEFAULTS, **released_images())
+    sync(release, str(released.tree() / "charts/pgvigil"), **DEFAULTS, **images.load_release(released.V0_1_0))
     release.wait_healthy(180)
     context.begin_watch()
     began = context.load().now()
@@ -176,7 +168,7 @@ def upgrade_to_make(context):
     release = context.release
     context.tear_down()
     release.make_namespace()
-    release.install(str(released.tree() / "charts/pgvigil"), **DEFAULTS, **released_images())
+    release.install(str(released.tree() / "charts/pgvigil"), **DEFAULTS, **images.load_release(released.V0_1_0))
     release.wait_healthy(180)
     release.values = dict(DEFAULTS)
     context.begin_watch()

@@ -1,9 +1,6 @@
-"""Upgrade from the last release, installed with its own chart, to this tree."""
-import yaml
-
+"""Upgrade from release 0.1.0, installed with its own chart, to this tree."""
 from kubelab import images
 from kubelab.cluster import wait_for
-from kubelab.release import CHART
 from lab import released
 
 from . import DEFAULTS, case
@@ -26,17 +23,13 @@ def state(release):
 @case("upgrade-from-release", own=True, **VALUES)
 def upgrade_from_release(context):
     """helm upgrade under load replaces every pod; data, settings and secrets are unchanged, and failover works."""
-    with open(f"{CHART}/values.yaml", encoding="utf-8") as source:
-        defaults = yaml.safe_load(source)
-    old = released.chart_images({part: defaults[part]["image"] for part in ("sidecar", "controller", "etcd")})
-    images.load(list(old.values()))
+    old = images.load_release(released.V0_1_0)
     release = context.release
     context.tear_down()
     release.make_namespace()
-    release.install(str(released.tree() / "charts/pgvigil"), **DEFAULTS, **VALUES,
-                    **{f"{part}.image": image for part, image in old.items()})
+    release.install(str(released.tree() / "charts/pgvigil"), **DEFAULTS, **VALUES, **old)
     primary = release.wait_healthy(180)
-    assert released.ETCD_VERSION in release.in_container(primary, "etcd", "etcd", "--version")
+    assert released.V0_1_0.debian_etcd in release.in_container(primary, "etcd", "etcd", "--version")
     release.sql("alter role app password 'set by hand'")
     before, pods = state(release), release.uids()
 
@@ -46,7 +39,7 @@ def upgrade_from_release(context):
     release.upgrade()
     wait_for("every pod to be replaced", lambda: not release.uids() & pods, 300, pause=2)
     primary = release.wait_healthy(180)
-    assert released.TAG not in release.kubectl("get", "pods", "-o", "jsonpath={..image}")
+    assert released.V0_1_0.tag not in release.kubectl("get", "pods", "-o", "jsonpath={..image}")
     after = state(release)
     assert after == before, f"the upgrade changed {[key for key in before if before[key] != after[key]]}"
 

@@ -7,6 +7,7 @@ import tempfile
 
 import yaml
 
+from lab import released
 from lab.docker import CommandFailed, docker
 
 from . import layout, machine
@@ -104,10 +105,27 @@ def rename(names):
             machine.node_exec(worker, "ctr", "-n", "k8s.io", "images", "tag", "--force", *full)
 
 
+def _chart_values():
+    with open(os.path.join(machine.HERE, "..", "..", "charts", "pgvigil", "values.yaml"), encoding="utf-8") as source:
+        return yaml.safe_load(source)
+
+
+def own():
+    """The default images of pgvigil's own programs: {"sidecar": name, ...}."""
+    values = _chart_values()
+    return {part: values[part]["image"] for part in ("sidecar", "controller", "etcd")}
+
+
+def load_release(version):
+    """Builds and loads the images of a released version. Returns the chart values that select them."""
+    old = released.chart_images(own(), version)
+    load(list(old.values()))
+    return {f"{part}.image": image for part, image in old.items()}
+
+
 def of_the_chart():
     """The images that the chart's values name; PostgreSQL's official name is given to ours, since no registry is asked."""
-    with open(os.path.join(machine.HERE, "..", "..", "charts", "pgvigil", "values.yaml"), encoding="utf-8") as source:
-        values = yaml.safe_load(source)
+    values = _chart_values()
     docker("tag", "pgvigil/postgres", values["postgres"]["image"])
     names = [values[part]["image"] for part in ("postgres", "sidecar", "etcd", "controller")]
     return [n for n in names if docker("image", "ls", "-q", n)]

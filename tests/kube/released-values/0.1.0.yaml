@@ -1,4 +1,4 @@
-# The default values of chart 0.2.0 as released. `helm upgrade --reuse-values` supplies them in place of values.yaml.
+# The default values of release 0.1.0. `helm upgrade --reuse-values` supplies them in place of values.yaml.
 antiAffinity: ''
 clusterDomain: cluster.local
 controller:

@@ -1,0 +1,146 @@
+"""Upgrade from release 0.2.0, with TLS, backups, declared roles, slots and the pooler in use."""
+
+import json
+import re
+
+from kubelab import images
+from kubelab.cluster import wait_for
+from kubelab.release import CHART
+from lab import released
+
+from . import DEFAULTS, case
+from .backup import secret
+from .plugin import output, plugin
+from .pooler import wait_poolers
+from .roles import set_secret, user_of
+from .tls import assert_secure, wait_rollout
+
+RELEASE = released.V0_2_0
+# Each new primary sets the pooler's password again, with another salt.
+ROLES = "select rolname, oid, case when rolname <> 'pgvigil_pooler' then rolpassword end from pg_authid order by 1"
+VALUES = {
+    "tls.mode": "make",
+    "pooler.enabled": True,
+    "backup": {"enabled": True, "volume": {"size": "1Gi"}, "encryption": {"secret": "key"}},
+    "roles": [{"name": "shop", "login": True, "inRoles": ["pg_monitor"]}],
+    "databases": [{"name": "shop", "owner": "shop", "extensions": ["citext"]}],
+    "postgresql.parameters.wal_level": "logical",
+    "settings.slots": {
+        "cdc": {"type": "logical", "database": "postgres", "plugin": "test_decoding"},
+        "idle": {"type": "physical"},
+    },
+}
+SECRETS = ("credentials", "app", "role-shop", "ca", "server", "client", "pooler", "pooler-tls")
+CHANGE = re.compile(r"table public\.load: INSERT: lane\[integer\]:(\d+) number\[bigint\]:(\d+)")
+RESTORE = """
+folder=/var/lib/postgresql/data/restored
+/opt/pgbackrest/bin/pgvigil-restore restore --stanza=db --bin=/opt/pgbackrest/bin/pgbackrest --datadir=$folder \
+    --latest --backup="$1" >&2
+echo "copy load to '$folder/rows'" |
+    postgres --single -D $folder -c config_file=$folder/postgresql.base.conf -c wal_level=logical postgres >&2
+cat $folder/rows
+rm -r $folder
+"""
+
+
+def backup_labels(release):
+    done = plugin(release, "backup", "list", "-f", "json")
+    return [backup["Backup"] for backup in json.loads(done.stdout)] if done.returncode == 0 else []
+
+
+def archive_all(release):
+    (name,) = release.sql("select pg_walfile_name(pg_switch_wal()) from pg_create_restore_point('end')")
+    archived = f"select last_archived_wal >= '{name}' from pg_stat_archiver"
+    wait_for(f"{name} in the archive", lambda: release.sql(archived) == ["t"], 90, 1)
+
+
+def restored_rows(release, label):
+    """The writer's rows after a restore from this backup through all archived WAL."""
+    text = release.kubectl("exec", release.sync_standby(), "-c", "postgres", "--", "sh", "-ec", RESTORE, "sh", label,
+                           timeout=300)
+    return {tuple(line.split("\t")) for line in text.splitlines()}
+
+
+def consume(release):
+    return set(CHANGE.findall("\n".join(release.sql("select data from pg_logical_slot_get_changes('cdc', null, null)"))))
+
+
+def wait_steady(release):
+    """Until the primary could be lost without harm to any feature. Returns its name."""
+    primary = release.wait_healthy(300)
+    wait_poolers(release)
+    kept = "select slot_name from pg_replication_slots where not temporary and slot_name in ('cdc', 'idle') order by 1"
+    for pod in release.pods("data"):
+        name = pod["metadata"]["name"]
+        wait_for(f"the slots on {name}", lambda n=name: release.sql(kept, n) == ["cdc", "idle"], 120, 1)
+    wait_for("a login through the pooler",
+             lambda: user_of(release, release.secret("db-role-shop", "pooler-uri")) == "shop", 120, 1)
+    return primary
+
+
+def lasting_state(release):
+    """What an upgrade must not change."""
+    return {
+        "roles": release.sql(ROLES),
+        "declarations": release.sql("select p::text from pgvigil.passwords p union all"
+                                    " select m::text from pgvigil.memberships m order by 1"),
+        "extensions": release.sql("select extname from pg_extension order by 1", database="shop"),
+        "config": release.rest("db-0", "/config"),
+        "claims": [claim["metadata"]["uid"] for claim in release.get("pvc")["items"]],
+        "secrets": [release.get("secret", f"db-{name}")["data"] for name in SECRETS],
+        "backups": wait_for("the list of backups", lambda: backup_labels(release), 180, 2),
+    }
+
+
+def check_rotation(release):
+    set_secret(release, "db-role-shop", password="after-the-upgrade")
+
+    def rotated():
+        uri = release.secret("db-role-shop", "pooler-uri")
+        return "after-the-upgrade" in uri and user_of(release, uri) == "shop"
+    wait_for("the new password", rotated, 150, 1)
+
+
+@case("upgrade-from-0.2.0", own=True, **VALUES)
+def upgrade_with_features(context):
+    """helm upgrade --reuse-values under load; every feature keeps its data, and failover and restore work."""
+    old = images.load_release(RELEASE)
+    release = context.release
+    context.tear_down()
+    release.make_namespace()
+    secret(release, "key", passphrase="demo passphrase")
+    release.install(str(released.tree(RELEASE) / "charts/pgvigil"), **DEFAULTS, **VALUES, **old)
+    wait_steady(release)
+    assert release.in_container("db-0", "sidecar", "pgvigil-sidecar", "--version").endswith(RELEASE.name)
+    wait_for("the first backup", lambda: backup_labels(release), 180, 2)
+    context.begin_watch()
+    writer = context.load()
+    began = writer.now()
+    old_label = output(release, "backup").split()[-1]
+    received, before = consume(release), lasting_state(release)
+
+    words = [f"--set={part}.image={image}" for part, image in images.own().items()]
+    release.helm("upgrade", release.name, CHART, "--reuse-values", *words, timeout=120)
+    wait_rollout(release)
+    wait_for("every pod to be replaced",
+             lambda: RELEASE.tag not in release.kubectl("get", "pods", "-o", "jsonpath={..spec..image}"), 300, 2)
+    primary = wait_steady(release)
+    after = lasting_state(release)
+    assert after == before, f"the upgrade changed {[key for key in before if before[key] != after[key]]}"
+    assert "db-backup" not in release.kubectl("get", "pvc", "-o", "name", "-l", "app.kubernetes.io/instance=db")
+    assert_secure(release)
+    received |= consume(release)
+
+    release.kill_postmaster(primary)
+    release.wait_primary(other_than=primary)
+    wait_steady(release)
+    check_rotation(release)
+    acknowledged = {(line[2], line[3]) for line in writer.lines() if line[0] == "A"}
+    archive_all(release)
+    assert not acknowledged - received - consume(release), "the logical slot has skipped rows"
+    new_label = output(release, "backup").split()[-1]
+    assert new_label.startswith(before["backups"][0]), f"{new_label} is not based on {before['backups'][0]}"
+    for label in (old_label, new_label):
+        missing = acknowledged - restored_rows(release, label)
+        assert not missing, f"{len(missing)} acknowledged rows are missing after a restore of {label}"
+    return context.settle(began, moves=2)

@@ -1,0 +1,53 @@
+"""Checks of `helm upgrade --reuse-values`, which renders this chart with the defaults of the installed release.
+tests/kube/render runs them."""
+
+import contextlib
+import shutil
+
+from chart_combined import ALL, BACKUP, HERE, ROLES, VOLUME, assert_sound, containers, load, workloads
+from chart_values import chart_copy, check, refused
+
+from kubelab import images
+
+FEATURES = ({}, {"backup": BACKUP}, {"pooler": {"enabled": True}}, {"roles": ROLES}, VOLUME,
+            {"restore": ALL["restore"]}, ALL)
+
+
+@contextlib.contextmanager
+def with_defaults_of(version):
+    with chart_copy() as chart:
+        shutil.copy(HERE / "released-values" / f"{version}.yaml", chart / "values.yaml")
+        yield chart
+
+
+def pgvigil_images(objects):
+    return {c["image"] for _, pod in workloads(objects) for c in containers(pod) if c["image"].startswith("pgvigil/")}
+
+
+@check
+def features_with_released_values(release):
+    for version in ("0.1.0", "0.2.0"):
+        with with_defaults_of(version) as chart:
+            for values in FEATURES:
+                assert_sound(load(release, values, chart))
+            refused(release, {"backup": {"enabled": True}}, "no repository is configured", chart)
+            refused(release, {"restore": {"enabled": True}}, "no repository is configured", chart)
+
+
+@check
+def released_values_keep_their_images_until_they_are_set(release):
+    values = {**VOLUME, "pooler": {"enabled": True}, "rolloutHook": {"enabled": True}}
+    words = [f"--set={part}.image={image}" for part, image in images.own().items()]
+    for version in ("0.1.0", "0.2.0"):
+        with with_defaults_of(version) as chart:
+            assert pgvigil_images(load(release, values, chart)) == {f"pgvigil/{p}:{version}" for p in images.own()}
+            assert pgvigil_images(load(release, values, chart, words)) == set(images.own().values())
+
+
+@check
+def reused_values_of_the_last_release_lack_nothing(release):
+    """A value that is added to values.yaml needs the same default in the templates."""
+    words = [f"--set={part}.image={image}" for part, image in images.own().items()]
+    with with_defaults_of("0.2.0") as chart:
+        for values in FEATURES:
+            assert load(release, values, chart, words) == load(release, values), values
