@@ -24,7 +24,7 @@ SANITIZED = ("postmaster-killed", "switchover", "node-killed-ttl3", "both-data-l
 # What `make check` runs.
 CHECK = ("upgrade-from-release", "partition-primary-from-all", "node-killed-ttl3", "postmaster-killed", "switchover",
          "container-stop", "standby-killed", "sidecar-restarted-ttl3", "diverged-old-primary", "node-crashed",
-         "all-killed", "doctor-degraded", "pooler-switchover")
+         "all-killed", "doctor-degraded", "pooler-switchover", "upgrade-from-0.2.0")
 # These use nothing that lab/processes.py lacks: no images, volumes or packet filters.
 WITHOUT_CONTAINERS = ("node-crashed", "postmaster-killed", "switchover", "standby-killed", "standby-stopped",
                       "sidecar-restarted-ttl3", "all-killed", "demo-processes", "pooler-switchover")
