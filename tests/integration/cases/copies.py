@@ -73,7 +73,8 @@ class Packets:
 
     @staticmethod
     def count(node):
-        return int(re.search(r"packets (\d+)", in_network_of(node.container, "nft", "list", "table", "inet", "copies"))[1])
+        rules = in_network_of(node.container, "nft", "list", "table", "inet", "copies")
+        return int(re.search(r"packets (\d+)", rules)[1])
 
     def assert_none(self):
         counts = {node.name: self.count(node) for node in self.nodes}
@@ -125,7 +126,7 @@ def assert_original_untouched(context, primary):
 
 @case("copy-beside-original")
 def beside_original(context):
-    """The data volumes are copied at different times, as into another namespace; the later one, the standby's, leads."""
+    """The data volumes are copied at different times, as into another namespace; the later, the standby's, leads."""
     cluster = context.make(ttl=TTL, dcs={"failsafe_mode": True}, shared=True)
     backup.enable(cluster, {"repo1-path": "/shared/repository"})
     cluster.start()
@@ -204,7 +205,7 @@ def of_released_volumes(context):
 
 @case("cloned-member")
 def cloned_member(context):
-    """A clone of one machine stays out with the original's configuration and with its own, until it has really moved."""
+    """A clone of one machine stays out with the original's configuration and with its own, until it has moved."""
     cluster = context.up(ttl=TTL)
     primary = cluster.wait_leader()
     standby = next(node for node in cluster.data if node is not primary)
@@ -280,7 +281,7 @@ def moved_with_tls(context):
 
 @case("copy-of-standby-cluster")
 def of_standby_cluster(context):
-    """With an external etcd a copy needs keys of its own. That of a standby cluster does not follow the remote primary."""
+    """With an external etcd a copy needs its own keys. That of a standby cluster does not follow the remote."""
     cluster, site_a, site_b = two_sites(context)
     writer = context.load(pause=0.02)
     write_more(context)
