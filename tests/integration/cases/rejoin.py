@@ -181,7 +181,7 @@ def failed_start_is_no_divergence(context):
     cluster = context.make(ttl=5, edit=socket_directory, dcs={"synchronous_mode": False, "postgresql": REMOVES})
     cluster.start()
     primary, standby = roles(cluster)
-    wait_for("the standby streams", lambda: streaming(primary), 120, 0.3)
+    wait_for("the standby streams", lambda: standby.name in streaming(primary), 120, 0.3)
     context.load()
     standby.exec("sh", "-c", "chmod 755 /dev/shm", user="root")
     os.kill(standby.postmaster(), signal.SIGKILL)
@@ -189,7 +189,7 @@ def failed_start_is_no_divergence(context):
              or standby.logs().count("could not open lock file") >= 4
              or standby.logs().count("could not remove old lock file") >= 4, 90, 0.3)
     standby.exec("chmod", "1777", "/dev/shm", user="root")
-    wait_for("the standby streams again", lambda: streaming(primary), 60, 0.3)
+    wait_for("the standby streams again", lambda: standby.name in streaming(primary), 60, 0.3)
     context.settle(sync=False)
     wait_for("every acknowledged row on the standby", lambda: not context.writer.missing(standby), 60, 0.5)
     assert not evidence.planned(standby, "pg_rewind")

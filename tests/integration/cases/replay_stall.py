@@ -12,7 +12,7 @@ def up_asynchronous(context):
     cluster = context.make(ttl=5, dcs={"synchronous_mode": False, "maximum_lag_on_failover": 1 << 30})
     cluster.start()
     primary, standby = roles(cluster)
-    wait_for("the standby streams", lambda: streaming(primary), 120, 0.3)
+    wait_for("the standby streams", lambda: standby.name in streaming(primary), 120, 0.3)
     context.load()
     return cluster, primary, standby
 
