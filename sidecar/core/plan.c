@@ -337,7 +337,7 @@ static void plan_trim_wal(struct plan *plan, const struct view *view,
     if (view->guard.tree_alive)
         add_stop(plan, STOP_MS);
     else
-        add(plan, STEP_TRIM_WAL, UNBOUNDED)->lsn = history_fork(view);
+        add(plan, STEP_TRIM_WAL, READ_WAL_MS)->lsn = history_fork(view);
 }
 
 static void plan_restart(struct plan *plan, const struct view *view,

@@ -305,7 +305,8 @@ START_TEST(rewind_and_follow)
     struct view view;
     view_of_standby(&view);
     view.store.sync.standbys.n = 0;
-    view.pg.follow_stuck = true;
+    view.pg.starved = true;
+    view.pg.upstream_check = UPSTREAM_SERVES;
     view_edit_peer(&view, "b")->member.timeline = 2;
     PLANS(
         &view, ACT_REWIND,

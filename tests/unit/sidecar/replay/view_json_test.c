@@ -59,6 +59,9 @@ static void fill_pg(struct pg_view *pg)
     fill_timeline(&pg->timeline);
     memset(pg->upstream, 0, LIMIT_NAME);
     text_copy(pg->upstream, LIMIT_NAME, "a");
+    pg->replay_wait = REPLAY_BLOCKED;
+    pg->upstream_check = UPSTREAM_REFUSES;
+    text_copy(pg->upstream_fault, LIMIT_REASON, "refused");
     pg->ssn = SSN_FOREIGN;
     pg->ssn_disk = SSN_NOBODY;
     fill_names(&pg->ssn_names);
@@ -104,6 +107,7 @@ static void fill_store(struct store_view *store)
 static void fill_memory(struct memory *memory)
 {
     memset(memory, 1, sizeof(*memory));
+    memory->replay.stall = REPLAY_STALL_NO_WAL;
     memset(memory->promised_to, 0, LIMIT_NAME);
     memset(memory->late, 0, sizeof(memory->late));
     memory->n_late = LIMIT_MEMBERS;
