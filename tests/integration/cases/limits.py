@@ -64,7 +64,7 @@ def many_databases(context):
     databases = [{"name": name, "extensions": ["citext"] if name.endswith("9") else []} for name in names]
     write(cluster, FILE, json.dumps({"databases": databases}))
     wait_for("the last extension", lambda: "citext" in extensions(new, names[-1]), 1800, 2)
-    assert not alarm(old)
+    wait_for("the end of the pass", lambda: not alarm(old), 60, 0.5)
     cluster.wait_sync(60, standby=new)
     old.kill()
     assert cluster.wait_leader(120, other_than=old) is new
