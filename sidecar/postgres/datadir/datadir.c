@@ -71,6 +71,11 @@ static enum data_dir classify(const struct place *place, struct datadir *dir)
         return DATA_DIR_BROKEN;
     }
     enum marker marker = marker_read(place);
+    if (marker == MARKER_UNREADABLE)
+        return broken(dir,
+                      "cannot be read, so it is not known whether the data directory is complete; "
+                      "check the owner, permissions and volume of its directory",
+                      marker_path(path, place));
     if (marker == MARKER_OUTDATED)
         return in_doubt(place, dir, marker_path(path, place));
     if (vacant || marker != MARKER_NONE)
@@ -125,8 +130,11 @@ enum err_code datadir_check_unused(const struct place *place, struct err *err)
     struct stat data;
     struct stat works_in;
     auto_text struct text pid_file = text_new(LIMIT_FILE);
-    if (file_read(path_join(path, place->data, "postmaster.pid"), &pid_file, NULL) != ERR_OK)
+    if (file_is_absent(path_join(path, place->data, "postmaster.pid")))
         return ERR_OK;
+    enum err_code code = file_read(path, &pid_file, err);
+    if (code != ERR_OK)
+        return code == ERR_NOT_FOUND ? ERR_OK : code;
     long pid = labs(strtol(text_str(&pid_file), NULL, 10)); /* negative: without a postmaster */
     (void)snprintf(path, sizeof(path), "/proc/%ld/cwd", pid);
     if (stat(place->data, &data) != 0 || stat(path, &works_in) != 0 ||

@@ -139,6 +139,12 @@ bool file_exists(const char *path)
     return lstat(path, &st) == 0;
 }
 
+bool file_is_absent(const char *path)
+{
+    struct stat st;
+    return lstat(path, &st) != 0 && (errno == ENOENT || errno == ENOTDIR);
+}
+
 enum err_code dir_make(const char *path, mode_t mode, struct err *err)
 {
     char parent[LIMIT_PATH];
@@ -170,10 +176,14 @@ enum err_code dir_is_empty(const char *path, bool *ret_empty, struct err *err)
     if (dir == NULL)
         return err_errno(err, errno, "cannot open directory %s", path);
     bool empty = true;
+    errno = 0;
     for (const struct dirent *entry = readdir(dir); entry != NULL; entry = readdir(dir))
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
             empty = false;
+    int error = errno;
     closedir(dir);
+    if (error != 0)
+        return err_errno(err, error, "cannot read directory %s", path);
     *ret_empty = empty;
     return ERR_OK;
 }

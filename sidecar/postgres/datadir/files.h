@@ -21,6 +21,8 @@ enum err_code file_replace_soon(const char *path, const char *content, size_t le
 /* Missing is fine. */
 enum err_code file_remove(const char *path, struct err *err);
 bool file_exists(const char *path);
+/* Not the opposite: after any other error, such as EACCES or EIO, both are false. */
+bool file_is_absent(const char *path);
 
 enum err_code dir_fsync(const char *path, struct err *err);
 /* All that was written on the directory's file system, by whomever. */

@@ -19,7 +19,8 @@ static bool has(const char *directory, const char *name)
 
 static bool is_marked(const struct place *place)
 {
-    return marker_read(place) != MARKER_NONE;
+    enum marker marker = marker_read(place);
+    return marker != MARKER_NONE && marker != MARKER_UNREADABLE;
 }
 
 /* What a fixed directory may hold without having data. */
@@ -33,9 +34,12 @@ enum err_code fill_is_vacant(const struct place *place, bool *ret_vacant, struct
     auto_dir DIR *dir = opendir(place->data);
     if (dir == NULL && errno != ENOENT)
         return err_errno(err, errno, "cannot open directory %s", place->data);
+    errno = 0;
     const char *name = dir_next(dir);
     while (name != NULL && is_furniture(place, name))
         name = dir_next(dir);
+    if (name == NULL && errno != 0)
+        return err_errno(err, errno, "cannot read directory %s", place->data);
     *ret_vacant = name == NULL;
     return ERR_OK;
 }

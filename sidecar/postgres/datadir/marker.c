@@ -46,9 +46,13 @@ enum marker marker_read(const struct place *place)
 {
     char path[LIMIT_PATH];
     auto_text struct text text = text_new(LIMIT_FILE);
-    if (file_read(marker_path(path, place), &text, NULL) == ERR_NOT_FOUND)
+    enum err_code code = file_read(marker_path(path, place), &text, NULL);
+    if (code == ERR_NOT_FOUND)
         return MARKER_NONE;
-    if (has_been_used(place, time_of(path, STATX_MTIME)))
+    int64_t marked_at = time_of(path, STATX_MTIME);
+    if (code != ERR_OK || marked_at == 0)
+        return MARKER_UNREADABLE;
+    if (has_been_used(place, marked_at))
         return MARKER_OUTDATED;
     return text_starts_with(text_str(&text), bootstrapped) ? MARKER_BOOTSTRAPPED : MARKER_PARTIAL;
 }

@@ -11,6 +11,7 @@ enum marker {
     MARKER_PARTIAL,
     MARKER_BOOTSTRAPPED, /* whole, but not yet chosen as the new cluster's data */
     MARKER_OUTDATED,     /* somebody has since run PostgreSQL there, or moved other data there */
+    MARKER_UNREADABLE,   /* I2: there may be none */
 };
 
 enum marker marker_read(const struct place *place);

@@ -57,8 +57,12 @@ static void run_command(struct pg_op *op, const char *command)
 static void after_find(struct pg_op *op, enum err_code code, const struct err *err)
 {
     struct parameters parameters = { .n = 0 };
-    if (code != ERR_OK || op->name[0] == '\0') {
+    if (code != ERR_OK) {
         op_finish(op, code, err);
+        return;
+    }
+    if (op->name[0] == '\0') {
+        spool_rest(op); /* fails if none was found because archive_status cannot be read */
         return;
     }
     postgres_parameters(op->pg, true, &parameters);
@@ -94,6 +98,9 @@ void pg_archive_wal(struct pg_op *op)
     const struct look *look = &op->pg->look;
     if (!look->dir_known && op_elapsed_ms(op) < COMMAND_MS)
         op_later(op, 10, pg_archive_wal);
+    else if (!look->dir_known)
+        op_fail(op, ERR_TIMEOUT,
+                "the data directory could not be inspected, and may have unarchived WAL");
     else if (look->found.control_known && look->found.control.system_id == op->system_id &&
              !look->found.dir.rewinding)
         find_next(op);

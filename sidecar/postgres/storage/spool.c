@@ -1,6 +1,7 @@
 #include "sidecar/postgres/storage/spool.h"
 
 #include <ctype.h>
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -134,6 +135,7 @@ void spool_scan(const struct place *place, const struct spool_question *question
     if (scan.ready > 0 && stat(status_path(path, wal, scan.oldest_ready, ".ready"), &st) == 0)
         scan.oldest_ready_age_s = clock_wall().ms / 1000 - st.st_mtime;
     auto_dir DIR *spool = opendir(spool_path(path, place));
+    scan.readable &= spool != NULL || file_is_absent(path);
     for (; next_file(spool, "", name); scan.spooled++) {
         keep_first(strcmp(name, question->after) > 0 ? scan.next_spooled : first, name);
         note_file(question, name, false, &scan);
@@ -208,7 +210,7 @@ static enum err_code save(const struct place *place, const char *wal, const char
                           const char *redo, struct err *err)
 {
     char spool[LIMIT_PATH], from[LIMIT_PATH], to[LIMIT_PATH];
-    if (!file_exists(path_join(from, wal, name)))
+    if (file_is_absent(path_join(from, wal, name)))
         return mark_done(wal, name, err);
     enum err_code code = dir_make(spool_path(spool, place), 0700, err);
     if (code != ERR_OK)
@@ -237,6 +239,8 @@ enum err_code spool_save(const struct place *place, const char *wal, const char 
         return wal_is_ready(wal, name) ? save(place, wal, name, redo, err) : ERR_OK;
     enum err_code code = ERR_OK;
     auto_dir DIR *status = open_status(wal);
+    if (status == NULL && errno != ENOENT && errno != ENOTDIR)
+        return err_errno(err, errno, "cannot look for unarchived WAL in %s/archive_status", wal);
     while (code == ERR_OK && next_file(status, ".ready", next))
         code = save(place, wal, next, redo, err);
     return code;

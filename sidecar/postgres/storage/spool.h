@@ -23,7 +23,7 @@ struct spool_question {
 };
 
 struct spool_scan {
-    bool readable; /* archive_status could be read */
+    bool readable; /* archive_status and the spool could be read */
     unsigned ready, spooled;
     char oldest_ready[WAL_NAME_MAX];
     int64_t oldest_ready_age_s;

@@ -291,6 +291,30 @@ START_TEST(trust_is_added_once_and_leaves_no_trace)
 }
 END_TEST
 
+/* A link to itself fails for root too. A clone that has not been started has no postmaster.opts. */
+START_TEST(an_unreadable_state_directory_does_not_empty_the_data)
+{
+    open_place(_i);
+    make_cluster(place.data);
+    ck_assert_int_eq(rmdir("it's state"), 0);
+    ck_assert_int_eq(symlink("it's state", "it's state"), 0);
+    ck_assert_int_eq(look(), DATA_DIR_BROKEN);
+    ck_assert_int_eq(fill_begin(&place, FILL_BY_TOOL, NULL), ERR_REFUSED);
+    (void)fill_abandon(&place, NULL);
+    ck_assert(file_exists("data/global/pg_control"));
+}
+END_TEST
+
+START_TEST(an_unreadable_pid_file_does_not_show_an_unused_directory)
+{
+    open_place(PLAIN);
+    make_cluster(place.data);
+    ck_assert_int_eq(datadir_check_unused(&place, NULL), ERR_OK);
+    ck_assert_int_eq(symlink("postmaster.pid", "data/postmaster.pid"), 0);
+    ck_assert_int_ne(datadir_check_unused(&place, NULL), ERR_OK);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("fill");
@@ -309,6 +333,8 @@ int main(void)
     tcase_add_test(tests, a_command_may_still_fill_the_staging_directory);
     tcase_add_test(tests, the_spool_of_a_fixed_directory_needs_no_quotes);
     tcase_add_test(tests, trust_is_added_once_and_leaves_no_trace);
+    tcase_add_loop_test(tests, an_unreadable_state_directory_does_not_empty_the_data, 0, KINDS);
+    tcase_add_test(tests, an_unreadable_pid_file_does_not_show_an_unused_directory);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -2,6 +2,7 @@
 #include "sidecar/postgres/storage/spool.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/text.h"
 #include "sidecar/postgres/datadir/files.h"
@@ -94,6 +95,27 @@ START_TEST(the_spool_name_needs_no_shell_quoting)
 }
 END_TEST
 
+/* A link to itself cannot be opened, even by root. */
+START_TEST(an_unreadable_status_directory_is_not_an_empty_one)
+{
+    char path[LIMIT_PATH];
+    ck_assert_int_eq(dir_remove(path_join(path, wal, "archive_status"), NULL), ERR_OK);
+    ck_assert_int_eq(spool_save(&place, wal, NULL, "", NULL), ERR_OK);
+    ck_assert_int_eq(symlink("archive_status", path), 0);
+    ck_assert_int_ne(spool_save(&place, wal, NULL, "", NULL), ERR_OK);
+}
+END_TEST
+
+START_TEST(an_unreadable_spool_reports_no_progress)
+{
+    char path[LIMIT_PATH];
+    ck_assert(scan().readable);
+    ck_assert_int_eq(symlink("data.unarchived", path_join(path, place.parent, "data.unarchived")),
+                     0);
+    ck_assert(!scan().readable);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("postgres/spool");
@@ -104,6 +126,8 @@ int main(void)
     tcase_add_test(tests, a_file_that_cannot_be_saved_stays_ready);
     tcase_add_test(tests, received_segments_are_marked_done_unless_ready);
     tcase_add_test(tests, the_spool_name_needs_no_shell_quoting);
+    tcase_add_test(tests, an_unreadable_status_directory_is_not_an_empty_one);
+    tcase_add_test(tests, an_unreadable_spool_reports_no_progress);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
