@@ -7,8 +7,9 @@
 #include "base/clock.h"
 #include "cluster/rest.h"
 #include "ctl/ctl.h"
+#include "settings/standby_cluster.h"
 
-enum { WAIT_S = 600, POLL_MS = 200 };
+enum { WAIT_S = 600, POLL_MS = 200, ASK_MS = 3000 };
 
 struct change {
     const char *verb, *noun;
@@ -33,14 +34,55 @@ static bool has_role(const struct ctl_cluster *cluster, const struct change *cha
     return strcmp(ctl_text(leader_of(cluster), "role"), change->role) == 0;
 }
 
+/* Prints the alarm or else the reason for which a promotion waits, whenever it changes. */
+static void report_wait(const json_t *status, struct text *said)
+{
+    const json_t *ours = json_object_get(status, "pgvigil"), *alarm;
+    const char *why = ctl_text(ours, "reason");
+    size_t at;
+    if (strstr(why, "the promotion waits") == NULL)
+        why = "";
+    json_array_foreach (json_object_get(ours, "alarms"), at, alarm)
+        if (strcmp(ctl_text(alarm, "code"), "promotion-blocked") == 0)
+            why = ctl_text(alarm, "message");
+    if (why[0] == '\0' || strcmp(why, text_str(said)) == 0)
+        return;
+    text_clear(said);
+    text_add(said, why);
+    puts(why);
+    (void)fflush(stdout);
+}
+
+/* The consent is repeated, because it ends with the leader's key or process. True: the leader says that it
+ * is still in recovery. */
+static bool follow_promotion(struct ctl *ctl, const struct ctl_cluster *cluster, struct text *said)
+{
+    const char *api_url = ctl_text(leader_of(cluster), "api_url");
+    auto_json json_t *status = NULL;
+    if (api_url[0] == '\0')
+        return false;
+    if (ctl->args.accept_loss) {
+        auto_free char *url = ctl_url(api_url, REST_ACCEPT_LOSS);
+        struct ctl_answer consent = ctl_rest(ctl, "POST", url, "{}", ASK_MS);
+        ctl_answer_done(&consent);
+    }
+    struct ctl_answer answer = ctl_rest(ctl, "GET", api_url, NULL, ASK_MS);
+    (void)json_parse(answer.body, strlen(answer.body), "status", &status, NULL);
+    ctl_answer_done(&answer);
+    report_wait(status, said);
+    return status != NULL && strcmp(ctl_text(status, "role"), "primary") != 0;
+}
+
 static int wait_for_role(struct ctl *ctl, const struct change *change, int64_t wait_s)
 {
     struct mono until = mono_add(clock_mono(), wait_s * 1000);
+    auto_text struct text said = text_new(LIMIT_LOG_LINE);
     for (; mono_before(clock_mono(), until); ctl_pause(ctl, POLL_MS)) {
         struct ctl_cluster cluster;
         if (ctl_cluster_load(ctl, &cluster, NULL) != ERR_OK)
             continue;
-        bool done = has_role(&cluster, change) && is_up(leader_of(&cluster));
+        bool recovers = json_is_null(change->section) && follow_promotion(ctl, &cluster, &said);
+        bool done = !recovers && has_role(&cluster, change) && is_up(leader_of(&cluster));
         if (done) {
             char now[CTL_UTC_MAX];
             printf("%s cluster is successfully %sd\n", ctl_utc(clock_wall().ms / 1000, now),
@@ -63,15 +105,19 @@ static int request(struct ctl *ctl, const struct ctl_cluster *cluster, const str
     const char *scope = ctl->scope != NULL ? ctl->scope : "the";
     if (cluster->leader == NULL)
         return ctl_fail("Cluster has no leader, %s is not possible", change->noun);
-    /* A demoted primary shows as the leader until it has restarted. */
-    if (has_role(cluster, change) && (demotes || is_up(leader_of(cluster))))
+    /* A demoted primary shows as the leader until it has restarted, and so does one whose promotion waits
+     * for the archive. A demotion cancels a promotion that waits. */
+    bool settled = demotes ? cluster->config == NULL || standby_cluster_is_set(cluster->config)
+                           : is_up(leader_of(cluster)) && !ctl->args.accept_loss;
+    if (has_role(cluster, change) && settled)
         return ctl_fail("Cluster is already in the required state");
     if (cluster->pause && demotes)
         return ctl_fail("Cluster is paused, demotion is not possible; run pgvigilctl resume");
     puts("Current cluster topology");
     ctl_cluster_print(ctl, cluster);
-    text_addf(&text, "Are you sure you want to %s %s cluster?%s", change->verb, scope,
-              demotes ? "" : " The remote primary must be demoted or stopped.");
+    text_addf(&text, "Are you sure you want to %s %s cluster?%s%s", change->verb, scope,
+              demotes ? "" : " The remote primary must be demoted or stopped.",
+              ctl->args.accept_loss ? " WAL that has not arrived is lost." : "");
     if (!ctl->args.force && !ctl_confirm(text_str(&text)))
         return ctl_fail("Aborted cluster %s", change->noun);
     auto_json json_t *patch = json_pack("{s:O}", "standby_cluster", change->section);

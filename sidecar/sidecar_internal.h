@@ -5,6 +5,7 @@
 #include "sidecar/act/failsafe_round.h"
 #include "sidecar/act/lease_keeper.h"
 #include "sidecar/act/publish.h"
+#include "sidecar/act/remote_key.h"
 #include "sidecar/act/runner.h"
 #include "sidecar/act/stale_records.h"
 #include "sidecar/api/control_accept.h"
@@ -82,6 +83,7 @@ struct sidecar {
     struct confirmed_key *confirmed;
     struct announcer *announcer;
     struct stale_records *stale_records;
+    struct remote_key *remote_key;
     struct backups *backups;
     struct control_local *control_local;
     struct control_accept *control_accept;

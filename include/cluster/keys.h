@@ -17,6 +17,7 @@
 #define KEY_RELEASE "pgvigil/release"     /* who holds or last held the leader key */
 #define KEY_RENEWED "pgvigil/renewed"     /* the leader's last lease renewal */
 #define KEY_CONFIRMED "pgvigil/confirmed" /* the confirmed WAL position */
+#define KEY_REMOTE "pgvigil/remote"       /* standby_cluster, until the promotion is complete */
 #define KEY_DATA "pgvigil/data/"          /* + member name: identity of its data directory */
 #define KEY_WITNESS "pgvigil/witness/"    /* + witness name */
 #define KEY_EVENTS "pgvigil/events/"      /* + position in the ring of events */

@@ -240,6 +240,16 @@ static void run_reinitialize(void *arg, const struct api_order *order, struct ap
     api_pending_reply(pending, 200, "reinitialize started");
 }
 
+static void run_accept_loss(void *arg, const struct api_order *order, struct api_pending *pending)
+{
+    struct control_local *local = arg;
+    (void)order;
+    if (!local->spec.orders->accept_loss)
+        log_warn("promotion: an administrator accepted the loss of WAL that has not arrived");
+    local->spec.send(local->spec.arg, &(struct machine_event){ .kind = MACHINE_ACCEPT_LOSS });
+    api_pending_reply(pending, 200, "the promotion waits for no further WAL");
+}
+
 /* ---- construction ----------------------------------------------------------------------------- */
 
 struct control_local *control_local_new(const struct control_local_spec *spec)
@@ -267,6 +277,7 @@ void control_local_install(struct control_local *local, struct api_control *cont
     control->ops[API_RESTART] = (struct api_op){ .run = run_restart, .arg = local };
     control->ops[API_RESTART_SCHEDULE] = (struct api_op){ .run = run_schedule, .arg = local };
     control->ops[API_RESTART_FORGET] = (struct api_op){ .run = run_forget, .arg = local };
+    control->ops[API_ACCEPT_LOSS] = (struct api_op){ .run = run_accept_loss, .arg = local };
     control->ops[API_RELOAD] = (struct api_op){ .run = run_reload, .arg = local };
     control->ops[API_REINITIALIZE] = (struct api_op){ .run = run_reinitialize, .arg = local };
 }

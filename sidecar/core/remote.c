@@ -34,9 +34,11 @@ bool remote_is_unfenced(const struct view *view)
     return remote_needs_no_deadline(view) && view->guard.connected && is_standby_up(view);
 }
 
+/* Until the stopped directory is inspected, in_recovery may be from before the last promotion. */
 bool remote_demotes(const struct view *view)
 {
-    return view->policy.standby_cluster && view->lease.owns_key && !view->pg.in_recovery;
+    return view->policy.standby_cluster && view->lease.owns_key &&
+           (!view->pg.in_recovery || view->pg.dir == DATA_DIR_UNKNOWN);
 }
 
 bool remote_is_wanted(const struct view *view)

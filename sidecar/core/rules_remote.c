@@ -1,5 +1,6 @@
 /* A standby cluster: its demotion, and the member that follows the remote. */
 #include "sidecar/core/history.h"
+#include "sidecar/core/promotion.h"
 #include "sidecar/core/remote.h"
 #include "sidecar/core/rules.h"
 
@@ -8,7 +9,8 @@ enum { STARTING_MS = 1000 }; /* until then the postmaster may not handle a reloa
 /* R1. Nothing is stopped in pause; the primary is looked after as usual until it ends. */
 bool rule_demote_cluster(const struct view *view, struct decision *decision)
 {
-    if (!view->policy.standby_cluster || view->policy.pause || !view_is_primary(view))
+    if (!view->policy.standby_cluster || view->policy.promoting || view->policy.pause ||
+        !view_is_primary(view))
         return false;
     return say(decision, ACT_DEMOTE_CLUSTER, "standby_cluster is set");
 }
@@ -63,7 +65,7 @@ static bool decide_repair(const struct view *view, struct decision *decision)
         return false;
     if (view->orders.reinit)
         return say(decision, ACT_RECLONE, "reinitialization was requested");
-    if (view->policy.pause || !view->policy.remote_streams)
+    if (view->policy.pause || view->policy.promoting || !view->policy.remote_streams)
         return false;
     if (view->pg.rewinding || remote_has_diverged(view))
         return mend_divergence(view, decision);
@@ -142,6 +144,8 @@ bool rule_standby_leader(const struct view *view, struct decision *decision)
     const char *due = upkeep_due(view);
     if (due != NULL)
         return say(decision, ACT_SETTLE, "%s", due);
+    if (view->policy.promoting)
+        return promotion_wait(view, decision);
     if (view->pg.streaming)
         return say(decision, ACT_WAIT, "standby leader; streaming from the remote primary");
     if (remote_has_diverged(view))

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "sidecar/core/archive_need.h"
 #include "sidecar/core/remote.h"
 #include "sidecar/postgres/processes.h"
 #include "sidecar/postgres/steps/op.h"
@@ -27,8 +28,10 @@ static void on_found(void *arg, const struct tool_result *result)
 static void end_bypass(struct postgres *postgres, struct view *view, bool healthy)
 {
     struct restore_watch *watch = &postgres->restore;
-    if (!healthy && !view->pg.wal_missing && mono_before(view->now, watch->useless_at))
+    if (!healthy && !view->pg.wal_missing && mono_before(view->now, watch->useless_at) &&
+        !promotion_needs_archive(view))
         return;
+    watch->returning = true;
     log_info("restore_command is enabled again");
     watch->bypassed = false;
     watch->needed = !healthy;
@@ -37,20 +40,23 @@ static void end_bypass(struct postgres *postgres, struct view *view, bool health
     conf_compare(postgres);
 }
 
-/* Recovery reads the backup repository only while the upstream lacks the WAL that comes next. */
+/* Recovery reads the backup repository only while the upstream lacks the WAL that comes next, or if this
+ * member may be promoted without WAL that the last leader has reported (I2). */
 static void use_repository(struct postgres *postgres, struct view *view, bool healthy)
 {
     struct restore_watch *watch = &postgres->restore;
     /* A backup that was restored without a leader has no other way to become consistent. */
     bool restored = view->policy.clone_without_leader && !view->store.leader_exists &&
                     view->pg.state != PG_UP && postgres->look.found.dir.backup_label;
-    bool wanted =
-        (watch->from_repository || view->pg.wal_missing || view->tags.nostream || restored) &&
-        !healthy;
+    bool behind = promotion_needs_archive(view) && view->pg.position < view->store.optime &&
+                  !view->policy.pause;
+    bool lacks = view->pg.wal_missing || view->tags.nostream || restored || behind;
+    bool wanted = (watch->from_repository || lacks) && !healthy;
     if (!postgres->parts.config->backup.enabled || wanted == watch->from_repository)
         return;
     watch->from_repository = wanted;
     if (wanted) {
+        watch->returning = true;
         log_info("fetching the missing WAL from the backup repository");
         view->pg.wal_missing = false;
         upstream_forget(postgres);
@@ -99,10 +105,12 @@ void restore_watch_update(struct postgres *postgres, struct view *view)
     watch->promoting = promoting;
     watch->needed &= !healthy;
     watch->ask_at = mono_min(watch->ask_at, mono_add(view->now, pace_ms));
+    watch->returning &= postgres->compare != NULL || postgres->writing || pg->pending_reload;
     follow_ledger(postgres);
     use_repository(postgres, view, healthy);
     if (watch->bypassed)
         end_bypass(postgres, view, healthy);
+    view->pg.archive_skipped = watch->bypassed || watch->returning;
     bool only_source = remote_is_source(view) && !view->policy.remote_streams;
     if ((watch->needed && !watch->promoting) || only_source)
         return;

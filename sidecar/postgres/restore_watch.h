@@ -16,6 +16,7 @@ struct restore_watch {
     int64_t stalled_ms;
     bool bypassed;          /* restore_command is left out of the configuration */
     struct mono useless_at; /* when a bypass that has not helped ends */
+    bool returning;         /* it is wanted again, and the server has not been reloaded yet */
     bool needed;            /* a bypass did not help: do not repeat it, except to promote */
     bool from_repository;   /* recovery may read the backup repository; see settings/backup.h */
     bool ledger_read;
@@ -25,5 +26,5 @@ struct restore_watch {
 /* The highest timeline that recovery may learn of from the backup repository; 0: any. */
 uint32_t restore_watch_newest_timeline(const struct postgres *postgres);
 
-/* Once per cycle, after view->pg is filled. Sets view->pg.restore_stalled_ms. */
+/* Once per cycle, after view->pg is filled. Sets view->pg.restore_stalled_ms and archive_skipped. */
 void restore_watch_update(struct postgres *postgres, struct view *view);

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "sidecar/core/archive_need.h"
 #include "tests/sim/sim.h"
 
 static const char *const names[DATA_MAX] = { "n1", "n2", "n3", "n4", "n5" };
@@ -95,6 +96,8 @@ static void on_cycle(struct sim *sim, const struct event *event)
     node->cycle_at_us = 0;
     sim->counters.cycles++;
     const struct machine_event observed = observe_fill(sim, i);
+    if (node->view.pg.restore_stalled_ms > 0 && promotion_needs_archive(&node->view))
+        node_send(sim, i, &(struct machine_event){ .kind = MACHINE_ACCEPT_LOSS }); /* an operator */
     node_send(sim, i, &observed);
     keeper_after_cycle(sim, i);
     tell_decision(sim, i, decision);

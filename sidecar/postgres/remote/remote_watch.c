@@ -144,10 +144,12 @@ void remote_watch_update(struct postgres *postgres, struct view *view)
              (watch->asked_at.ms == 0 || mono_diff(view->now, watch->asked_at) >= ASK_EVERY_MS))
         ask(postgres, "IDENTIFY_SYSTEM", on_identified);
     view->remote = watch->told;
+    drain_update(postgres, view);
 }
 
 void remote_watch_end(struct postgres *postgres)
 {
     forget(&postgres->remote);
+    tool_call_free(postgres->drain.tool);
     json_decref(postgres->remote.recovery);
 }

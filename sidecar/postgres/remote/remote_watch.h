@@ -14,7 +14,7 @@ struct remote_watch {
     struct remote_view coming, told;
 };
 
-/* In every cycle, once view->pg is filled: fills view->remote. A server that cannot go on has the remote
+/* In every cycle, once view->pg is filled: fills view->remote and view->drain. A server that cannot go on has the remote
  * asked for its timeline history. */
 void remote_watch_update(struct postgres *postgres, struct view *view);
 /* The settings are new. */

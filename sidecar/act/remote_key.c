@@ -1,0 +1,128 @@
+#include "sidecar/act/remote_key.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cluster/keys.h"
+#include "settings/standby_cluster.h"
+#include "sidecar/act/store_txn.h"
+#include "sidecar/core/promotion.h"
+#include "json/json.h"
+
+enum { ATTEMPT_MS = 2000, RETRY_MS = 500 };
+
+static const char section_name[] = "standby_cluster";
+static const int64_t merged_revision = INT64_C(1) << 62;
+
+struct remote_key {
+    struct loop *loop;
+    struct etcd *etcd;
+    struct cluster *cluster;
+    struct store_txn *txn; /* NULL: none in progress */
+    struct mono not_before;
+    int64_t config_revision, copy_revision; /* that the rest was made from; 0: no such key */
+    char *wanted; /* the copy that /config calls for, if the key differs; else NULL */
+    char *merged; /* /config with the copy, if only the copy has the section; else NULL */
+};
+
+struct remote_key *remote_key_new(struct loop *loop, struct etcd *etcd, struct cluster *cluster)
+{
+    struct remote_key *remote = mem_struct(struct remote_key);
+    *remote = (struct remote_key){ .loop = loop, .etcd = etcd, .cluster = cluster };
+    return remote;
+}
+
+struct remote_key *remote_key_free(struct remote_key *remote)
+{
+    if (remote == NULL)
+        return NULL;
+    store_txn_free(remote->txn);
+    free(remote->wanted);
+    free(remote->merged);
+    free(remote);
+    return NULL;
+}
+
+static json_t *parse(const struct cluster_key *key)
+{
+    json_t *json = NULL;
+    if (key->mod_revision != 0)
+        (void)json_parse(key->value, key->len, key->name, &json, NULL);
+    return json;
+}
+
+/* A promotion would skip the delay too, and until then it keeps recovery from fetching more WAL. */
+static char *merge(json_t *config, json_t *section)
+{
+    json_object_set_new(section, "recovery_min_apply_delay", json_string("0"));
+    json_object_set(config, section_name, section);
+    return json_dumps(config, JSON_COMPACT);
+}
+
+static void refresh(struct remote_key *remote)
+{
+    struct cluster_key config_key = { .mod_revision = 0 }, copy_key = { .mod_revision = 0 };
+    (void)cluster_get(remote->cluster, KEY_CONFIG, &config_key);
+    (void)cluster_get(remote->cluster, KEY_REMOTE, &copy_key);
+    if (config_key.mod_revision == remote->config_revision &&
+        copy_key.mod_revision == remote->copy_revision)
+        return;
+    remote->config_revision = config_key.mod_revision;
+    remote->copy_revision = copy_key.mod_revision;
+    free(take(remote->wanted));
+    free(take(remote->merged));
+    auto_json json_t *config = parse(&config_key);
+    auto_json json_t *copy = parse(&copy_key);
+    json_t *section = json_object_get(config, section_name);
+    if (standby_cluster_is_set(config)) {
+        auto_json json_t *wanted = json_pack("{s:O}", section_name, section);
+        if (!json_equal(wanted, copy))
+            remote->wanted = json_dumps(wanted, JSON_COMPACT);
+    } else if (json_is_object(config) && standby_cluster_is_set(copy)) {
+        remote->merged = merge(config, json_object_get(copy, section_name));
+    }
+}
+
+bool remote_key_apply(struct remote_key *remote, const struct view *view,
+                      struct cluster_key *config)
+{
+    if (remote == NULL)
+        return false;
+    refresh(remote);
+    if (remote->merged == NULL || promotion_is_cleared(view))
+        return false;
+    config->value = remote->merged;
+    config->len = strlen(remote->merged);
+    config->mod_revision += merged_revision;
+    return true;
+}
+
+static void on_written(void *arg, enum err_code code, const struct err *err, int64_t revision)
+{
+    struct remote_key *remote = arg;
+    (void)revision;
+    if (code != ERR_OK)
+        log_debug("etcd: could not update %s: %s", KEY_REMOTE, err->text);
+    remote->txn = store_txn_free(remote->txn);
+}
+
+void remote_key_update(struct remote_key *remote, const struct view *view)
+{
+    refresh(remote);
+    bool obsolete = remote->merged != NULL && promotion_is_done(view);
+    if ((remote->wanted == NULL && !obsolete) || remote->txn != NULL || !view->store.loaded ||
+        !view->store.reachable || mono_before(view->now, remote->not_before))
+        return;
+    remote->not_before = mono_add(view->now, RETRY_MS);
+    remote->txn = store_txn_new(remote->loop, remote->etcd, remote->cluster);
+    store_txn_expect(remote->txn, KEY_CONFIG, ETCD_MOD_REVISION, remote->config_revision);
+    if (obsolete)
+        store_txn_delete(remote->txn, KEY_REMOTE);
+    else
+        store_txn_put(remote->txn, KEY_REMOTE, remote->wanted, 0);
+    store_txn_send(remote->txn, mono_add(view->now, ATTEMPT_MS), on_written, remote);
+}

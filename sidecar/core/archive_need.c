@@ -1,0 +1,23 @@
+#include "sidecar/core/archive_need.h"
+
+#include <string.h>
+
+/* By the end of a standby cluster's wait (core/promotion.h), by S1 and S7, or by a switchover. */
+static bool has_all_commits(const struct view *view)
+{
+    const struct promotion_memory *memory = &view->memory.promotion;
+    const struct failover_request *request = &view->store.failover;
+    if (memory->cleared_for != 0)
+        return memory->complete;
+    if (sync_in_force(&view->store.sync))
+        return !memory->outside_sync;
+    return request->exists && request->leader[0] != '\0' &&
+           strcmp(request->candidate, view->self) == 0;
+}
+
+bool promotion_needs_archive(const struct view *view)
+{
+    bool races = view->store.loaded && !view->store.leader_exists && view->pg.state == PG_UP;
+    return (view->lease.owns_key || races) && view->pg.in_recovery &&
+           !view->policy.standby_cluster && !view->orders.accept_loss && !has_all_commits(view);
+}

@@ -1,0 +1,179 @@
+#include "sidecar/core/promotion.h"
+
+#include <string.h>
+
+#include "sidecar/core/archive_need.h"
+#include "sidecar/core/remote.h"
+#include "sidecar/core/rules.h"
+
+enum {
+    BLOCKED_MS = 20000, /* without progress, until the alarm */
+    SETTLED_MS = 3000,  /* until then, a follower's published position may be newer than our own */
+};
+
+/* --- a standby cluster --- */
+
+static bool remote_has_answered(const struct view *view)
+{
+    return view->drain.remote == REMOTE_IS_PRIMARY || view->drain.remote == REMOTE_IS_STANDBY;
+}
+
+bool promotion_has_remote_wal(const struct view *view)
+{
+    if (remote_has_answered(view))
+        return view->pg.position >= view->drain.remote_end;
+    return !view->policy.remote_streams ||
+           (view->drain.remote == REMOTE_UNREACHABLE && !view->pg.streaming);
+}
+
+static const char *remote_obstacle(const struct view *view)
+{
+    if (promotion_has_remote_wal(view))
+        return NULL;
+    if (remote_has_answered(view))
+        return view->pg.streaming ? "the remote has WAL that has not arrived yet"
+                                  : "the remote has more WAL, and this member is not streaming it";
+    if (view->drain.remote == REMOTE_REFUSES)
+        return "the remote is running but refuses to report its WAL position";
+    return "the remote has not reported its WAL position yet";
+}
+
+/* A primary's archive has nothing that the primary lacks. */
+static const char *archive_obstacle(const struct view *view)
+{
+    static const char *const obstacles[] = {
+        [ARCHIVE_UNCHECKED] = "restore_command has not shown the end of the archive yet",
+        [ARCHIVE_HAS_MORE] = "the archive has WAL that has not been replayed yet",
+        [ARCHIVE_HAS_GAP] = "restore_command delivers a later WAL segment, but not the next one",
+        [ARCHIVE_FAILS] = "restore_command fails or hangs",
+        [ARCHIVE_UNPROVEN] = "restore_command does not even deliver WAL that was already replayed",
+        [ARCHIVE_ENDS] = NULL,
+    };
+    if (!view->policy.remote_archive || view->drain.remote == REMOTE_IS_PRIMARY)
+        return NULL;
+    return obstacles[view->drain.archive];
+}
+
+static const struct member *member_ahead(const struct view *view)
+{
+    for (size_t i = 0; i < view->store.n_peers; i++) {
+        const struct peer *peer = &view->store.peers[i];
+        const struct member *member = &peer->member;
+        lsn_t end = member->receive_lsn > member->xlog_location ? member->receive_lsn
+                                                                : member->xlog_location;
+        if (peer->has_key && member->timeline == view->pg.timeline.tli && end > view->pg.position &&
+            (!member->streaming || view->drain.idle_ms > SETTLED_MS))
+            return member;
+    }
+    return NULL;
+}
+
+static const char *source_obstacle(const struct view *view)
+{
+    const char *obstacle = remote_obstacle(view);
+    return obstacle != NULL ? obstacle : archive_obstacle(view);
+}
+
+static bool is_waiting(const struct view *view)
+{
+    return view->policy.promoting && remote_self_leads(view);
+}
+
+bool promotion_wait(const struct view *view, struct decision *decision)
+{
+    const char *obstacle = source_obstacle(view);
+    const struct member *ahead = member_ahead(view);
+    if (obstacle != NULL)
+        return say(decision, ACT_WAIT, "standby leader; the promotion waits: %s", obstacle);
+    if (ahead != NULL)
+        return say(decision, ACT_WAIT, "standby leader; the promotion waits: %s has more WAL",
+                   ahead->name);
+    return say(decision, ACT_WAIT, "standby leader; all WAL has arrived for the promotion");
+}
+
+bool promotion_is_cleared(const struct view *view)
+{
+    return view->memory.promotion.cleared_for != 0;
+}
+
+bool promotion_is_done(const struct view *view)
+{
+    const struct peer *leader = view_peer(view, view->store.leader);
+    if (view_leader_is_primary(view))
+        return leader->member.role == MEMBER_ROLE_PRIMARY;
+    return view_self_leads(view) && view->pg.state == PG_UP && !view->pg.in_recovery;
+}
+
+bool promotion_is_pending(const struct view *view)
+{
+    return view->lease.owns_key && !promotion_is_done(view) &&
+           (view->policy.promoting || !view->policy.standby_cluster);
+}
+
+/* --- an ordinary cluster --- */
+
+/* A manual failover can overrule S1 and S7. */
+static bool is_vouched_by_sync(const struct view *view)
+{
+    const struct store_view *store = &view->store;
+    bool overrules = store->failover.exists && store->failover.leader[0] == '\0' &&
+                     strcmp(store->failover.candidate, view->self) == 0;
+    return sync_in_force(&store->sync) && sync_names(&store->sync, view->self) &&
+           (!overrules || view_has_confirmed(view));
+}
+
+bool promotion_await_archive(const struct view *view, struct decision *decision)
+{
+    if (view->pg.state != PG_UP || !view->pg.archive_skipped || !promotion_needs_archive(view))
+        return false;
+    return say(decision, view->pg.pending_reload ? ACT_RELOAD : ACT_WAIT,
+               "enabling restore_command, because the archive may have commits that this member "
+               "lacks");
+}
+
+/* --- both --- */
+
+bool promotion_observe(struct view *view)
+{
+    struct promotion_memory *memory = &view->memory.promotion;
+    view->orders.accept_loss &= promotion_is_pending(view);
+    if (!view->store.leader_exists && !view->lease.owns_key) /* S4 rewrites /sync later */
+        memory->outside_sync = !is_vouched_by_sync(view);
+    if (!view->lease.owns_key || memory->cleared_for != view->lease.create_revision ||
+        (view->policy.standby_cluster && !view->policy.promoting))
+        memory->cleared_for = 0;
+    if (!is_waiting(view) || !view->clear_head || promotion_is_cleared(view))
+        return false;
+    if (!view->orders.accept_loss && (source_obstacle(view) != NULL || member_ahead(view) != NULL))
+        return false;
+    memory->cleared_for = view->lease.create_revision;
+    memory->complete = view->policy.remote_archive || remote_has_answered(view);
+    return true;
+}
+
+void promotion_alarm(struct alarms *alarms, const struct view *view)
+{
+    static const char *const give_up = "run \"pgvigilctl promote-cluster --accept-loss\"";
+    if (view->lease.owns_key && promotion_needs_archive(view) &&
+        view->pg.restore_stalled_ms > BLOCKED_MS)
+        alarm_raise(alarms, ALARM_PROMOTION_BLOCKED,
+                    "restore_command does not return, and the archive may have commits that this "
+                    "member lacks, so the cluster has no primary. Repair the archive or, to give "
+                    "up its WAL, %s",
+                    give_up);
+    if (!is_waiting(view) || view->drain.stalled_ms <= BLOCKED_MS)
+        return;
+    const char *obstacle = source_obstacle(view);
+    const struct member *ahead = member_ahead(view);
+    if (obstacle != NULL)
+        alarm_raise(alarms, ALARM_PROMOTION_BLOCKED,
+                    "the standby cluster is not promoted, because %s. See the server log, and "
+                    "check that replay is not paused; to give up the missing WAL, %s",
+                    obstacle, give_up);
+    else if (ahead != NULL)
+        alarm_raise(
+            alarms, ALARM_PROMOTION_BLOCKED,
+            "the standby cluster is not promoted, because %s has more WAL. Run \"pgvigilctl "
+            "switchover --candidate %s\" or, to give up that WAL, %s",
+            ahead->name, ahead->name, give_up);
+}

@@ -1,0 +1,287 @@
+#include "sidecar/postgres/remote/drain.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "sidecar/core/promotion.h"
+#include "sidecar/core/remote.h"
+#include "sidecar/postgres/context.h"
+#include "sidecar/postgres/steps/options.h"
+
+enum { AGAIN_MS = 2000, ASK_MS = 30000, FETCH_MS = 60000, DOUBLINGS_MAX = 4 };
+
+static void end_call(struct postgres *postgres, bool advanced, int64_t pause_ms)
+{
+    struct drain *drain = &postgres->drain;
+    struct mono now = loop_now(postgres->parts.loop);
+    drain->tool = tool_call_free(drain->tool);
+    drain->not_before = mono_add(now, pause_ms);
+    if (advanced)
+        drain->advanced_at = now;
+    postgres_changed(postgres);
+}
+
+/* ---- the remote ---- */
+
+/* Asks the servers in $@ at once, and prints a line for each: "<system identifier>|<timeline>|<position>| <on or
+ * off>", or psql's error. */
+static const char ask_script[] =
+    "set -f; for server; do echo $(psql -XwtA -d \"$server\" -c IDENTIFY_SYSTEM"
+    " -c 'SHOW in_hot_standby' 2>&1) & done; wait";
+
+/* Any other error may come from a running server. */
+static bool is_unreachable(const char *error)
+{
+    static const char *const signs[] = {
+        "Connection refused",    "timeout expired",       "timed out",
+        "No route to host",      "is unreachable",        "Connection reset",
+        "could not translate",   "closed the connection", "SSL SYSCALL",
+        "Is the server running",
+    };
+    for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++)
+        if (strstr(error, signs[i]) != NULL)
+            return true;
+    return false;
+}
+
+static enum remote_answer read_answer(struct drain *drain, char *line)
+{
+    char *field[4] = { line };
+    lsn_t position = LSN_NONE;
+    if (is_unreachable(line))
+        return REMOTE_UNREACHABLE;
+    for (size_t i = 1; i < 4; i++) {
+        char *bar = strchr(field[i - 1], '|');
+        if (bar == NULL)
+            return REMOTE_REFUSES;
+        *bar = '\0';
+        field[i] = bar + 1;
+    }
+    if (!lsn_parse(field[2], &position))
+        return REMOTE_REFUSES;
+    if (strtoull(field[0], NULL, 10) != drain->system_id ||
+        strtoul(field[1], NULL, 10) < drain->tli)
+        return REMOTE_UNREACHABLE;
+    if (position > drain->seen.remote_end)
+        drain->seen.remote_end = position;
+    return strcmp(field[3], " off") == 0 ? REMOTE_IS_PRIMARY : REMOTE_IS_STANDBY;
+}
+
+static void on_answers(void *arg, const struct tool_result *result)
+{
+    struct postgres *postgres = arg;
+    struct drain *drain = &postgres->drain;
+    enum remote_answer best = REMOTE_UNASKED;
+    const char *at = result->code == ERR_OK && result->exit_code == 0 ? result->output : "";
+    log_debug("promotion: the remote replied: %s", result->output);
+    while (*at != '\0') {
+        char line[LIMIT_LOG_LINE];
+        size_t len = strcspn(at, "\n");
+        (void)text_copy(line, len < sizeof(line) ? len + 1 : sizeof(line), at);
+        enum remote_answer answer = read_answer(drain, line);
+        best = answer > best ? answer : best;
+        at += len + (at[len] == '\n');
+    }
+    bool news = best != drain->seen.remote;
+    drain->seen.remote = best;
+    end_call(postgres, news, news ? 0 : AGAIN_MS);
+}
+
+/* Each host by itself: after a demotion none is a primary, and any may have the last WAL. */
+static void ask_remote(struct postgres *postgres, struct mono now)
+{
+    const struct standby_cluster *standby = &postgres->parts.settings->standby;
+    struct arguments arguments = { .n = 0 };
+    arguments_add(&arguments, "-c");
+    arguments_add(&arguments, "%s", ask_script);
+    arguments_add(&arguments, "remote");
+    for (size_t i = 0; i == 0 || i < standby->hosts.n; i++) {
+        auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
+        const struct conf_target target = {
+            .login = &postgres->parts.config->postgresql.replication,
+            .host = standby->hosts.n > 0 ? standby->hosts.item[i] : standby->host,
+            .port = (int)standby->port,
+            .application_name = "pgvigil_reach",
+            .version = postgres_version(postgres),
+            .walsender = true,
+        };
+        postgres_conninfo(postgres, REMOTE_NAME, &target, &conninfo);
+        arguments_add(&arguments, "%s", text_str(&conninfo));
+    }
+    postgres->drain.tool =
+        tools_run(postgres->tools, &(struct tool_spec){ .program = "/bin/sh",
+                                                        .args = (const char *const *)arguments.item,
+                                                        .deadline = mono_add(now, ASK_MS),
+                                                        .done = on_answers,
+                                                        .arg = postgres });
+    arguments_done(&arguments);
+}
+
+/* ---- the archive ---- */
+
+/* PostgreSQL empties that directory at each start, and backups leave it out. */
+#define FETCHED "base/pgsql_tmp/pgsql_tmp.pgvigil"
+
+/* $0 is PGDATA and $1 the file. The command and its output may contain secrets. As in recovery, an exit status
+ * above 125 is a failure, and a short segment is one that is still being archived. */
+static const char fetch_script[] =
+    "cd \"$0\" && mkdir -p base/pgsql_tmp && rm -f " FETCHED " || exit 1;"
+    " (eval \"$PGVIGIL_FETCH\") >/dev/null 2>&1 </dev/null; status=$?;"
+    " [ $status -le 125 ] || exit 1;"
+    " if [ $status != 0 ] || [ ! -f " FETCHED " ]; then echo nothing $status;"
+    " elif [ \"${1%.history}\" != \"$1\" ]; then"
+    " echo new $(grep '^[0-9]' " FETCHED " | tail -n 1 | cut -f 1,2);"
+    " elif cmp -s " FETCHED " \"pg_wal/$1\"; then echo same; else echo new; fi; rm -f " FETCHED;
+
+static struct fetch read_fetch(const struct tool_result *result)
+{
+    struct fetch fetch = { .outcome = FETCH_BROKEN };
+    const char *output = result->code == ERR_OK && result->exit_code == 0 ? result->output : "";
+    char *rest, position[LSN_TEXT_MAX];
+    if (text_starts_with(output, "nothing "))
+        return (struct fetch){ .outcome = FETCH_NOTHING,
+                               .status = (int)strtol(output + strlen("nothing "), NULL, 10) };
+    if (text_starts_with(output, "same"))
+        fetch.outcome = FETCH_SAME;
+    if (!text_starts_with(output, "new"))
+        return fetch;
+    fetch.outcome = FETCH_NEW;
+    uint32_t tli = (uint32_t)strtoul(output + strlen("new"), &rest, 10);
+    (void)text_copy(position, sizeof(position), rest + strspn(rest, " "));
+    position[strcspn(position, " \n")] = '\0';
+    if (lsn_parse(position, &fetch.fork.switch_at))
+        fetch.fork.tli = tli;
+    return fetch;
+}
+
+/* The last verdict stands while the search is repeated, which is no progress. */
+static void on_fetched(void *arg, const struct tool_result *result)
+{
+    struct postgres *postgres = arg;
+    struct drain *drain = &postgres->drain;
+    const struct fetch fetch = read_fetch(result);
+    char name[WAL_NAME_MAX];
+    log_debug("promotion: fetching %s: %s", archive_end_file(&drain->search, name), result->output);
+    if (result->code == ERR_TIMEOUT && drain->timeouts < DOUBLINGS_MAX)
+        drain->timeouts++;
+    enum archive_verdict verdict = archive_end_step(&drain->search, &fetch);
+    bool first = drain->seen.archive == ARCHIVE_UNCHECKED;
+    drain->searching = verdict == ARCHIVE_UNCHECKED;
+    if (!drain->searching)
+        drain->seen.archive = verdict;
+    end_call(postgres, first && fetch.outcome != FETCH_BROKEN, drain->searching ? 0 : AGAIN_MS);
+}
+
+static void expand_command(const char *command, const char *name, struct text *to)
+{
+    for (const char *at = command; *at != '\0'; at++) {
+        const char *value = at[0] != '%'   ? NULL
+                            : at[1] == 'f' ? name
+                            : at[1] == 'p' ? FETCHED
+                            : at[1] == 'r' ? "000000000000000000000000"
+                            : at[1] == '%' ? "%"
+                                           : NULL;
+        if (value != NULL)
+            text_add(to, value);
+        else
+            text_add_bytes(to, at, 1);
+        at += value != NULL;
+    }
+}
+
+static void fetch_next(struct postgres *postgres, const struct view *view)
+{
+    struct drain *drain = &postgres->drain;
+    auto_text struct text command = text_new(LIMIT_FILE);
+    char name[WAL_NAME_MAX];
+    if (!drain->searching)
+        drain->search = (struct archive_end){
+            .timeline = view->pg.timeline,
+            .position = view->pg.position,
+            .segment_size = postgres->look.found.control.segment_size,
+            .vouched = drain->seen.remote == REMOTE_IS_STANDBY,
+            .streams = view->pg.streaming,
+        };
+    drain->searching = true;
+    text_add(&command, "PGVIGIL_FETCH=");
+    expand_command(postgres->parts.settings->standby.restore_command,
+                   archive_end_file(&drain->search, name), &command);
+    const char *const args[] = { "-c", fetch_script, postgres->place.data, name, NULL };
+    const char *const env[] = { text_str(&command), NULL };
+    const struct tool_spec spec = {
+        .program = "/bin/sh",
+        .args = args,
+        .env = env,
+        .inherits = true,
+        .deadline = mono_add(view->now, (int64_t)FETCH_MS << drain->timeouts),
+        .done = on_fetched,
+        .arg = postgres,
+    };
+    drain->tool = tools_run(postgres->tools, &spec);
+}
+
+/* ---- the cycle ---- */
+
+static void cancel(struct drain *drain)
+{
+    drain->tool = tool_call_free(drain->tool);
+    drain->searching = false;
+}
+
+/* What was found out about the archive holds for one segment. */
+static void follow_position(struct drain *drain, const struct view *view)
+{
+    uint64_t size = drain->search.segment_size;
+    const struct pg_view *pg = &view->pg;
+    if (pg->position == drain->position && pg->timeline.tli == drain->tli)
+        return;
+    if (size != 0 &&
+        (pg->position / size != drain->position / size || pg->timeline.tli != drain->tli)) {
+        if (drain->searching)
+            cancel(drain);
+        if (drain->seen.archive != ARCHIVE_HAS_MORE)
+            drain->seen.archive = ARCHIVE_UNCHECKED;
+    }
+    drain->position = pg->position;
+    drain->tli = pg->timeline.tli;
+    drain->system_id = pg->system_id;
+    drain->moved_at = drain->advanced_at = view->now;
+}
+
+static void continue_checks(struct postgres *postgres, const struct view *view)
+{
+    const struct drain_view *seen = &postgres->drain.seen;
+    bool answered = seen->remote == REMOTE_IS_PRIMARY || seen->remote == REMOTE_IS_STANDBY;
+    if (!promotion_has_remote_wal(view)) {
+        postgres->drain.searching = false;
+        if (!answered)
+            ask_remote(postgres, view->now);
+    } else if (view->policy.remote_archive && postgres->look.found.control_known) {
+        fetch_next(postgres, view);
+    }
+}
+
+void drain_update(struct postgres *postgres, struct view *view)
+{
+    struct drain *drain = &postgres->drain;
+    follow_position(drain, view);
+    bool waits = view->policy.promoting && remote_self_leads(view);
+    /* A reload needs the guard's one command, and may bring another restore_command. */
+    if (!waits || (view->pg.pending_reload && drain->searching))
+        cancel(drain);
+    if (!waits) {
+        drain->seen = (struct drain_view){ .remote = REMOTE_UNASKED };
+        drain->advanced_at = view->now;
+        view->drain = drain->seen;
+        return;
+    }
+    view->drain = drain->seen;
+    view->drain.idle_ms = mono_diff(view->now, drain->moved_at);
+    view->drain.stalled_ms = mono_diff(view->now, drain->advanced_at);
+    if (drain->tool == NULL && !view->pg.pending_reload && !tools_busy(postgres->tools) &&
+        !mono_before(view->now, drain->not_before))
+        continue_checks(postgres, view);
+}

@@ -1,0 +1,195 @@
+/* A promotion gives up no WAL without evidence or an administrator's consent. */
+#include "sidecar/core/promotion.h"
+
+#include <check.h>
+
+#include "../../support/view_stub.h"
+#include "sidecar/core/archive_need.h"
+#include "sidecar/core/history.h"
+#include "sidecar/core/remote.h"
+
+#include "tests/unit/support/suite.h"
+
+static struct view view;
+
+static void leads_as_standby(void)
+{
+    view_of_leader(&view);
+    view.pg.in_recovery = true;
+    view.pg.n_walsenders = 0;
+    view.store.sync = (struct sync_state){ .exists = false };
+    view.store.confirmed_exists = false;
+}
+
+static void promoting(bool streams, bool archive)
+{
+    leads_as_standby();
+    text_into(view.pg.upstream, REMOTE_NAME);
+    view.policy.standby_cluster = view.policy.promoting = true;
+    view.policy.remote_streams = streams;
+    view.policy.remote_archive = archive;
+}
+
+static bool is_blocked(void)
+{
+    struct alarms alarms = { 0 };
+    promotion_alarm(&alarms, &view);
+    return alarm_active(&alarms, ALARM_PROMOTION_BLOCKED);
+}
+
+START_TEST(only_the_end_of_the_archive_counts)
+{
+    promoting(false, true);
+    view.drain.archive = (enum archive_verdict)_i;
+    ck_assert(!is_blocked());
+    view.drain.stalled_ms = 60000;
+    DECIDES(&view, "standby-leader", ACT_WAIT);
+    ck_assert(is_blocked() == (_i != ARCHIVE_ENDS));
+    ck_assert(promotion_observe(&view) == (_i == ARCHIVE_ENDS));
+    view.orders.accept_loss = true;
+    (void)promotion_observe(&view);
+    ck_assert(promotion_is_cleared(&view));
+}
+END_TEST
+
+START_TEST(waits_for_what_the_remote_has)
+{
+    promoting(true, false);
+    ck_assert(!promotion_observe(&view));
+    view.drain.remote = REMOTE_REFUSES;
+    ck_assert(!promotion_observe(&view));
+    view.drain.remote = REMOTE_UNREACHABLE;
+    view.pg.streaming = true;
+    ck_assert(!promotion_observe(&view));
+    view.drain.remote = REMOTE_IS_STANDBY;
+    view.drain.remote_end = view.pg.position + 1;
+    ck_assert(!promotion_observe(&view));
+    view.pg.position++;
+    view.policy.remote_archive = true;
+    ck_assert(!promotion_observe(&view));
+    view.drain.remote = REMOTE_IS_PRIMARY;
+    ck_assert(promotion_observe(&view));
+}
+END_TEST
+
+/* Nothing is known of an archive that the cluster's own restore_command reads. */
+START_TEST(a_lost_remote_is_not_waited_for)
+{
+    promoting(true, false);
+    view.drain.remote = REMOTE_UNREACHABLE;
+    ck_assert(promotion_observe(&view));
+    view.policy.standby_cluster = view.policy.promoting = false;
+    ck_assert(promotion_needs_archive(&view));
+}
+END_TEST
+
+START_TEST(waits_for_a_member_with_more_wal)
+{
+    promoting(false, true);
+    view.drain.archive = ARCHIVE_ENDS;
+    struct member *other = &view_edit_peer(&view, "b")->member;
+    other->receive_lsn = view.pg.position + 1;
+    other->streaming = false;
+    ck_assert(!promotion_observe(&view));
+    struct decision decision = DECIDES(&view, "standby-leader", ACT_WAIT);
+    SAYS(decision, "b has more WAL");
+    view.pg.position++;
+    ck_assert(promotion_observe(&view));
+}
+END_TEST
+
+START_TEST(consent_and_evidence_end_with_the_key_or_a_demotion)
+{
+    promoting(false, true);
+    view.orders.accept_loss = true;
+    ck_assert(promotion_observe(&view));
+    if (_i == 0)
+        view.lease.owns_key = false;
+    else
+        view.policy.promoting = false;
+    ck_assert(!promotion_observe(&view));
+    ck_assert(!promotion_is_cleared(&view) && !view.orders.accept_loss);
+}
+END_TEST
+
+START_TEST(a_primary_is_not_demoted_for_a_leftover_copy)
+{
+    view_of_leader(&view);
+    view.policy.standby_cluster = view.policy.promoting = true;
+    ck_assert(promotion_is_done(&view));
+    ck_assert_int_ne(decide(&view).action, ACT_DEMOTE_CLUSTER);
+    view.pg.state = PG_STARTING; /* its role is not known yet */
+    ck_assert(!promotion_is_done(&view));
+}
+END_TEST
+
+START_TEST(an_asynchronous_failover_keeps_restore_command)
+{
+    leads_as_standby();
+    view.pg.restore_stalled_ms = 60000;
+    DECIDES(&view, "promote", ACT_PROMOTE);
+    ck_assert(is_blocked());
+    view.pg.archive_skipped = view.pg.pending_reload = true;
+    DECIDES(&view, "restore-stalled", ACT_RELOAD);
+    if (_i == 0)
+        view.orders.accept_loss = true;
+    else
+        view_ask_failover(&view, "b", "a");
+    DECIDES(&view, "restore-stalled", ACT_BYPASS_ARCHIVE);
+    ck_assert(!is_blocked());
+}
+END_TEST
+
+START_TEST(a_standby_may_become_consistent_without_the_archive)
+{
+    view_of_leaderless(&view);
+    view.store.sync = (struct sync_state){ .exists = false };
+    ck_assert(promotion_needs_archive(&view));
+    view.pg.state = PG_STARTING;
+    view.pg.restore_stalled_ms = 60000;
+    DECIDES(&view, "restore-stalled", ACT_BYPASS_ARCHIVE);
+}
+END_TEST
+
+START_TEST(a_demoted_primary_keeps_the_key_until_its_data_is_inspected)
+{
+    view_of_lost_postmaster(&view);
+    view.policy.standby_cluster = view.pg.in_recovery = true;
+    view.pg.dir = DATA_DIR_UNKNOWN;
+    view.pg.state_since = view.now;
+    DECIDES(&view, "data-unknown", ACT_WAIT);
+}
+END_TEST
+
+START_TEST(sync_vouches_only_for_those_that_it_named_in_the_race)
+{
+    view_of_leaderless(&view);
+    if (_i == 1)
+        view.store.sync.standbys.n = 0;
+    (void)promotion_observe(&view);
+    const struct memory memory = view.memory;
+    view_of_leader(&view);
+    view.pg.in_recovery = true;
+    view.memory = memory;
+    (void)promotion_observe(&view);
+    ck_assert(promotion_needs_archive(&view) == (_i == 1));
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("core/promotion");
+    TCase *tests = tcase_create("promotion");
+    tcase_add_loop_test(tests, only_the_end_of_the_archive_counts, 0, ARCHIVE_ENDS + 1);
+    tcase_add_test(tests, waits_for_what_the_remote_has);
+    tcase_add_test(tests, a_lost_remote_is_not_waited_for);
+    tcase_add_test(tests, waits_for_a_member_with_more_wal);
+    tcase_add_loop_test(tests, consent_and_evidence_end_with_the_key_or_a_demotion, 0, 2);
+    tcase_add_test(tests, a_primary_is_not_demoted_for_a_leftover_copy);
+    tcase_add_loop_test(tests, an_asynchronous_failover_keeps_restore_command, 0, 2);
+    tcase_add_loop_test(tests, sync_vouches_only_for_those_that_it_named_in_the_race, 0, 2);
+    tcase_add_test(tests, a_standby_may_become_consistent_without_the_archive);
+    tcase_add_test(tests, a_demoted_primary_keeps_the_key_until_its_data_is_inspected);
+    suite_add_tcase(suite, tests);
+    return suite_run(suite);
+}
