@@ -28,7 +28,7 @@ static const struct {
     { "pause", " wait " },
     { "resume", " wait " },
     { "demote-cluster", " host port restore-command primary-slot-name timeout " },
-    { "promote-cluster", " timeout " },
+    { "promote-cluster", " accept-loss timeout " },
     { "show-config", " format " },
     { "edit-config", " set pg apply replace quiet " },
     { "recover-quorum", " member " },

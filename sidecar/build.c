@@ -221,6 +221,7 @@ static void build_postgres(struct sidecar *sidecar)
     });
     sidecar->pooler_role = pooler_role_new(sidecar->postgres);
     sidecar->confirmed = confirmed_key_new();
+    sidecar->remote_key = remote_key_new(sidecar->loop, sidecar->etcd, sidecar->cluster);
     sidecar->stale_records = stale_records_new(sidecar->loop, sidecar->etcd, sidecar->cluster);
     sidecar->backups =
         backups_new(sidecar->loop, sidecar->postgres, sidecar->publish, &sidecar->view);
@@ -380,6 +381,7 @@ struct sidecar *sidecar_free(struct sidecar *sidecar)
     announcer_free(sidecar->announcer);
     backups_free(sidecar->backups);
     callbacks_free(sidecar->callbacks);
+    remote_key_free(sidecar->remote_key);
     stale_records_free(sidecar->stale_records);
     source_free(sidecar->pace);
     source_free(sidecar->urgent);

@@ -38,7 +38,8 @@ static void fill_survey(const struct sidecar *sidecar, struct store_view *store)
     (void)text_copy(store->unsaid, LIMIT_NAME, status->unsaid);
 }
 
-static void observe_settings(struct sidecar *sidecar)
+/* True: they include a standby_cluster that was removed from /config. */
+static bool observe_settings(struct sidecar *sidecar)
 {
     struct cluster_key key;
     const struct settings_sources sources = {
@@ -46,17 +47,21 @@ static void observe_settings(struct sidecar *sidecar)
         .kept = sidecar->postgres != NULL ? postgres_kept_config(sidecar->postgres) : NULL,
         .store = &sidecar->view.store,
     };
+    bool promoting =
+        sources.key != NULL && remote_key_apply(sidecar->remote_key, &sidecar->view, &key);
     live_settings_update(sidecar->settings, sidecar->config, &sources);
+    return promoting;
 }
 
 /* What a witness sees, too. */
 static void observe_cluster(struct sidecar *sidecar)
 {
     struct view *view = &sidecar->view;
-    observe_settings(sidecar);
+    bool promoting = observe_settings(sidecar);
     view->now = loop_now(sidecar->loop);
     (void)text_copy(view->self, LIMIT_NAME, sidecar->config->name);
     view->policy = live_settings_policy(sidecar->settings, sidecar->config);
+    view->policy.promoting = promoting;
     cluster_fill(sidecar->cluster, view->now, &view->store);
     sidecar_tls_update(sidecar);
 }
@@ -125,6 +130,7 @@ static void publish(struct sidecar *sidecar, const struct member *self)
     archive_keys_exchange(postgres_archiver(sidecar->postgres), sidecar->cluster, view,
                           sidecar->publish);
     stale_records_update(sidecar->stale_records, view);
+    remote_key_update(sidecar->remote_key, view);
     backups_update(sidecar->backups);
     callbacks_update(sidecar->callbacks, facts->role);
     announcer_update(sidecar->announcer);

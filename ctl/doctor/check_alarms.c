@@ -33,6 +33,8 @@ static const struct known_alarm {
     { "reinit-required", "alarms", LEVEL_CRITICAL,
       "Replace the member's data with \"pgvigilctl reinit MEMBER\"" },
     { "replay-stalled", "lag", LEVEL_CRITICAL, "Correct the cause that the message names" },
+    { "promotion-blocked", "alarms", LEVEL_CRITICAL,
+      "Repair the source of WAL, or run \"pgvigilctl promote-cluster --accept-loss\"" },
     { "sync-stalled", "sync-standby", LEVEL_CRITICAL,
       "Repair or stop the standby that commits wait for" },
     { "disk-low", "disk", LEVEL_CRITICAL, "Enlarge the volume or free space" },

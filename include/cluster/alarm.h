@@ -19,6 +19,7 @@
     X(OPERATION_FAILED, "operation-failed")                                                        \
     X(REINIT_REQUIRED, "reinit-required")                                                          \
     X(REPLAY_STALLED, "replay-stalled")                                                            \
+    X(PROMOTION_BLOCKED, "promotion-blocked")                                                      \
     X(SYNC_STALLED, "sync-stalled")                                                                \
     X(DISK_LOW, "disk-low")                                                                        \
     X(SLOT_RETENTION, "slot-retention")                                                            \

@@ -7,6 +7,7 @@
 #include "cluster/rest.h"
 #include "settings/option.h"
 #include "sidecar/api/routes.h"
+#include "sidecar/core/promotion.h"
 #include "json/json.h"
 
 #define API_ORDER_NAME(name, text) [API_##name] = (text),
@@ -435,12 +436,23 @@ static struct reply judge_relocate(const struct request *request)
     return reply_order(API_RELOCATE);
 }
 
+static struct reply judge_accept_loss(const struct api_state *state, const struct request *request)
+{
+    static const char *const none[] = { NULL };
+    struct reply reply = reply_order(API_ACCEPT_LOSS);
+    if (has_unknown_key(request, none, &reply) ||
+        (state->view != NULL && promotion_is_pending(state->view)))
+        return reply;
+    return reply_text(409, "no promotion of this member is pending");
+}
+
 struct reply api_pgvigil_post(const struct api_state *state, const struct request *request)
 {
     static const char *const accept[] = { "dead", "force", NULL };
     static const char *const recover[] = { "member", "join", "check", "force", NULL };
     struct reply refusal;
-    (void)state;
+    if (strcmp(request->path, REST_ACCEPT_LOSS) == 0)
+        return judge_accept_loss(state, request);
     if (strcmp(request->path, REST_ACCEPT) == 0)
         return has_unknown_key(request, accept, &refusal) ? refusal : reply_order(API_ACCEPT);
     if (strcmp(request->path, REST_ETCD_RECOVER) == 0)

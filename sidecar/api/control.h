@@ -24,6 +24,7 @@
     X(SWITCHOVER_FORGET, "delete scheduled switchover")                                            \
     X(FAILSAFE, "failsafe")           /* L6: a primary asks for our acknowledgement */             \
     X(ACCEPT, "accept")               /* S6: a person accepts this store */                        \
+    X(ACCEPT_LOSS, "accept loss")     /* I2: a promotion waits for no further WAL */               \
     X(ETCD_RECOVER, "recover quorum") /* E4 */                                                     \
     X(RELOCATE, "relocate")           /* E7 */                                                     \
     X(BACKUP, "backup")               /* POST /pgvigil/backup */                                   \

@@ -198,6 +198,8 @@ struct policy live_settings_policy(const struct live_settings *live, const struc
             local->pooler_password != NULL ? settings->pooler_pause_timeout_s * 1000 : 0,
         .standby_cluster = live->standby_cluster,
         .remote_streams = settings->standby.host[0] != '\0',
+        .remote_archive = settings->standby.restore_command != NULL &&
+                          settings->standby.restore_command[0] != '\0',
         /* Without a bootstrap section, such a method is where the data are meant to come from. */
         .may_bootstrap = local->bootstrap.tree != NULL || !no_leader,
         .clone_without_leader = no_leader,

@@ -1,5 +1,6 @@
 #include "sidecar/core/alarm_conditions.h"
 
+#include "sidecar/core/promotion.h"
 #include "sidecar/core/replay_stall.h"
 #include "sidecar/core/stall.h"
 #include "sidecar/core/sync.h"
@@ -8,6 +9,7 @@ void alarms_from_view(struct alarms *alarms, const struct view *view,
                       const struct decision *decision)
 {
     const struct peer *stalled = view->pg.state == PG_UP ? sync_stalled(view) : NULL;
+    promotion_alarm(alarms, view);
     stall_raise_alarm(alarms, view);
     if (decision->needs_reinit)
         alarm_raise(alarms, ALARM_REINIT_REQUIRED, "%s", decision->reason);

@@ -6,6 +6,7 @@
 #include "sidecar/core/cascade.h"
 #include "sidecar/core/give_way.h"
 #include "sidecar/core/pause.h"
+#include "sidecar/core/promotion.h"
 #include "sidecar/core/remote.h"
 #include "sidecar/core/replay_stall.h"
 #include "sidecar/core/stall.h"
@@ -95,6 +96,7 @@ static void observed(struct machine *machine, const struct machine_event *event,
     effects->write_record = record_judge(&machine->record, view, event->observed.store);
     update_memory(machine);
     update_orders(view, effects);
+    effects->cycle_now |= promotion_observe(view);
     machine->decision = decide(view);
     if (machine_defers_decision(machine))
         decision_defer(&machine->decision, machine->run.plan.action);
@@ -326,6 +328,9 @@ struct effects machine_step(struct machine *machine, const struct machine_event 
     case MACHINE_REINIT:
         view->orders.reinit = effects.cycle_now = true;
         view->orders.from_leader = event->reinit.from_leader;
+        break;
+    case MACHINE_ACCEPT_LOSS:
+        view->orders.accept_loss = effects.cycle_now = true;
         break;
     case MACHINE_ACCEPT: /* an etcd that knows no cluster is to become this member's */
         view->accept_restored = effects.cycle_now = true;

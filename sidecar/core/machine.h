@@ -57,6 +57,7 @@ enum machine_event_kind {
     MACHINE_RESTART,      /* requests of an administrator */
     MACHINE_RELOAD,
     MACHINE_REINIT,
+    MACHINE_ACCEPT_LOSS,
     MACHINE_ACCEPT,        /* S6: this etcd is trusted although the state file says otherwise */
     MACHINE_PROMISED,      /* L6: a primary's POST /failsafe was acknowledged */
     MACHINE_RECORD_LOADED, /* S6: the state file was read, */

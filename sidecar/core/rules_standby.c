@@ -4,6 +4,7 @@
 #include "sidecar/core/candidate.h"
 #include "sidecar/core/cascade.h"
 #include "sidecar/core/history.h"
+#include "sidecar/core/promotion.h"
 #include "sidecar/core/rules.h"
 
 static bool standby_up(const struct view *view)
@@ -128,7 +129,7 @@ bool rule_reload(const struct view *view, struct decision *decision)
 bool rule_restore_stalled(const struct view *view, struct decision *decision)
 {
     if (!view_restore_stalled(view))
-        return false;
+        return promotion_await_archive(view, decision);
     return say(decision, ACT_BYPASS_ARCHIVE, "restore_command has blocked recovery for %d ms",
                (int)view->pg.restore_stalled_ms);
 }

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "sidecar/core/archive_need.h"
+
 enum { FRESH_PRIMARY_MS = 500, RESTORE_PATIENCE_MS = 10000 };
 
 void memory_forget_leader(struct memory *memory)
@@ -203,6 +205,8 @@ const struct peer *view_ready_successor(const struct view *view)
 
 bool view_restore_stalled(const struct view *view)
 {
+    if (promotion_needs_archive(view)) /* I2 */
+        return false;
     if (view->lease.owns_key && !view->policy.standby_cluster)
         return view->pg.restore_stalled_ms > view->policy.ttl_ms / 3;
     return view->pg.restore_stalled_ms > RESTORE_PATIENCE_MS && !view->policy.pause &&

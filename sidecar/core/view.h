@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "cluster/lease.h"
 #include "cluster/tags.h"
+#include "sidecar/core/view_drain.h"
 #include "sidecar/core/view_pg.h"
 #include "sidecar/core/view_store.h"
 
@@ -53,6 +54,8 @@ struct policy {
     int64_t pooler_pause_ms;       /* 0: this member accepts no poolers */
     bool standby_cluster;          /* the leader stays in recovery (core/remote.h) */
     bool remote_streams;           /* and has a host to stream from, not only an archive */
+    bool remote_archive;           /* or a restore_command */
+    bool promoting;                /* it applies only until the promotion (core/promotion.h) */
     bool may_bootstrap;        /* the configuration has a bootstrap section, or default initdb */
     bool clone_without_leader; /* a replica method has no_leader */
 };
@@ -76,6 +79,7 @@ struct orders {
     bool reload;
     bool reinit;
     bool from_leader; /* that reinit ignores members tagged clonefrom */
+    bool accept_loss; /* the promotion of this member waits for no further WAL */
     bool claim; /* an etcd that knows no cluster was accepted: our data are to be its cluster's */
 };
 
@@ -134,6 +138,7 @@ struct memory {
     struct cascade_memory cascade;
     struct pause_memory pause;
     struct replay_memory replay;
+    struct promotion_memory promotion;
     struct mono started_at;     /* of this process */
     struct mono promised_until; /* L6: no race before: a primary asked, and was told yes; 0: none */
     char promised_to[LIMIT_NAME];
@@ -158,6 +163,7 @@ struct view {
     struct store_view store;
     struct poolers_view poolers;
     struct remote_view remote;
+    struct drain_view drain;
     struct policy policy;
     struct orders orders;
     struct memory memory;

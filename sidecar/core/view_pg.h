@@ -103,6 +103,8 @@ struct pg_view {
     char upstream_fault[LIMIT_REASON]; /* with UPSTREAM_REFUSES */
     bool wal_missing; /* standby: the upstream does not have the WAL any more that comes next */
     bool archive;     /* a standby that does not stream reads WAL from an archive */
+    bool
+        archive_skipped; /* standby: the server runs without the restore_command that it may need */
     int64_t restore_stalled_ms; /* standby: restore_command has blocked recovery for this long */
     bool crashed; /* PG_STARTING: this postmaster accepted connections before, and no longer does */
     bool no_room; /* a recent check found no space for a clone beside the old data */

@@ -15,6 +15,7 @@
 #include "sidecar/postgres/probe/probe.h"
 #include "sidecar/postgres/probe/session.h"
 #include "sidecar/postgres/probe/upstream.h"
+#include "sidecar/postgres/remote/drain.h"
 #include "sidecar/postgres/remote/remote_watch.h"
 #include "sidecar/postgres/restore_watch.h"
 #include "sidecar/postgres/slots/slots.h"
@@ -67,6 +68,7 @@ struct postgres {
     struct upstream upstream;
     struct upstream_address upstream_address;
     struct remote_watch remote;
+    struct drain drain;
     struct restore_watch restore;
     struct unmanaged unmanaged;
     struct stall_watch *stall;

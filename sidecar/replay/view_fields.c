@@ -142,6 +142,7 @@ static const struct field pg_fields[] = {
     TEXT_AT(struct pg_view, upstream_fault),
     AT(struct pg_view, FIELD_BOOL, wal_missing),
     AT(struct pg_view, FIELD_BOOL, archive),
+    AT(struct pg_view, FIELD_BOOL, archive_skipped),
     AT(struct pg_view, FIELD_I64, restore_stalled_ms),
     AT(struct pg_view, FIELD_BOOL, crashed),
     AT(struct pg_view, FIELD_BOOL, no_room),
@@ -348,6 +349,8 @@ static const struct field policy_fields[] = {
     AT(struct policy, FIELD_I64, pooler_pause_ms),
     AT(struct policy, FIELD_BOOL, standby_cluster),
     AT(struct policy, FIELD_BOOL, remote_streams),
+    AT(struct policy, FIELD_BOOL, remote_archive),
+    AT(struct policy, FIELD_BOOL, promoting),
     AT(struct policy, FIELD_BOOL, may_bootstrap),
     AT(struct policy, FIELD_BOOL, clone_without_leader),
     END,
@@ -365,14 +368,37 @@ static const struct field remote_fields[] = {
     END,
 };
 
-static const struct field orders_fields[] = {
-    AT(struct orders, FIELD_BOOL, restart),
-    AT(struct orders, FIELD_I64, start_timeout_ms),
-    AT(struct orders, FIELD_BOOL, reload),
-    AT(struct orders, FIELD_BOOL, reinit),
-    AT(struct orders, FIELD_BOOL, from_leader),
-    AT(struct orders, FIELD_BOOL, claim),
+static const char *const remote_answers[] = { [REMOTE_UNASKED] = "unasked",
+                                              [REMOTE_UNREACHABLE] = "unreachable",
+                                              [REMOTE_IS_STANDBY] = "standby",
+                                              [REMOTE_REFUSES] = "refuses",
+                                              [REMOTE_IS_PRIMARY] = "primary" };
+static const char *const archive_verdicts[] = {
+    [ARCHIVE_UNCHECKED] = "unchecked", [ARCHIVE_HAS_MORE] = "more",     [ARCHIVE_HAS_GAP] = "gap",
+    [ARCHIVE_FAILS] = "fails",         [ARCHIVE_UNPROVEN] = "unproven", [ARCHIVE_ENDS] = "ends"
+};
+
+static const struct field drain_fields[] = {
+    WORD_AT(struct drain_view, remote, remote_answers),
+    AT(struct drain_view, FIELD_LSN, remote_end),
+    WORD_AT(struct drain_view, archive, archive_verdicts),
+    AT(struct drain_view, FIELD_I64, idle_ms),
+    AT(struct drain_view, FIELD_I64, stalled_ms),
     END,
+};
+
+static const struct field promotion_fields[] = {
+    AT(struct promotion_memory, FIELD_I64, cleared_for),
+    AT(struct promotion_memory, FIELD_BOOL, complete),
+    AT(struct promotion_memory, FIELD_BOOL, outside_sync),
+    END,
+};
+
+static const struct field orders_fields[] = {
+    AT(struct orders, FIELD_BOOL, restart),     AT(struct orders, FIELD_I64, start_timeout_ms),
+    AT(struct orders, FIELD_BOOL, reload),      AT(struct orders, FIELD_BOOL, reinit),
+    AT(struct orders, FIELD_BOOL, from_leader), AT(struct orders, FIELD_BOOL, accept_loss),
+    AT(struct orders, FIELD_BOOL, claim),       END,
 };
 
 static const struct field late_fields[] = {
@@ -416,6 +442,7 @@ static const struct field memory_fields[] = {
     STRUCT_AT(struct memory, replay, replay_fields),
     AT(struct memory, FIELD_UNSIGNED, rewinds),
     STRUCT_AT(struct memory, pause, pause_fields),
+    STRUCT_AT(struct memory, promotion, promotion_fields),
     STRUCT_AT(struct memory, cascade, cascade_fields),
     AT(struct memory, FIELD_BOOL, rewind_failed),
     AT(struct memory, FIELD_BOOL, rewind_checked),
@@ -444,6 +471,7 @@ const struct field view_fields[] = {
     STRUCT_AT(struct view, store, store_fields),
     STRUCT_AT(struct view, poolers, poolers_fields),
     STRUCT_AT(struct view, remote, remote_fields),
+    STRUCT_AT(struct view, drain, drain_fields),
     STRUCT_AT(struct view, policy, policy_fields),
     STRUCT_AT(struct view, orders, orders_fields),
     STRUCT_AT(struct view, memory, memory_fields),

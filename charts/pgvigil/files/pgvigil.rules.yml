@@ -188,6 +188,15 @@ groups:
           summary: "Replay makes no progress on {{ $labels.name }} ({{ $labels.scope }})"
           description: "The standby is not ready. pgvigilctl list shows the cause and the command."
           runbook_url: "docs/runbook.md#replay-stalled"
+      - alert: PgvigilPromotionBlocked
+        expr: pgvigil_alarm_active{code="promotion-blocked"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The promotion of {{ $labels.name }} waits for WAL ({{ $labels.scope }})"
+          description: "Repair the archive or the remote, or accept the loss with pgvigilctl promote-cluster --accept-loss."
+          runbook_url: "docs/runbook.md#promotion-blocked"
       - alert: PgvigilSyncStalled
         expr: pgvigil_alarm_active{code="sync-stalled"} == 1
         for: 1m
