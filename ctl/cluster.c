@@ -12,6 +12,7 @@
 #include "cluster/sync_state_json.h"
 #include "ctl/ctl.h"
 #include "etcd/kv.h"
+#include "settings/repair.h"
 
 enum { READ_TIMEOUT_MS = 10000, ORDER_TIMEOUT_MS = 10000 };
 
@@ -53,6 +54,11 @@ static void read_key(struct keys *keys, const char *name, const struct etcd_kv *
         (void)sync_state_from_json(kv->value, kv->value_len, kv->mod_revision, &keys->sync, NULL);
         return;
     }
+    if (strcmp(name, KEY_CONFIG) == 0) {
+        (void)settings_parse(kv->value, kv->value_len, &cluster->config, NULL);
+        cluster->config_revision = kv->mod_revision;
+        return;
+    }
     json_t *value = NULL;
     if (json_parse(kv->value, kv->value_len, name, &value, NULL) != ERR_OK)
         return;
@@ -66,10 +72,6 @@ static void read_key(struct keys *keys, const char *name, const struct etcd_kv *
         keys->failover = json_incref(value);
     else if (strcmp(name, KEY_STATUS) == 0)
         keys->optime = (lsn_t)json_integer_value(json_object_get(value, "optime"));
-    else if (strcmp(name, KEY_CONFIG) == 0) {
-        cluster->config = json_incref(value);
-        cluster->config_revision = kv->mod_revision;
-    }
     json_decref(value);
 }
 

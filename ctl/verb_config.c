@@ -13,6 +13,7 @@
 #include "ctl/ctl.h"
 #include "etcd/kv.h"
 #include "settings/parameters.h"
+#include "settings/repair.h"
 #include "settings/yaml.h"
 
 enum { WRITE_TIMEOUT_MS = 10000 };
@@ -21,6 +22,18 @@ static int fail_denied(void)
 {
     return ctl_fail(
         "GET /config was refused; use -c FILE with the credentials in ctl.authentication");
+}
+
+static bool is_unreadable(const struct ctl_cluster *cluster)
+{
+    return cluster->config_revision != 0 && !json_is_object(cluster->config);
+}
+
+static int fail_unreadable(void)
+{
+    return ctl_fail("the config key is not a JSON object; run \"pgvigilctl edit-config --replace "
+                    "FILE\". Each member has its last valid settings in patroni.dynamic.json in "
+                    "the data directory");
 }
 
 int ctl_verb_show_config(struct ctl *ctl)
@@ -32,6 +45,8 @@ int ctl_verb_show_config(struct ctl *ctl)
     int status = CTL_OK;
     if (cluster.config_denied) {
         status = fail_denied();
+    } else if (is_unreadable(&cluster)) {
+        status = fail_unreadable();
     } else if (cluster.config == NULL) {
         status = ctl_fail("the cluster has no dynamic configuration yet");
     } else {
@@ -268,21 +283,27 @@ static enum err_code patch_rest(struct ctl *ctl, const struct ctl_cluster *clust
     return code;
 }
 
-/* What every node would refuse is not written; what it would leave out is said. */
-static enum err_code check(const struct ctl *ctl, const json_t *after, struct err *err)
+/* A new invalid entry is refused; what the members would leave out is a warning. */
+static enum err_code check(const struct ctl *ctl, const json_t *before, const json_t *after,
+                           struct err *err)
 {
     static const struct config none;
     struct settings *settings = NULL;
-    auto_text struct text warnings = text_new(LIMIT_FILE);
+    struct settings_repair repair;
+    auto_text struct text warnings = text_new(LIMIT_FILE), repeated = text_new(LIMIT_LOG_LINE);
     const struct config *config = ctl->config != NULL ? ctl->config : &none;
-    enum err_code code = settings_new(after, config, &settings, &warnings, err);
+    enum err_code code = settings_check_change(before, after, config, &warnings, err);
     if (code != ERR_OK)
         return code;
-    struct parameters parameters;
-    const struct parameter_node node = { .primary = true };
-    parameters_build(settings, config, &node, &parameters, &warnings);
-    parameters_done(&parameters);
+    settings_repair(after, NULL, &repair);
+    if (settings_new(repair.usable, config, &settings, &repeated, err) == ERR_OK) {
+        struct parameters parameters;
+        const struct parameter_node node = { .primary = true };
+        parameters_build(settings, config, &node, &parameters, &warnings);
+        parameters_done(&parameters);
+    }
     settings_free(settings);
+    settings_repair_done(&repair);
     fputs(text_str(&warnings), stderr);
     return ERR_OK;
 }
@@ -294,7 +315,7 @@ static int finish_edit(struct ctl *ctl, const struct ctl_cluster *cluster, const
         puts("Not changed");
         return CTL_OK;
     }
-    if (check(ctl, after, &err) != ERR_OK)
+    if (check(ctl, cluster->config, after, &err) != ERR_OK)
         return ctl_fail("%s", err.text);
     if (!ctl->args.quiet) {
         auto_text struct text before_text = text_new(LIMIT_HTTP_BODY);
@@ -321,6 +342,14 @@ int ctl_verb_edit_config(struct ctl *ctl)
     struct ctl_cluster cluster;
     if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
         return ctl_fail("%s", err.text);
+    if (is_unreadable(&cluster) && ctl->args.replace == NULL) {
+        ctl_cluster_done(&cluster);
+        return fail_unreadable();
+    }
+    if (is_unreadable(&cluster)) {
+        json_decref(cluster.config);
+        cluster.config = json_null();
+    }
     if (cluster.config == NULL) {
         bool denied = cluster.config_denied;
         ctl_cluster_done(&cluster);

@@ -60,6 +60,10 @@ void sidecar_reload(struct sidecar *sidecar)
     struct err err;
     enum err_code code = config_load(sidecar->options.config_path, sidecar->options.witness, false,
                                      &config, &warnings, &err);
+    if (code == ERR_OK && live_settings_check_local(sidecar->settings, config, &err) != ERR_OK) {
+        config_free(config);
+        code = ERR_INVALID;
+    }
     if (code != ERR_OK) {
         log_error("reload: %s; keeping the previous configuration", err.text);
         return;

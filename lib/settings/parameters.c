@@ -19,6 +19,7 @@ struct building {
     const struct parameter_node *node;
     int version;
     json_t *values; /* name to text */
+    size_t n_users; /* accepted entries of postgresql.parameters */
     struct text *warnings;
 };
 
@@ -49,18 +50,46 @@ static char *value_text(const json_t *value)
     return text_take(&number);
 }
 
+/* The length of the identifier at the start of `name`. */
+static size_t identifier_length(const char *name)
+{
+    if (name[0] >= '0' && name[0] <= '9')
+        return 0;
+    return strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_");
+}
+
+/* ID or QUALIFIED_ID of PostgreSQL's guc-file.l. SQL accepts more, such as a.b.c and a.b$. */
+const char *parameters_name_error(const char *name)
+{
+    size_t len = identifier_length(name);
+    if (len > 0 && name[len] == '.' && identifier_length(name + len + 1) > 0)
+        len += 1 + identifier_length(name + len + 1);
+    if (len == 0 || name[len] != '\0')
+        return "a name in postgresql.conf consists of letters, digits and underscores, with at "
+               "most one dot and no digit at the start of a part; set other names with ALTER "
+               "DATABASE or ALTER ROLE";
+    if (len >= LIMIT_NAME)
+        return "the name is longer than 63 bytes";
+    if (strcasecmp(name, "include") == 0 || strcasecmp(name, "include_dir") == 0 ||
+        strcasecmp(name, "include_if_exists") == 0)
+        return "this is a directive of postgresql.conf; put it in postgresql.base.conf";
+    return NULL;
+}
+
 static bool lower_name(const char *name, char ret_name[LIMIT_NAME])
 {
-    if (!text_copy(ret_name, LIMIT_NAME, name) || name[0] == '\0')
+    if (parameters_name_error(name) != NULL)
         return false;
-    for (char *c = ret_name; *c != '\0'; c++) {
+    text_copy(ret_name, LIMIT_NAME, name);
+    for (char *c = ret_name; *c != '\0'; c++)
         if (*c >= 'A' && *c <= 'Z')
             *c = (char)(*c - 'A' + 'a');
-        bool word = (*c >= 'a' && *c <= 'z') || (*c >= '0' && *c <= '9') || *c == '_' || *c == '.';
-        if (!word)
-            return false;
-    }
     return true;
+}
+
+static const char *last_valid(const struct building *building, const char *name)
+{
+    return json_string_value(json_object_get(building->node->last_valid, name));
 }
 
 /* In synchronous mode the name of who is waited for is ours alone (S2). */
@@ -95,6 +124,8 @@ static bool is_acceptable(struct building *building, const char *name, const cha
     auto_text struct text what = text_new(ERR_TEXT_MAX);
     text_addf(&what, "ignored: %s", err.text);
     warn(building, name, text_str(&what));
+    if (last_valid(building, name) != NULL)
+        put(building, name, last_valid(building, name));
     return false;
 }
 
@@ -119,7 +150,7 @@ static void put_user(struct building *building, const char *raw_name, const json
         warn(building, name, "ignored: not recognized by this version of PostgreSQL");
     else if (!is_acceptable(building, name, text))
         return;
-    else if (json_object_size(building->values) >= LIMIT_PARAMETERS - 32)
+    else if (++building->n_users > LIMIT_PARAMETERS)
         warn(building, name, "ignored: too many parameters");
     else
         put(building, name, text);
@@ -178,6 +209,19 @@ static int64_t at_least_floor(const struct building *building, const char *name,
     return value;
 }
 
+/* For an invalid value. The default might be too low for the data, or for logical slots. */
+static const char *replacement(struct building *building, const struct command_line *row)
+{
+    const char *last = last_valid(building, row->name);
+    auto_text struct text what = text_new(ERR_TEXT_MAX);
+    text_addf(&what, "%s; using %s",
+              row->kind == COMMAND_LINE_INT ? "not a number in the valid range"
+                                            : "unsupported value",
+              last != NULL ? "the last valid value" : "the default");
+    warn(building, row->name, text_str(&what));
+    return last != NULL ? last : row->fallback;
+}
+
 static void put_integer(struct building *building, const struct command_line *row, const char *text)
 {
     char number[24];
@@ -186,9 +230,7 @@ static void put_integer(struct building *building, const struct command_line *ro
     bool good =
         text != NULL && end != text && *end == '\0' && value >= row->min && value <= row->max;
     if (!good)
-        value = strtoll(row->fallback, NULL, 10);
-    if (!good && text != NULL)
-        warn(building, row->name, "not a number in the valid range; using the default");
+        value = strtoll(text == NULL ? row->fallback : replacement(building, row), NULL, 10);
     value = at_least_floor(building, row->name, value);
     snprintf(number, sizeof(number), "%lld", value);
     put(building, row->name, number);
@@ -209,7 +251,9 @@ static void put_word(struct building *building, const struct command_line *row, 
         }
         break;
     case COMMAND_LINE_WAL_LEVEL:
-        if (strcasecmp(text, "replica") == 0 || strcasecmp(text, "logical") == 0) {
+        /* PostgreSQL reads the two old names as replica. */
+        if (strcasecmp(text, "replica") == 0 || strcasecmp(text, "logical") == 0 ||
+            strcasecmp(text, "hot_standby") == 0 || strcasecmp(text, "archive") == 0) {
             put(building, row->name, strcasecmp(text, "logical") == 0 ? "logical" : "replica");
             return;
         }
@@ -223,8 +267,7 @@ static void put_word(struct building *building, const struct command_line *row, 
     case COMMAND_LINE_INT:
         break;
     }
-    warn(building, row->name, "unsupported value; using the default");
-    put(building, row->name, row->fallback);
+    put(building, row->name, replacement(building, row));
 }
 
 static void put_command_line(struct building *building)
@@ -249,8 +292,13 @@ static void put_wal_keep(struct building *building)
     auto_free char *segments = value_text(parameters_find(store, "wal_keep_segments"));
     int64_t mb = 0;
     char text[32];
-    if (size != NULL && (!option_parse_unit(size, "MB", &mb) || mb < 16))
-        warn(building, "wal_keep_size", "must be a size of at least 16MB; using 128MB");
+    if (size != NULL && (!option_parse_unit(size, "MB", &mb) || mb < 16)) {
+        const char *last = last_valid(building, "wal_keep_size");
+        bool known = last != NULL && option_parse_unit(last, "MB", &mb);
+        warn(building, "wal_keep_size",
+             known ? "must be a size of at least 16MB; using the last valid value"
+                   : "must be a size of at least 16MB; using 128MB");
+    }
     if (size == NULL && segments != NULL)
         mb = strtoll(segments, NULL, 10) * 16;
     snprintf(text, sizeof(text), "%lldMB", mb < 16 || mb > 1 << 30 ? 128LL : (long long)mb);

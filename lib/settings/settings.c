@@ -118,9 +118,23 @@ static json_t *object_at(const json_t *tree, const char *section, const char *ke
     return json_is_object(value) ? json_deep_copy(value) : json_object();
 }
 
+static enum err_code check_lines(const char *name, const struct text_list *lines, struct err *err)
+{
+    size_t bytes = 0;
+    for (size_t i = 0; i < lines->n; i++)
+        bytes += strlen(lines->item[i]) + 1;
+    if (bytes <= SETTINGS_LINES_BYTES_MAX)
+        return ERR_OK;
+    return err_set(err, ERR_INVALID, "config: postgresql.%s: more than %d bytes", name,
+                   SETTINGS_LINES_BYTES_MAX);
+}
+
 static enum err_code check(const struct settings *settings, struct err *err)
 {
     struct wal_file file;
+    if (check_lines("pg_hba", &settings->pg_hba, err) != ERR_OK ||
+        check_lines("pg_ident", &settings->pg_ident, err) != ERR_OK)
+        return ERR_INVALID;
     if (settings->archive_ignore_before != NULL &&
         !wal_file_parse(settings->archive_ignore_before, 1 << 24, &file))
         return err_set(

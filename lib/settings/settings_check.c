@@ -6,6 +6,7 @@
 #include "base/clean.h"
 #include "settings/data_dir.h"
 #include "settings/parameters.h"
+#include "settings/repair.h"
 #include "settings/settings.h"
 #include "settings/slots.h"
 #include "json/json.h"
@@ -63,6 +64,10 @@ static enum err_code check_settings(const struct config *config, bool witness, s
     auto_json json_t *first = settings_default_config(config);
     struct settings *settings;
     enum err_code code = slot_settings_check(first, first, err);
+    if (code == ERR_OK)
+        code = settings_check_change(NULL, first, config, NULL, err);
+    if (code == ERR_OK)
+        code = settings_check_local(first, config, err);
     if (code == ERR_OK)
         code = settings_new(first, config, &settings, report, err);
     if (code != ERR_OK)

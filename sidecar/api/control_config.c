@@ -8,6 +8,7 @@
 #include "cluster/keys.h"
 #include "control_store_internal.h"
 #include "etcd/kv.h"
+#include "settings/repair.h"
 #include "settings/settings.h"
 #include "settings/slots.h"
 #include "json/json.h"
@@ -29,18 +30,15 @@ static void end_with_value(struct store_op *op)
     store_op_end(op, 200, text_str(&text));
 }
 
-/* False: refused, and the operation has ended. */
-static bool check_value(struct store_op *op)
+/* False: refused, and the operation has ended. `before` is NULL for a PUT. */
+static bool check_value(struct store_op *op, const json_t *before)
 {
     struct err err;
-    struct settings *settings = NULL;
-    auto_text struct text warnings = text_new(LIMIT_HTTP_BODY);
     if (slot_settings_check(op->value, op->body, &err) != ERR_OK ||
-        settings_new(op->value, op->store->spec.config, &settings, &warnings, &err) != ERR_OK) {
+        settings_check_change(before, op->value, op->store->spec.config, NULL, &err) != ERR_OK) {
         store_op_end(op, 400, err.text);
         return false;
     }
-    settings_free(settings);
     return true;
 }
 
@@ -114,15 +112,16 @@ static void on_read(void *arg, const struct etcd_range_result *result)
     }
     const struct etcd_kv *kv = &result->kvs[0];
     auto_json json_t *base = NULL;
-    if (json_parse(kv->value, kv->value_len, "config", &base, &err) != ERR_OK) {
-        store_op_end(op, 503, err.text);
+    if (settings_parse(kv->value, kv->value_len, &base, &err) != ERR_OK || !json_is_object(base)) {
+        store_op_endf(op, 503, "%s; replace it with PUT /config",
+                      base == NULL ? err.text : "config: not a JSON object");
         return;
     }
     bool changed;
     op->value = settings_patch(base, op->body, &changed);
     if (!changed)
         end_with_value(op);
-    else if (check_value(op))
+    else if (check_value(op, base))
         swap(op, kv);
 }
 
@@ -160,7 +159,7 @@ void control_config_put(void *arg, const struct api_order *order, struct api_pen
 {
     struct store_op *op = store_op_new(arg, order, pending);
     op->value = json_incref(op->body);
-    if (!check_value(op))
+    if (!check_value(op, NULL))
         return;
     auto_free char *key = store_op_key(op, KEY_CONFIG);
     auto_free char *value = compact(op->value);

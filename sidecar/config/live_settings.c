@@ -7,8 +7,11 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "cluster/alarm_summary.h"
 #include "cluster/keys.h"
 #include "settings/methods.h"
+#include "settings/repair.h"
+#include "settings/slots.h"
 #include "sidecar/postgres/datadir/place.h"
 #include "json/json.h"
 
@@ -21,9 +24,11 @@ enum {
 struct live_settings {
     struct live_settings_spec spec;
     struct settings *settings;
-    int64_t revision;     /* mod_revision of the /config that they were made from; 0: defaults */
-    bool standby_cluster; /* as the settings say; see use_config for the exception */
-    bool role_unknown; /* /config is no JSON, and the settings are still those of bootstrap.dcs */
+    int64_t revision; /* mod_revision of the /config that they were made from; 0: defaults */
+    struct settings_repair repair; /* of that /config */
+    bool kept_seen;                /* the data directory's copy has been available */
+    bool no_data;                  /* the data directory was empty when it was last inspected */
+    char alarm[ALARM_TEXT_MAX];
 };
 
 enum err_code live_settings_new(const struct live_settings_spec *spec, const struct config *local,
@@ -37,9 +42,7 @@ enum err_code live_settings_new(const struct live_settings_spec *spec, const str
         return code;
     log_warn_lines("settings", text_str(&warnings));
     *ret_live = mem_struct(struct live_settings);
-    **ret_live = (struct live_settings){ .spec = *spec,
-                                         .settings = settings,
-                                         .standby_cluster = settings->standby.active };
+    **ret_live = (struct live_settings){ .spec = *spec, .settings = settings };
     return ERR_OK;
 }
 
@@ -48,6 +51,7 @@ struct live_settings *live_settings_free(struct live_settings *live)
     if (live == NULL)
         return NULL;
     settings_free(live->settings);
+    settings_repair_done(&live->repair);
     free(live);
     return NULL;
 }
@@ -66,19 +70,17 @@ static void use_settings(struct live_settings *live, struct settings *settings)
 {
     struct settings *former = live->settings;
     live->settings = settings;
-    live->standby_cluster = settings->standby.active;
-    live->role_unknown = false;
     live->spec.changed(live->spec.arg, settings);
     settings_free(former);
 }
 
-/* NULL: it is no JSON, which is said. */
+/* NULL: it is not JSON. */
 static json_t *parse_config(const char *text, const char *what)
 {
     json_t *config = NULL;
     struct err err;
-    if (json_parse(text, strlen(text), what, &config, &err) != ERR_OK)
-        log_error("settings: %s; keeping the previous settings", err.text);
+    if (settings_parse(text, strlen(text), &config, &err) != ERR_OK)
+        log_error("settings: cannot read %s: %s", what, err.text);
     return config;
 }
 
@@ -87,24 +89,50 @@ static bool is_cpu_limited(const struct live_settings *live, const struct config
     return local->cpu_limited || live->spec.cpu_limited;
 }
 
-/* A bad one leaves the former settings in force, and says so once for each version of it. */
-static void use_config(struct live_settings *live, const struct config *local, json_t *config,
-                       const char *what)
+/* A local use_slots that contradicts synchronous_mode must not void /config. */
+static enum err_code merge(const json_t *config, const struct config *local,
+                           struct settings **ret_settings, struct text *warnings,
+                           struct text *problems)
+{
+    struct err err;
+    if (settings_new(config, local, ret_settings, warnings, &err) == ERR_OK)
+        return ERR_OK;
+    auto_json json_t *tree = json_deep_copy(local->tree);
+    const struct config with_slots = { .tree = tree };
+    json_object_del(json_object_get(tree, "postgresql"), "use_slots");
+    text_addf(problems, "%s (ignoring use_slots in the local file)\n", err.text);
+    text_clear(warnings);
+    return settings_new(config, &with_slots, ret_settings, warnings, &err);
+}
+
+static void set_alarm(struct live_settings *live, const char *problems)
+{
+    auto_text struct text text = text_new(ALARM_TEXT_MAX - 1);
+    log_warn_lines("settings", problems);
+    alarm_summarize(&text, problems, "Correct or remove the entry with \"pgvigilctl edit-config\"");
+    text_copy(live->alarm, sizeof(live->alarm), text_str(&text));
+}
+
+static void use_config(struct live_settings *live, const struct config *local,
+                       struct settings_repair repair, const char *what)
 {
     auto_text struct text warnings = text_new(LIMIT_LOG_LINE);
+    auto_text struct text problems = text_new(LIMIT_FILE);
     static const char *const sync_modes[] = {
         [SYNC_OFF] = "off", [SYNC_ON] = "on", [SYNC_QUORUM] = "quorum"
     };
     struct settings *settings;
     struct err err;
-    if (settings_new(config, local, &settings, &warnings, &err) != ERR_OK) {
-        log_error("settings: %s; keeping the previous settings", err.text);
-        /* R3: those are from bootstrap.dcs, and the cluster may have changed its role since. */
-        if (live->settings->config == NULL)
-            live->standby_cluster = standby_cluster_is_set(config);
+    settings_repair_done(&live->repair);
+    live->repair = repair;
+    settings_repair_describe(&repair, &problems);
+    if (!repair.guessed && slot_settings_check(repair.usable, repair.usable, &err) != ERR_OK)
+        text_addf(&problems, "%s (skipped)\n", err.text);
+    enum err_code code = merge(repair.usable, local, &settings, &warnings, &problems);
+    set_alarm(live, text_str(&problems));
+    if (code != ERR_OK)
         return;
-    }
-    settings->config = json_incref(config);
+    settings->config = json_incref(repair.known);
     log_warn_lines("settings", text_str(&warnings));
     log_info("settings: applied %s: ttl %d s, synchronous_mode %s%s, pause %s", what,
              (int)settings->ttl_s, sync_modes[settings->synchronous_mode],
@@ -116,17 +144,6 @@ static void use_config(struct live_settings *live, const struct config *local, j
     use_settings(live, settings);
 }
 
-/* R3: the data directory's copy is newer than bootstrap.dcs. */
-static void take_kept_role(struct live_settings *live, const char *kept)
-{
-    if (!live->role_unknown || kept == NULL)
-        return;
-    auto_json json_t *config = parse_config(kept, DATADIR_DYNAMIC);
-    live->role_unknown = false;
-    if (config != NULL)
-        live->standby_cluster = standby_cluster_is_set(config);
-}
-
 /* etcd was made anew under a running process. */
 static bool store_is_lost(const struct live_settings *live, const struct store_view *store)
 {
@@ -134,27 +151,37 @@ static bool store_is_lost(const struct live_settings *live, const struct store_v
            store->initialize == 0 && !store->config_exists;
 }
 
+/* The data directory's copy is read after /config, or arrives with a clone. It replaces guesses. */
+static void use_key(struct live_settings *live, const struct config *local,
+                    const struct settings_sources *sources)
+{
+    bool learns = sources->kept != NULL && !live->kept_seen &&
+                  (live->repair.guessed || live->repair.known == NULL);
+    live->kept_seen = sources->kept != NULL;
+    if (sources->key->mod_revision == live->revision && !learns)
+        return;
+    live->revision = sources->key->mod_revision;
+    auto_json json_t *config = parse_config(sources->key->value, KEY_CONFIG);
+    auto_json json_t *kept = learns ? parse_config(sources->kept, DATADIR_DYNAMIC) : NULL;
+    struct settings_repair repair;
+    settings_repair(config, json_is_object(kept) ? kept : live->repair.known, &repair);
+    use_config(live, local, repair, KEY_CONFIG);
+}
+
 /* patroni-compat 1.1: the data directory's copy is "used when DCS has no /config", from the first start on: without
  * what it had (wal_level, for its logical slots) the server may not start. */
 void live_settings_update(struct live_settings *live, const struct config *local,
                           const struct settings_sources *sources)
 {
-    const struct cluster_key *key = sources->key;
-    const char *kept = sources->kept;
-    const char *what = KEY_CONFIG;
+    const char *what = DATADIR_DYNAMIC;
     auto_json json_t *config = NULL;
-    take_kept_role(live, kept);
-    if (key != NULL) {
-        if (key->mod_revision == live->revision)
-            return;
-        live->revision = key->mod_revision;
-        config = parse_config(key->value, what);
-        live->role_unknown = config == NULL && live->settings->config == NULL;
-        take_kept_role(live, kept);
-    } else if (kept != NULL && live->revision == 0) {
+    if (sources->dir != DATA_DIR_UNKNOWN)
+        live->no_data = sources->dir == DATA_DIR_EMPTY;
+    if (sources->key != NULL) {
+        use_key(live, local, sources);
+    } else if (sources->kept != NULL && live->revision == 0) {
         live->revision = SETTINGS_KEPT;
-        what = DATADIR_DYNAMIC;
-        config = parse_config(kept, what);
+        config = parse_config(sources->kept, what);
     } else if (store_is_lost(live, sources->store)) {
         live->revision = SETTINGS_KEPT;
         what = "the previous config without pause (etcd lost its data)";
@@ -162,9 +189,24 @@ void live_settings_update(struct live_settings *live, const struct config *local
     }
     if (config == NULL)
         return;
-    if (live->revision == SETTINGS_KEPT) /* a pause went with its store */
-        (void)json_object_del(config, "pause");
-    use_config(live, local, config, what);
+    struct settings_repair repair;
+    (void)json_object_del(config, "pause"); /* a pause went with its store */
+    settings_repair(config, live->repair.known, &repair);
+    use_config(live, local, repair, what);
+}
+
+enum err_code live_settings_check_local(const struct live_settings *live,
+                                        const struct config *local, struct err *err)
+{
+    auto_json json_t *config = json_deep_copy(live->repair.usable);
+    /* The member ignores a local use_slots that contradicts /config, and reports that. */
+    json_object_del(config, "synchronous_mode");
+    return settings_check_local(config, local, err);
+}
+
+const char *live_settings_alarm(const struct live_settings *live)
+{
+    return live->alarm;
 }
 
 struct policy live_settings_policy(const struct live_settings *live, const struct config *local)
@@ -181,7 +223,8 @@ struct policy live_settings_policy(const struct live_settings *live, const struc
         .max_lag_on_failover = settings->maximum_lag_on_failover,
         .max_lag_on_syncnode = settings->maximum_lag_on_syncnode,
         .remote_apply = settings->remote_apply,
-        .pause = settings->pause,
+        /* A clone harms nothing, and brings the leader's last valid settings with it. */
+        .pause = settings->pause && !(live->repair.held && live->no_data),
         .failsafe = settings->failsafe_mode,
         .use_rewind = settings->use_pg_rewind,
         .clone_on_divergence = settings->clone_on_divergence,
@@ -196,7 +239,7 @@ struct policy live_settings_policy(const struct live_settings *live, const struc
         .before_stop = local->scripts.before_stop != NULL,
         .pooler_pause_ms =
             local->pooler_password != NULL ? settings->pooler_pause_timeout_s * 1000 : 0,
-        .standby_cluster = live->standby_cluster,
+        .standby_cluster = settings->standby.active || live->repair.may_be_standby, /* R3 */
         .remote_streams = settings->standby.host[0] != '\0',
         .remote_archive = settings->standby.restore_command != NULL &&
                           settings->standby.restore_command[0] != '\0',

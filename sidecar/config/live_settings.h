@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "base/text.h"
+#include "cluster/alarm.h"
 #include "settings/config.h"
 #include "settings/settings.h"
 #include "sidecar/core/view.h"
@@ -23,6 +24,7 @@ struct settings_sources {
     const struct cluster_key *key;  /* /config; NULL: absent */
     const char *kept;               /* its copy in the data directory; NULL: none */
     const struct store_view *store; /* where etcd has lost its data, the settings in force go on */
+    enum data_dir dir;
 };
 
 /* Begins with the defaults of `local`. */
@@ -32,9 +34,14 @@ struct live_settings *live_settings_free(struct live_settings *live);
 /* Borrowed until the next update. */
 const struct settings *live_settings_get(const struct live_settings *live);
 
-/* In every cycle. Invalid settings are logged once and leave the former ones in force. */
+/* In every cycle. An invalid entry costs only itself; see settings/repair.h. */
 void live_settings_update(struct live_settings *live, const struct config *local,
                           const struct settings_sources *sources);
+/* The message of the alarm config-invalid, or "". The address is valid until `live` is freed. */
+const char *live_settings_alarm(const struct live_settings *live);
+/* Could `local` replace the local configuration? Errors: ERR_INVALID. */
+enum err_code live_settings_check_local(const struct live_settings *live,
+                                        const struct config *local, struct err *err);
 /* The local configuration was reloaded: the next update merges anew. */
 void live_settings_invalidate(struct live_settings *live);
 

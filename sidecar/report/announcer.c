@@ -18,6 +18,7 @@ struct announcer {
     struct publish *publish;
     const struct backups *backups;
     const struct scripts *scripts;
+    const char *settings_alarm;
     const char *watchdog_trouble;
     struct mono refuses_since; /* this member must not lead though nobody else does; 0: no */
     bool standby_leader_said;
@@ -52,6 +53,11 @@ struct announcer *announcer_free(struct announcer *announcer)
 void announcer_set_scripts(struct announcer *announcer, const struct scripts *scripts)
 {
     announcer->scripts = scripts;
+}
+
+void announcer_set_settings(struct announcer *announcer, const char *alarm)
+{
+    announcer->settings_alarm = alarm;
 }
 
 void announcer_set_watchdog(struct announcer *announcer, const char *trouble)
@@ -194,6 +200,8 @@ static void collect_alarms(struct announcer *announcer)
     announcer->alarms = *postgres_alarms(announcer->postgres);
     alarm_raise(&announcer->alarms, ALARM_OPERATION_FAILED, "%s", trouble);
     backups_add_alarms(announcer->backups, &announcer->alarms);
+    if (announcer->settings_alarm != NULL)
+        alarm_raise(&announcer->alarms, ALARM_CONFIG_INVALID, "%s", announcer->settings_alarm);
     scripts_add_alarm(announcer->scripts, &announcer->alarms);
     if (announcer->machine->view->guard.watchdog_failed)
         alarm_raise(&announcer->alarms, ALARM_WATCHDOG_FAILED,

@@ -30,6 +30,8 @@ void announcer_set_watchdog(struct announcer *announcer, const char *trouble);
 /* The sources of the alarm limit-exceeded; borrowed. */
 void announcer_set_limits(struct announcer *announcer, const struct cluster *cluster,
                           const struct pooler_polls *polls);
+/* Where the message of the alarm config-invalid is kept; borrowed. */
+void announcer_set_settings(struct announcer *announcer, const char *alarm);
 /* The source of the TLS alarms; borrowed. */
 void announcer_set_tls(struct announcer *announcer, const struct tls_state *state,
                        const struct tls_view *view);

@@ -11,6 +11,7 @@
 #include "cluster/member.h"
 #include "settings/password.h"
 #include "sidecar/core/remote.h"
+#include "sidecar/postgres/conf/conf_scan.h"
 #include "sidecar/postgres/probe/session_settings.h"
 #include "json/json.h"
 
@@ -25,6 +26,8 @@ void conf_files_done(struct conf_files *files)
         explicit_bzero(files->pgpass, strlen(files->pgpass));
     free(files->pgpass);
     free(files->dynamic);
+    json_decref(files->evidence.rejected);
+    json_decref(files->evidence.last_base);
     *files = (struct conf_files){ 0 };
 }
 
@@ -334,7 +337,7 @@ static void add_upstream_comment(struct text *conf, const struct conf_input *inp
 
 static char *render_conf(const struct conf_input *input)
 {
-    struct text conf = text_new(LIMIT_FILE);
+    struct text conf = text_new(CONF_FILE_MAX);
     const char *base = input->config->postgresql.custom_conf;
     text_add(&conf,
              CONF_MARK ", changes are overwritten: settings of the cluster are changed with\n"
@@ -363,7 +366,7 @@ static char *render_lines(const struct text_list *lines, const char *secured)
 {
     auto_text struct text plain = text_new(LIMIT_PATH);
     text_addf(&plain, "host replication %s ", secured != NULL ? secured : "");
-    struct text text = text_new(LIMIT_FILE);
+    struct text text = text_new(CONF_FILE_MAX);
     if (lines->n == 0)
         return NULL;
     text_add(&text, CONF_MARK ", changes are overwritten.\n");
@@ -418,7 +421,7 @@ void conf_render_pgpass(const struct config_postgresql *pg, bool standby_cluster
 
 static char *render_dynamic(const struct settings *settings)
 {
-    struct text text = text_new(LIMIT_FILE);
+    struct text text = text_new(CONF_FILE_MAX);
     if (settings->config == NULL)
         return NULL;
     json_write(&text, settings->config);

@@ -26,6 +26,15 @@ struct conf_role {
     bool end_blockers;       /* max_standby_*_delay = 0 (design part 6) */
 };
 
+/* What conf_survey.h needs to know about the user's files besides their content. */
+struct conf_evidence {
+    json_t *rejected;           /* keys: unrecognized names, and settings with an invalid value */
+    char blocked[LIMIT_REASON]; /* PostgreSQL's error in the base file or its includes; "": none */
+    uint64_t blocked_digest;    /* of those files at that time */
+    json_t *last_base;          /* their last valid settings, by name */
+    bool synchronous;           /* synchronous_standby_names is ours */
+};
+
 /* Heap texts; NULL: that file is not ours to write. */
 struct conf_files {
     char *conf;
@@ -33,6 +42,7 @@ struct conf_files {
     char *ident;
     char *pgpass;
     char *dynamic; /* the store's `config`, for a store that has lost it (patroni-compat 1.1) */
+    struct conf_evidence evidence;
 };
 /* A line of postgresql.conf. */
 void conf_add_setting(struct text *conf, const char *name, const char *value);

@@ -10,6 +10,7 @@
 #include "sidecar/postgres/conf/conf_in_use.h"
 #include "sidecar/postgres/conf/conf_revert.h"
 #include "sidecar/postgres/conf/conf_saved.h"
+#include "sidecar/postgres/conf/conf_scan.h"
 #include "sidecar/postgres/context.h"
 
 enum { FAILURE_TEXT_MS = 200, SAVE_RETRY_MS = 10000, NAMES_MAX = 200 };
@@ -19,8 +20,8 @@ enum { FAILURE_TEXT_MS = 200, SAVE_RETRY_MS = 10000, NAMES_MAX = 200 };
 void fallback_update_alarm(struct postgres *postgres)
 {
     auto_text struct text names = text_new(NAMES_MAX);
-    json_t *rejected = recorded(postgres, "rejected");
-    if (scope_in_use(postgres) == REVERT_NONE) {
+    auto_json json_t *rejected = values_in_use(postgres);
+    if (json_object_size(rejected) == 0) {
         alarm_clear(&postgres->alarms, ALARM_CONFIG_REJECTED);
         return;
     }
@@ -35,22 +36,25 @@ void fallback_update_alarm(struct postgres *postgres)
 
 /* ---- failures ---- */
 
-/* False: nothing is left to revert, so the cause is elsewhere and the wanted parameters apply again. */
-static bool revert_more(struct postgres *postgres, const char *reason)
+/* True: the next start uses other values. */
+static bool fall_back(struct postgres *postgres, const char *reason)
 {
+    json_t *saved = postgres->fallback.saved;
     auto_json json_t *wanted = wanted_parameters(postgres);
+    auto_json json_t *values = values_in_use(postgres);
     struct revert_input input = input_for(postgres, wanted);
+    bool repeated = text_equal_ignoring_numbers(input.reason, reason);
     input.reason = reason;
-    enum revert_scope scope = revert_next(&input, scope_in_use(postgres));
-    json_object_del(postgres->fallback.saved, "fallback");
-    if (scope != REVERT_NONE)
-        json_object_set_new(postgres->fallback.saved, "fallback",
-                            json_pack("{s:i,s:o,s:s}", "scope", (int)scope, "rejected",
-                                      revert_rejected(&input, scope), "reason", reason));
-    postgres->refused.n = 0; /* the other values may be valid */
-    postgres->checked = false;
+    bool more = revert_more(&input, values);
+    if (more)
+        json_object_set_new(saved, "fallback",
+                            json_pack("{s:o,s:O,s:s}", "rejected", revert_rejected(wanted, values),
+                                      "values", values, "reason", reason));
+    else if (repeated) /* the fallback has not helped, so those values were not the cause */
+        json_object_del(saved, "fallback");
+    reject_forget(postgres, false); /* the other values may be valid */
     fallback_update_alarm(postgres);
-    return scope_in_use(postgres) != REVERT_NONE;
+    return more;
 }
 
 /* Alarms are public, and a misquoted option in pg_hba.conf may be part of an LDAP or RADIUS secret. */
@@ -85,7 +89,7 @@ static void handle_failure(void *arg)
     /* Settings that changed meanwhile have not been tried. A restored backup has another cluster's. */
     if (!json_equal(attempt, wanted) || postgres->look.found.dir.restoring)
         return;
-    fallback->due = hba_start_failed(postgres, reason) || revert_more(postgres, reason);
+    fallback->due = hba_start_failed(postgres, reason) || fall_back(postgres, reason);
     if (!fallback->due)
         hba_try_again(postgres);
 }
@@ -115,7 +119,7 @@ bool fallback_after_recovery(struct postgres *postgres, const char *output)
         return false;
     snprintf(reason, sizeof(reason), "%.*s", (int)strcspn(fatal, "\n"), fatal);
     text_make_printable(reason);
-    return postgres_refuse(postgres, output) || revert_more(postgres, reason);
+    return reject_output(postgres, output) || fall_back(postgres, reason);
 }
 
 void fallback_stopped(struct postgres *postgres)
@@ -172,7 +176,7 @@ static void save(struct postgres *postgres)
     struct save_job *job = mem_struct(struct save_job);
     job->postgres = postgres;
     job->place = postgres->place;
-    job->json = text_new(LIMIT_FILE);
+    job->json = text_new(CONF_FILE_MAX);
     json_write(&job->json, fallback->saved);
     json_decref(fallback->on_disk);
     fallback->on_disk = json_deep_copy(fallback->saved);
@@ -186,7 +190,8 @@ void fallback_starting(struct postgres *postgres)
     struct fallback *fallback = &postgres->fallback;
     json_decref(fallback->attempt);
     fallback->attempt = wanted_parameters(postgres);
-    fallback->substituted = scope_in_use(postgres) != REVERT_NONE;
+    auto_json json_t *values = values_in_use(postgres);
+    fallback->substituted = json_object_size(values) > 0;
     fallback->reconciled = true;
     fallback->due = false;
 }
@@ -210,7 +215,7 @@ static void reconcile(struct postgres *postgres, const struct probe_state *probe
 {
     const struct revert_input input = input_for(postgres, NULL);
     postgres->fallback.reconciled = true;
-    if (input.started || recorded(postgres, "scope") != NULL)
+    if (input.started || recorded(postgres, "rejected") != NULL)
         return;
     for (size_t i = 0; i < probe->n_settings; i++) {
         const struct probe_setting *setting = &probe->settings[i];

@@ -1,5 +1,6 @@
 #pragma once
-/* Records the parameters that PostgreSQL starts with, and falls back to them after a failed start.
+/* Records the parameters that PostgreSQL starts with, and falls back to those that the error of a failed start
+ * implicates.
  * Raises start-failed and config-rejected. It only changes what is written; the rules decide when
  * to start. For struct postgres and its steps. */
 #include "loop/loop.h"

@@ -73,7 +73,8 @@ bool hba_start_failed(struct postgres *postgres, const char *reason)
 {
     bool named = strstr(reason, "pg_hba.conf") != NULL;
     /* With logging_collector, or an older guard, the FATAL line does not reach us. */
-    bool unknown = strstr(reason, "FATAL") == NULL;
+    bool unknown = strstr(reason, "FATAL") == NULL && strstr(reason, "PANIC") == NULL &&
+                   strstr(reason, "by signal") == NULL;
     if (postgres->hba.untried || !(named || unknown) || !can_restore(postgres))
         return false;
     if (named)

@@ -9,7 +9,8 @@
 json_t *wanted_parameters(const struct postgres *postgres)
 {
     const struct parameter_node node = { .primary = true,
-                                         .server_version = postgres_version(postgres) };
+                                         .server_version = postgres_version(postgres),
+                                         .last_valid = reject_last_valid(postgres) };
     struct parameters parameters;
     json_t *values = json_object();
     parameters_build(postgres->parts.settings, postgres->parts.config, &node, &parameters, NULL);
@@ -36,28 +37,47 @@ struct revert_input input_for(const struct postgres *postgres, json_t *wanted)
     };
 }
 
-/* The fallback applies only while the settings still have exactly the values that were rejected. */
-enum revert_scope scope_in_use(const struct postgres *postgres)
+/* Release 0.2.0 recorded a scope of parameters instead of their values. Of those, the ones that its error implicates
+ * stay reverted. */
+static json_t *values_of_scope(const struct postgres *postgres, json_t *wanted)
 {
-    json_int_t scope = json_integer_value(recorded(postgres, "scope"));
-    if (scope <= REVERT_NONE || scope >= REVERT_MAX)
-        return REVERT_NONE;
-    auto_json json_t *wanted = wanted_parameters(postgres);
     const struct revert_input input = input_for(postgres, wanted);
-    auto_json json_t *rejected = revert_rejected(&input, (enum revert_scope)scope);
-    return json_equal(rejected, recorded(postgres, "rejected")) ? (enum revert_scope)scope
-                                                                : REVERT_NONE;
+    json_t *values = json_object();
+    while (revert_more(&input, values)) {
+    }
+    const char *name;
+    json_t *value;
+    void *next;
+    json_object_foreach_safe(values, next, name, value)
+    {
+        if (json_object_get(recorded(postgres, "rejected"), name) == NULL)
+            json_object_del(values, name);
+    }
+    return values;
+}
+
+/* The fallback applies only while the settings still have exactly the values that were rejected. */
+json_t *values_in_use(const struct postgres *postgres)
+{
+    json_t *rejected = recorded(postgres, "rejected");
+    if (json_object_size(rejected) == 0)
+        return json_object();
+    auto_json json_t *wanted = wanted_parameters(postgres);
+    auto_json json_t *now = revert_rejected(wanted, rejected);
+    if (!json_equal(now, rejected))
+        return json_object();
+    json_t *values = recorded(postgres, "values");
+    return json_is_object(values) ? json_copy(values) : values_of_scope(postgres, wanted);
 }
 
 void fallback_apply(const struct postgres *postgres, const struct parameter_node *node,
                     struct parameters *parameters)
 {
-    enum revert_scope scope = scope_in_use(postgres);
-    if (scope == REVERT_NONE)
+    auto_json json_t *instead = values_in_use(postgres);
+    if (json_object_size(instead) == 0)
         return;
     auto_json json_t *wanted = wanted_parameters(postgres);
-    const struct revert_input input = input_for(postgres, wanted);
-    auto_json json_t *values = revert_apply(&input, scope);
+    auto_json json_t *values = revert_apply(wanted, instead);
     /* Built again so that a standby's minimum values and our fixed parameters still apply. */
     struct settings settings = *postgres->parts.settings;
     settings.parameters = settings.store_parameters = values;

@@ -7,5 +7,6 @@
 json_t *wanted_parameters(const struct postgres *postgres);
 json_t *recorded(const struct postgres *postgres, const char *key);
 struct revert_input input_for(const struct postgres *postgres, json_t *wanted);
-enum revert_scope scope_in_use(const struct postgres *postgres);
+/* New object, as `values` in conf_revert.h; empty while no fallback applies. */
+json_t *values_in_use(const struct postgres *postgres);
 const char *saved_file(const struct postgres *postgres, const char *name);

@@ -5,6 +5,7 @@
 
 #include "base/clean.h"
 #include "sidecar/postgres/conf/conf_saved.h"
+#include "sidecar/postgres/conf/conf_scan.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/datadir/place.h"
 
@@ -46,7 +47,7 @@ void inherited_filter(const char *conf, struct text *kept, struct text *dropped)
 
 char *inherited_hba(const struct text_list *lines)
 {
-    struct text text = text_new(LIMIT_FILE);
+    struct text text = text_new(CONF_FILE_MAX);
     text_add(&text, "# Added by pgvigil: the source keeps its pg_hba.conf elsewhere.\n"
                     "local all all peer\n");
     if (lines->n == 0)
@@ -59,8 +60,8 @@ char *inherited_hba(const struct text_list *lines)
 
 static enum err_code filter_file(const char *path, struct err *err)
 {
-    auto_text struct text conf = text_new(LIMIT_FILE);
-    auto_text struct text kept = text_new(LIMIT_FILE);
+    auto_text struct text conf = text_new(CONF_FILE_MAX);
+    auto_text struct text kept = text_new(CONF_FILE_MAX);
     auto_text struct text dropped = text_new(LIMIT_LOG_LINE);
     enum err_code code = file_read(path, &conf, err);
     if (code != ERR_OK)

@@ -1,9 +1,14 @@
 #include "sidecar/postgres/conf/conf_revert.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/mem.h"
 #include "settings/parameters.h"
+
+#define LIST(...) ((const char *const[]){ __VA_ARGS__, NULL })
+#define LIBRARIES "shared_preload_libraries"
 
 static bool has_prefix(const char *name, const char *const *prefixes)
 {
@@ -13,7 +18,15 @@ static bool has_prefix(const char *name, const char *const *prefixes)
     return false;
 }
 
-static bool in_scope(const struct revert_input *input, enum revert_scope scope, const char *name)
+static bool has_any(const char *text, const char *const *parts)
+{
+    for (; *parts != NULL; parts++)
+        if (strstr(text, *parts) != NULL)
+            return true;
+    return false;
+}
+
+static bool may_revert(const struct revert_input *input, const char *name)
 {
     /* Old values of these would break replication, durability, archiving or our own connection. */
     static const char *const never[] = { "synchronous_",
@@ -30,97 +43,207 @@ static bool in_scope(const struct revert_input *input, enum revert_scope scope, 
                                          "fsync",
                                          "full_page_writes",
                                          NULL };
-    static const char *const startup[] = { "ssl",
-                                           "log_directory",
-                                           "log_file",
-                                           "log_destination",
-                                           "min_wal_size",
-                                           "max_wal_size",
-                                           "wal_consistency_checking",
-                                           "restore_command",
-                                           NULL };
-    if (has_prefix(name, never) ||
-        (input->keep_socket && strcmp(name, "unix_socket_directories") == 0))
-        return false;
-    if (scope >= REVERT_ALL && input->started)
-        return true;
-    if (scope >= REVERT_STARTUP && (has_prefix(name, startup) || strchr(name, '.') != NULL))
-        return true;
-    return scope >= REVERT_RESTART && parameters_needs_restart(name);
+    return !has_prefix(name, never) &&
+           !(input->keep_socket && strcmp(name, "unix_socket_directories") == 0);
 }
 
-static void omit_missing_library(json_t *values, const char *reason)
+/* ---- what an error implicates ---- */
+
+static bool is_out_of_memory(const char *reason)
 {
-    const char *list = json_string_value(json_object_get(values, "shared_preload_libraries"));
-    auto_text struct text kept = text_new(LIMIT_FILE);
+    return has_any(
+        reason, LIST("shared memory", "semaphore", "out of memory", "memory alloc", "huge page"));
+}
+
+/* Such an error may still mention a parameter, or a path from one. semget() and shmget() report their limits as
+ * a lack of space. */
+static bool has_other_cause(const char *reason)
+{
+    return has_any(reason, LIST("by signal", "already in use", "still in use", "already exists",
+                                "Input/output error", "Disk quota exceeded")) ||
+           (strstr(reason, "No space left") != NULL && !is_out_of_memory(reason));
+}
+
+static bool is_name_part(char c)
+{
+    return isalnum((unsigned char)c) || c == '_' || c == '/';
+}
+
+/* A name such as "ssl" is also a plain word, and counts only in quotes. */
+static bool names_parameter(const char *reason, const char *name)
+{
+    size_t len = strlen(name);
+    bool plain = strpbrk(name, "_.") == NULL;
+    for (const char *at = reason; len > 0 && (at = strcasestr(at, name)) != NULL; at++) {
+        char before = at > reason ? at[-1] : ' ';
+        if (plain ? before == '"' && at[len] == '"'
+                  : !is_name_part(before) && !is_name_part(at[len]))
+            return true;
+    }
+    return false;
+}
+
+/* As a file, library, group or socket directory. */
+static bool names_item(const char *reason, const char *item)
+{
+    size_t len = strlen(item);
+    for (const char *at = reason; len > 0 && (at = strstr(at, item)) != NULL; at++) {
+        const char *rest = at + len;
+        if (at > reason && strchr("\"/ ", at[-1]) != NULL &&
+            (*rest == '\0' || *rest == ';' ||
+             has_prefix(rest, LIST("\"", ".so", "/.s.PGSQL", " must"))))
+            return true;
+    }
+    return false;
+}
+
+/* Returns whether the error names an item of the list; `others` gets the remaining ones. */
+static bool names_one_of(const char *reason, const char *list, struct text *others)
+{
     bool found = false;
     while (list != NULL && *list != '\0') {
-        auto_text struct text quoted = text_new(LIMIT_FILE);
-        const char *name = list + strspn(list, " \"");
-        size_t len = strcspn(list, ",");
-        text_addf(&quoted, "file \"%.*s\"", (int)strcspn(name, ", \""), name);
-        if (strstr(reason, text_str(&quoted)) != NULL)
+        const char *begin = list + strspn(list, " \"");
+        size_t len = strcspn(list, ","), item_len = strcspn(begin, ",\"");
+        while (item_len > 0 && (begin[item_len - 1] == ' ' || begin[item_len - 1] == '/'))
+            item_len--;
+        auto_free char *item = mem_strndup(begin, item_len);
+        if (names_item(reason, item))
             found = true;
         else
-            text_addf(&kept, "%s%.*s", kept.len > 0 ? "," : "", (int)len, list);
+            text_addf(others, "%s%.*s", others->len > 0 ? "," : "", (int)len, list);
         list += len + (list[len] == ',');
     }
-    if (found)
-        json_object_set_new(values, "shared_preload_libraries", json_string(text_str(&kept)));
+    return found;
 }
 
-/* SSL is deliberately not turned off on a guess. */
-static void omit_blamed(json_t *values, const char *reason)
+static bool names_value(const char *reason, const char *name, const char *value)
 {
-    omit_missing_library(values, reason);
-    if (strstr(reason, "could not map anonymous shared memory") == NULL)
-        return;
-    json_object_del(values, "shared_buffers");
-    json_object_del(values, "huge_pages");
+    auto_text struct text others = text_new(LIMIT_FILE);
+    return has_prefix(name, LIST(LIBRARIES, "hba_file", "ident_file", "unix_socket_directories",
+                                 "unix_socket_group", "external_pid_file")) &&
+           names_one_of(reason, value, &others);
 }
 
-json_t *revert_apply(const struct revert_input *input, enum revert_scope scope)
+/* Errors that name neither a parameter nor its value. */
+static bool is_subject(const char *reason, const char *name)
 {
-    json_t *values = json_object();
+    const struct {
+        const char *const *errors, *const *prefixes;
+    } subjects[] = {
+        { LIST("certificate", "private key"),
+          LIST("ssl_cert_", "ssl_key_", "ssl_ca_", "ssl_crl_", "ssl_passphrase_") },
+        { LIST("cipher"), LIST("ssl_ciphers", "ssl_tls13_ciphers") },
+        { LIST("SSL protocol"), LIST("ssl_min_", "ssl_max_") },
+        { LIST("DH parameters", "DH: "), LIST("ssl_dh_", "ssl_ecdh_", "ssl_groups") },
+        { LIST("group names"), LIST("ssl_groups") },
+        { LIST("could not open log file"), LIST("log_directory", "log_filename") },
+        { LIST("could not access file", "could not load library"), LIST("dynamic_library_path") },
+        { LIST("could not restore file"), LIST("restore_command") },
+        { LIST("file descriptors"), LIST("max_files_per_process") },
+        { LIST("too many server processes"),
+          LIST("max_connections", "max_worker_", "max_wal_senders", "autovacuum_max_workers",
+               "autovacuum_worker_slots") },
+    };
+    for (size_t i = 0; i < sizeof(subjects) / sizeof(subjects[0]); i++) {
+        bool enables =
+            strcmp(name, "ssl") == 0 && text_starts_with(subjects[i].prefixes[0], "ssl_");
+        if (has_any(reason, subjects[i].errors) &&
+            (enables || has_prefix(name, subjects[i].prefixes)))
+            return true;
+    }
+    return is_out_of_memory(reason) && parameters_needs_restart(name) &&
+           has_any(name, LIST("buffer", "max_", "huge_", "memory", "_size"));
+}
+
+/* A preloaded library has its own errors, and allocates shared memory according to its own parameters. */
+static bool concerns_extension(const char *reason, const char *name, const char *libraries)
+{
+    const char *dot = strchr(name, '.');
+    auto_free char *library = mem_strndup(name, dot != NULL ? (size_t)(dot - name) : 0);
+    if (dot == NULL)
+        return strcmp(name, LIBRARIES) == 0 && is_out_of_memory(reason);
+    return libraries != NULL && strstr(libraries, library) != NULL &&
+           (is_out_of_memory(reason) || strstr(reason, library) != NULL);
+}
+
+/* ---- reverting ---- */
+
+static const char *text_at(const json_t *parameters, const char *name)
+{
+    return json_string_value(json_object_get(parameters, name));
+}
+
+static bool revert_implicated(const struct revert_input *input, json_t *values, bool extensions)
+{
+    auto_json json_t *used = revert_apply(input->wanted, values);
+    auto_json json_t *names = json_copy(used);
+    const char *name, *reason = input->reason;
+    json_t *unused;
+    bool more = false;
+    json_object_update_missing(names, input->good);
+    json_object_foreach (names, name, unused) {
+        const char *good = text_at(input->good, name), *value = text_at(used, name);
+        if (text_equal(good, value) || json_object_get(values, name) != NULL ||
+            !may_revert(input, name))
+            continue;
+        if (extensions ? !concerns_extension(reason, name, text_at(used, LIBRARIES))
+                       : !names_parameter(reason, name) && !names_value(reason, name, value) &&
+                             !is_subject(reason, name))
+            continue;
+        json_object_set_new(values, name, good != NULL ? json_string(good) : json_null());
+        more = true;
+    }
+    return more;
+}
+
+/* Without a start on record. SSL is deliberately not turned off on a guess. */
+static bool omit_implicated(const struct revert_input *input, json_t *values)
+{
+    auto_json json_t *used = revert_apply(input->wanted, values);
+    auto_text struct text others = text_new(LIMIT_FILE);
+    bool more = names_one_of(input->reason, text_at(used, LIBRARIES), &others);
+    if (more)
+        json_object_set_new(values, LIBRARIES, json_string(text_str(&others)));
+    if (strstr(input->reason, "could not map anonymous shared memory") == NULL)
+        return more;
+    for (const char *const *name = LIST("shared_buffers", "huge_pages"); *name != NULL; name++)
+        if (text_at(used, *name) != NULL)
+            more |= json_object_set_new(values, *name, json_null()) == 0;
+    return more;
+}
+
+bool revert_more(const struct revert_input *input, json_t *values)
+{
+    if (has_other_cause(input->reason))
+        return false;
+    if (input->good != NULL &&
+        (revert_implicated(input, values, false) || revert_implicated(input, values, true)))
+        return true;
+    return !input->started && omit_implicated(input, values);
+}
+
+json_t *revert_apply(json_t *wanted, json_t *values)
+{
+    json_t *used = json_copy(wanted);
     const char *name;
     json_t *value;
-    json_object_foreach (input->wanted, name, value) {
-        if (input->good == NULL || !in_scope(input, scope, name))
-            json_object_set(values, name, value);
+    json_object_foreach (values, name, value) {
+        if (json_is_string(value))
+            json_object_set(used, name, value);
+        else
+            json_object_del(used, name);
     }
-    json_object_foreach (input->good, name, value) {
-        if (in_scope(input, scope, name))
-            json_object_set(values, name, value);
-    }
-    if (scope == REVERT_BLAMED && !input->started)
-        omit_blamed(values, input->reason);
-    return values;
+    return used;
 }
 
-json_t *revert_rejected(const struct revert_input *input, enum revert_scope scope)
+json_t *revert_rejected(json_t *wanted, json_t *values)
 {
-    auto_json json_t *used = revert_apply(input, scope);
     json_t *rejected = json_object();
     const char *name;
     json_t *value;
-    json_object_foreach (input->wanted, name, value) {
-        if (!json_equal(value, json_object_get(used, name)))
-            json_object_set(rejected, name, value);
-    }
-    json_object_foreach (used, name, value) {
-        if (json_object_get(input->wanted, name) == NULL)
-            json_object_set_new(rejected, name, json_null());
+    json_object_foreach (values, name, value) {
+        json_t *replaced = json_object_get(wanted, name);
+        json_object_set(rejected, name, replaced != NULL ? replaced : json_null());
     }
     return rejected;
-}
-
-enum revert_scope revert_next(const struct revert_input *input, enum revert_scope failed)
-{
-    auto_json json_t *tried = revert_apply(input, failed);
-    for (int scope = (int)failed + 1; scope < REVERT_MAX; scope++) {
-        auto_json json_t *values = revert_apply(input, (enum revert_scope)scope);
-        if (!json_equal(values, tried))
-            return (enum revert_scope)scope;
-    }
-    return REVERT_NONE;
 }

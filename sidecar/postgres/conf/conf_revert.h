@@ -1,30 +1,22 @@
 #pragma once
-/* Chooses the parameters to revert after a failed start. Pure. Parameter sets are JSON objects of
- * name to text. As little as possible is reverted: the last start may be months old, and most changes
- * since then have been reloaded and are in use. */
+/* Chooses the parameters to revert after a failed start. Pure. Parameter sets are JSON objects of name to text.
+ * Only a parameter that the server's error implicates is reverted: most changes since the last start have been
+ * reloaded and are in use, and most failures have a cause outside the configuration. */
 #include "json/json.h"
-
-/* In the order in which they are tried. */
-enum revert_scope {
-    REVERT_NONE,
-    REVERT_RESTART, /* parameters that need a restart */
-    REVERT_STARTUP, /* and those where a bad value survives a reload but not a start */
-    REVERT_ALL,     /* only to values that this member has started with */
-    REVERT_BLAMED,  /* only without such values: omit what the error message points to */
-    REVERT_MAX,
-};
 
 struct revert_input {
     json_t *wanted;
-    json_t *good;       /* NULL: none */
+    json_t *good;       /* of the last start that is on record; NULL: none */
     bool started;       /* this member has started with `good` */
     bool keep_socket;   /* we connect through unix_socket_directories */
     const char *reason; /* the server's error message */
 };
 
-/* New object: the parameters to use instead of `wanted`. */
-json_t *revert_apply(const struct revert_input *input, enum revert_scope scope);
-/* New object: the wanted values that the scope replaces; null for one that was not set. */
-json_t *revert_rejected(const struct revert_input *input, enum revert_scope scope);
-/* The next scope that gives different parameters, or REVERT_NONE. */
-enum revert_scope revert_next(const struct revert_input *input, enum revert_scope failed);
+/* `values` (may be NULL) maps a name to the value that replaces the wanted one, or to null if it is omitted. */
+
+/* New object: the parameters to use. */
+json_t *revert_apply(json_t *wanted, json_t *values);
+/* New object: the wanted values that `values` replaces; null for one that was not set. */
+json_t *revert_rejected(json_t *wanted, json_t *values);
+/* The start with `values` has failed. Adds what the error implicates; false if that changes nothing. */
+bool revert_more(const struct revert_input *input, json_t *values);

@@ -4,12 +4,13 @@
 
 #include "base/clean.h"
 #include "sidecar/postgres/conf/conf.h"
+#include "sidecar/postgres/conf/conf_scan.h"
 #include "sidecar/postgres/datadir/files.h"
 
 static json_t *read_copy(const char *directory)
 {
     char path[LIMIT_PATH];
-    auto_text struct text text = text_new(LIMIT_FILE);
+    auto_text struct text text = text_new(CONF_FILE_MAX);
     auto_json json_t *saved = NULL;
     if (file_read(path_join(path, directory, CONF_SAVED_FILE), &text, NULL) != ERR_OK ||
         json_parse(text_str(&text), text.len, path, &saved, NULL) != ERR_OK)
@@ -21,7 +22,7 @@ static json_t *read_copy(const char *directory)
 static void parse_setting(const char *line, json_t *parameters)
 {
     size_t len = strcspn(line, " #\n");
-    auto_text struct text value = text_new(LIMIT_FILE);
+    auto_text struct text value = text_new(CONF_FILE_MAX);
     if (!text_starts_with(line + len, " = '"))
         return;
     for (const char *at = line + len + 4; *at != '\0' && at[1] != '\0'; at++) {
@@ -47,7 +48,7 @@ static void drop_default_path(const struct place *place, json_t *parameters, con
 static void add_parameters(const struct place *place, json_t *saved)
 {
     char path[LIMIT_PATH];
-    auto_text struct text text = text_new(LIMIT_FILE);
+    auto_text struct text text = text_new(CONF_FILE_MAX);
     if (file_read(path_join(path, place->conf_dir, "postgresql.conf"), &text, NULL) != ERR_OK ||
         !text_starts_with(text_str(&text), CONF_MARK))
         return;
@@ -66,7 +67,7 @@ static json_t *read_authentication(const struct place *place, bool managed_too)
     json_t *files = json_object();
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         char path[LIMIT_PATH];
-        auto_text struct text text = text_new(LIMIT_FILE);
+        auto_text struct text text = text_new(CONF_FILE_MAX);
         if (file_read(path_join(path, place->conf_dir, names[i]), &text, NULL) == ERR_OK &&
             (managed_too || !text_starts_with(text_str(&text), CONF_MARK)))
             json_object_set_new(files, names[i], json_string(text_str(&text)));

@@ -3,9 +3,11 @@
  *
  *   parameters        name to value
  *   started           this member's server has started with `parameters`
+ *   accepted          name to value: postgresql.parameters as the server last validated them
+ *   base              the same for the base file and its includes
  *   pg_hba.conf, pg_ident.conf   the last contents known to be valid
  *   hba_unverified    other contents have been written since
- *   fallback          {scope, rejected, reason} while the server runs on `parameters` instead
+ *   fallback          {rejected, values, reason} while the server runs on `values` instead
  *
  * The member's own copy is in the state directory. A second one in PGDATA reaches new members with
  * their base backup. */

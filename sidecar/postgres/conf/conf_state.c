@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "sidecar/postgres/conf/conf.h"
+#include "sidecar/postgres/conf/conf_scan.h"
 #include "sidecar/postgres/datadir/files.h"
 
 /* "name = 'value'" as conf.c writes it; the last one counts, as for Postgres. */
@@ -68,7 +69,7 @@ void conf_state_parse(const char *text, struct conf_state *ret)
 void conf_state_read(const struct place *place, struct conf_state *ret)
 {
     char path[LIMIT_PATH];
-    struct text text = text_new(LIMIT_FILE);
+    struct text text = text_new(CONF_FILE_MAX);
     if (file_read(path_join(path, place->conf_dir, "postgresql.conf"), &text, NULL) != ERR_OK)
         text_clear(&text);
     conf_state_parse(text_str(&text), ret);

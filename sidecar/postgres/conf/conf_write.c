@@ -1,6 +1,7 @@
 #include "sidecar/postgres/conf/conf_write.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -39,7 +40,7 @@ static enum err_code keep_base(const struct place *place, struct err *err)
     path_join(base, place->conf_dir, "postgresql.base.conf");
     if (file_exists(base))
         return ERR_OK;
-    struct text text = text_new(LIMIT_FILE);
+    struct text text = text_new(CONF_FILE_MAX);
     enum err_code code = file_read(conf, &text, NULL);
     bool original = code == ERR_OK && !text_starts_with(text_str(&text), CONF_MARK);
     text_done(&text);
@@ -48,49 +49,48 @@ static enum err_code keep_base(const struct place *place, struct err *err)
     return file_replace(base, "", 0, PRIVATE_FILE, err);
 }
 
-/* Settings that are ours alone: postgresql.auto.conf is read last and would win. */
-static bool is_ours(const char *line, bool recovers)
+static enum err_code keep_edited(const struct place *place, const struct text *edited,
+                                 struct err *err)
 {
-    static const char *const always[] = { "primary_conninfo", "primary_slot_name",
-                                          "synchronous_standby_names", NULL };
-    static const char *const of_recovery[] = { "archive_cleanup_command",  "recovery_end_command",
-                                               "recovery_min_apply_delay", "recovery_target",
-                                               "restore_command",          NULL };
-    for (const char *const *name = always; *name != NULL; name++)
-        if (text_starts_with(line, *name))
-            return true;
-    for (const char *const *name = of_recovery; *name != NULL && !recovers; name++)
-        if (text_starts_with(line, *name))
-            return true;
-    return false;
+    char name[64], path[LIMIT_PATH];
+    if (edited->len == 0)
+        return ERR_OK;
+    (void)snprintf(name, sizeof(name), CONF_EDITED "%08" PRIx32,
+                   (uint32_t)conf_digest(edited->data, edited->len));
+    return file_replace(path_join(path, place->conf_dir, name), edited->data, edited->len,
+                        PRIVATE_FILE, err);
 }
 
-static void copy_others(const char *from, bool recovers, struct text *to)
-{
-    while (*from != '\0') {
-        size_t len = strcspn(from, "\n");
-        len += from[len] == '\n';
-        if (!is_ours(from, recovers))
-            text_add_bytes(to, from, len);
-        from += len;
-    }
-}
-
-static enum err_code clean_auto_conf(const struct place *place, bool recovers, struct err *err)
+/* postgresql.conf comes last, so that what it includes exists. */
+static enum err_code write_survey(const struct place *place, const struct conf_survey *survey,
+                                  bool durable, struct err *err)
 {
     char path[LIMIT_PATH];
-    struct text text = text_new(LIMIT_FILE);
-    struct text kept = text_new(LIMIT_FILE);
-    path_join(path, place->data, "postgresql.auto.conf");
-    enum err_code code = file_read(path, &text, err);
-    if (code == ERR_OK) {
-        copy_others(text_str(&text), recovers, &kept);
-        if (kept.len != text.len)
-            code = file_replace(path, text_str(&kept), kept.len, PRIVATE_FILE, err);
-    }
-    text_done(&text);
-    text_done(&kept);
-    return code == ERR_NOT_FOUND ? ERR_OK : code;
+    enum err_code code = keep_edited(place, &survey->edited, err);
+    path_join(path, place->state_dir, CONF_BASE_COPY);
+    if (code == ERR_OK)
+        code = write_text(path, survey->copy, err);
+    if (code == ERR_OK && survey->auto_differs)
+        code = file_replace(path_join(path, place->data, "postgresql.auto.conf"),
+                            text_str(&survey->auto_conf), survey->auto_conf.len, PRIVATE_FILE, err);
+    path_join(path, place->conf_dir, "postgresql.conf");
+    if (code != ERR_OK || durable)
+        return code == ERR_OK ? write_text(path, survey->conf, err) : code;
+    return file_replace_soon(path, survey->conf, strlen(survey->conf), PRIVATE_FILE, err);
+}
+
+static enum err_code write_settings(const struct conf_write *write, bool durable, struct err *err)
+{
+    enum conf_moment moment = !write->starting                        ? CONF_RUNNING
+                              : write->signal == CONF_SIGNAL_RECOVERY ? CONF_RECOVERING
+                                                                      : CONF_STARTING;
+    struct conf_survey *survey = conf_survey_new(write->place, write->files, moment);
+    enum err_code code = write_survey(write->place, survey, durable, err);
+    if (code == ERR_OK && write->ret_survey != NULL)
+        *write->ret_survey = survey;
+    else
+        conf_survey_free(survey);
+    return code;
 }
 
 static enum err_code set_signal(const struct place *place, enum conf_signal signal, struct err *err)
@@ -121,7 +121,7 @@ static enum err_code write_conf_files(const struct conf_write *write, struct err
     if (code == ERR_OK)
         code = write_text(path_join(path, directory, "pg_ident.conf"), write->files->ident, err);
     if (code == ERR_OK)
-        code = write_text(path_join(path, directory, "postgresql.conf"), write->files->conf, err);
+        code = write_settings(write, true, err);
     if (code == ERR_OK)
         code = write_text(path_join(path, write->place->data, DATADIR_DYNAMIC),
                           write->files->dynamic, err);
@@ -195,38 +195,32 @@ enum err_code conf_write(const struct conf_write *write, struct err *err)
     if (code == ERR_OK)
         code = write_conf_files(write, err);
     if (code == ERR_OK && write->starting)
-        code = clean_auto_conf(place, write->signal == CONF_SIGNAL_RECOVERY, err);
-    if (code == ERR_OK && write->starting)
         code = timelines_release_unused(place->data, err);
     if (code == ERR_OK)
         code = set_signal(place, write->signal, err);
     return code;
 }
 
-enum err_code conf_write_soon(const struct place *place, const struct conf_files *files,
-                              struct err *err)
+enum err_code conf_write_soon(const struct conf_write *write, struct err *err)
 {
-    char path[LIMIT_PATH];
-    path_join(path, place->conf_dir, "postgresql.conf");
-    return file_replace_soon(path, files->conf, strlen(files->conf), PRIVATE_FILE, err);
+    return write_settings(write, false, err);
 }
 
 static bool differs(const char *path, const char *content)
 {
     if (content == NULL)
         return false;
-    struct text text = text_new(LIMIT_FILE);
+    struct text text = text_new(CONF_FILE_MAX);
     bool same = file_read(path, &text, NULL) == ERR_OK && strcmp(text_str(&text), content) == 0;
     text_done(&text);
     return !same;
 }
 
-bool conf_differs(const struct place *place, const struct conf_files *files)
+bool conf_others_differ(const struct place *place, const struct conf_files *files)
 {
     char path[LIMIT_PATH];
     return differs(place->pgpass, files->pgpass) ||
            differs(path_join(path, place->conf_dir, "pg_hba.conf"), files->hba) ||
            differs(path_join(path, place->conf_dir, "pg_ident.conf"), files->ident) ||
-           differs(path_join(path, place->conf_dir, "postgresql.conf"), files->conf) ||
            differs(path_join(path, place->data, DATADIR_DYNAMIC), files->dynamic);
 }

@@ -3,7 +3,11 @@
  * touched; a file is replaced whole and fsynced, never changed in place. */
 #include "base/err.h"
 #include "sidecar/postgres/conf/conf.h"
+#include "sidecar/postgres/conf/conf_survey.h"
 #include "sidecar/postgres/datadir/place.h"
+
+/* Prefix of the copies of a postgresql.conf that was edited by hand. */
+#define CONF_EDITED "postgresql.conf.edited-"
 
 enum conf_signal {
     CONF_SIGNAL_KEEP,
@@ -22,18 +26,18 @@ struct conf_write {
                    postmaster.pid, and the lock of its socket, are then leftovers of a node that was
                    killed; the number in them may be that of any process by now, and a start would
                    believe it */
+    struct conf_survey **ret_survey; /* what was written; may be NULL */
 };
 
 /* The password file comes first: primary_conninfo names it. */
 enum err_code conf_write(const struct conf_write *write, struct err *err);
 
 /* Only postgresql.conf of a running server, and not durably: for what a start would not want. */
-enum err_code conf_write_soon(const struct place *place, const struct conf_files *files,
-                              struct err *err);
+enum err_code conf_write_soon(const struct conf_write *write, struct err *err);
 
 /* Only the password file and the state directory: what tools need before there is a PGDATA. */
 enum err_code conf_write_pgpass(const struct place *place, const struct conf_files *files,
                                 struct err *err);
 
-/* Does the disk differ from the files? (pgpass included; unreadable counts as different) */
-bool conf_differs(const struct place *place, const struct conf_files *files);
+/* Does the disk differ in a file that conf_survey.h does not cover? Unreadable counts as different. */
+bool conf_others_differ(const struct place *place, const struct conf_files *files);

@@ -1,8 +1,8 @@
 /* What the files of Postgres should be now, and whether they are. */
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
+#include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -15,32 +15,11 @@ struct compare_job {
     struct postgres *postgres;
     struct place place;
     struct conf_files files;
+    bool users_only; /* of conf_compare_users */
     bool differs;
+    struct conf_survey *survey;
     json_t *unmanaged; /* read before a new setting overwrites them */
 };
-
-static bool is_refused(const struct refused *refused, const char *name)
-{
-    for (size_t i = 0; i < refused->n; i++)
-        if (strcasecmp(refused->name[i], name) == 0) /* "TimeZone" */
-            return true;
-    return false;
-}
-
-static void leave_out(const struct refused *refused, struct parameters *parameters)
-{
-    size_t kept = 0;
-    for (size_t i = 0; i < parameters->n; i++) {
-        struct parameter *parameter = &parameters->item[i];
-        if (is_refused(refused, parameter->name)) {
-            free(parameter->name);
-            free(parameter->value);
-        } else {
-            parameters->item[kept++] = *parameter;
-        }
-    }
-    parameters->n = kept;
-}
 
 /* The same settings are looked at again and again; a person is told once. */
 static void say_once(struct text *warned, const char *warnings)
@@ -68,6 +47,7 @@ void postgres_parameters(const struct postgres *postgres, bool primary,
         .server_version = postgres_version(postgres),
         .remote =
             !primary && remote_is_named(postgres->role.upstream) ? postgres->remote.recovery : NULL,
+        .last_valid = reject_last_valid(postgres),
     };
     if (postgres->look.found.control_known)
         node.floors = (struct parameter_floors){
@@ -82,7 +62,7 @@ void postgres_parameters(const struct postgres *postgres, bool primary,
     fallback_apply(postgres, &node, ret_parameters);
     say_once(postgres->warned, text_str(&warnings));
     text_done(&warnings);
-    leave_out(&postgres->refused, ret_parameters);
+    reject_apply(postgres, ret_parameters);
 }
 
 bool postgres_reads_archive(const struct postgres *postgres)
@@ -98,48 +78,27 @@ bool postgres_reads_archive(const struct postgres *postgres)
     return has;
 }
 
-/* ---- what the server does not take ---- */
-
-static bool refuse(struct refused *refused, const char *name)
+/* S2: in strict mode a standby has the placeholder all along, so that the checkpointer has read it long before
+ * a promotion. It has no effect during recovery. */
+static bool standby_holds_placeholder(const struct postgres *postgres)
 {
-    if (is_refused(refused, name) || refused->n == PG_PENDING_MAX)
-        return false;
-    text_copy(refused->name[refused->n++], LIMIT_NAME, name);
-    log_warn("ignoring parameter %s, which PostgreSQL rejects; correct or remove it "
-             "in postgresql.parameters",
-             name);
-    return true;
-}
-
-/* 'unrecognized configuration parameter "x" in file …', 'invalid value for parameter "x": …',
- * '… is outside the valid range for parameter "x"' */
-bool postgres_refuse(struct postgres *postgres, const char *output)
-{
-    static const char key[] = "parameter \"";
-    bool more = false;
-    for (const char *at = strstr(output, key); at != NULL; at = strstr(at, key)) {
-        char name[LIMIT_NAME];
-        at += strlen(key);
-        size_t len = strcspn(at, "\"\n");
-        if (len == 0 || len >= sizeof(name))
-            continue;
-        memcpy(name, at, len);
-        name[len] = '\0';
-        more = refuse(&postgres->refused, name) || more;
-    }
-    return more;
+    const struct settings *settings = postgres->parts.settings;
+    return settings->synchronous_mode != SYNC_OFF && settings->synchronous_mode_strict;
 }
 
 void postgres_render(const struct postgres *postgres, struct conf_files *ret_files)
 {
     struct parameters parameters = { .n = 0 };
     postgres_parameters(postgres, !postgres->role.standby, &parameters);
+    struct conf_role role = postgres->role;
+    if (role.standby && standby_holds_placeholder(postgres))
+        role.ssn = SSN_NOBODY;
     const struct conf_input input = {
         .config = postgres->parts.config,
         .settings = postgres->parts.settings,
         .place = &postgres->place,
         .parameters = &parameters,
-        .role = &postgres->role,
+        .role = &role,
         .hostaddr = upstream_address_list(postgres),
         .remote_slot =
             json_string_value(json_object_get(postgres->remote.recovery, "primary_slot_name")),
@@ -149,6 +108,7 @@ void postgres_render(const struct postgres *postgres, struct conf_files *ret_fil
         .server_version = postgres_version(postgres),
     };
     conf_render(&input, ret_files);
+    reject_fill(postgres, &ret_files->evidence);
     hba_apply(postgres, ret_files);
     passwords_apply(postgres->passwords, ret_files);
     parameters_done(&parameters);
@@ -161,13 +121,18 @@ static void free_job(void *arg)
     struct compare_job *job = arg;
     conf_files_done(&job->files);
     json_decref(job->unmanaged);
+    conf_survey_free(job->survey);
     free(job);
 }
 
 static void compare(void *arg)
 {
     struct compare_job *job = arg;
-    job->differs = conf_differs(&job->place, &job->files);
+    job->survey = conf_survey_new(&job->place, &job->files, CONF_RUNNING);
+    job->differs = job->survey->differs;
+    if (job->users_only)
+        return;
+    job->differs |= conf_others_differ(&job->place, &job->files);
     job->unmanaged = conf_saved_unmanaged(&job->place);
 }
 
@@ -183,27 +148,51 @@ static void on_compared(void *arg)
         conf_compare(postgres);
         return;
     }
+    if (job->users_only)
+        job->differs |= postgres->files_differ;
     if (postgres->files_differ != job->differs)
         postgres_changed(postgres);
     postgres->files_differ = job->differs;
+    watch_surveyed(postgres, take(job->survey));
+    watch_compared(postgres);
     free_job(job);
 }
 
+/* A placeholder that was read from the file, or left by an abandoned promotion, ends with strict mode. */
+static void drop_placeholder(struct postgres *postgres)
+{
+    if (postgres->role.standby && postgres->parts.settings->config != NULL &&
+        !standby_holds_placeholder(postgres))
+        postgres->role.ssn = SSN_EMPTY;
+}
+
 /* Only while Postgres runs: a start writes the files anyway. */
-void conf_compare(struct postgres *postgres)
+static void start_comparing(struct postgres *postgres, bool users_only)
 {
     if (!postgres->role_known || !postgres->look.found.control_known || postgres->writing ||
         !postgres->lives.running)
         return;
     if (postgres->compare != NULL) {
-        postgres->compare_again = true;
+        postgres->compare_again |= !users_only;
         return;
     }
+    drop_placeholder(postgres);
     struct compare_job *job = mem_struct(struct compare_job);
     job->postgres = postgres;
     job->place = postgres->place;
+    job->users_only = users_only;
     postgres_render(postgres, &job->files);
     postgres->compare = loop_work(postgres->parts.loop, compare, on_compared, free_job, job);
+}
+
+void conf_compare(struct postgres *postgres)
+{
+    start_comparing(postgres, false);
+}
+
+void conf_compare_users(struct postgres *postgres)
+{
+    start_comparing(postgres, true);
 }
 
 void postgres_role_changed(struct postgres *postgres)
@@ -278,7 +267,9 @@ void conf_follow_role(struct postgres *postgres)
     struct conf_role *role = &postgres->role;
     if (!probe->queryable || !postgres->role_known || role->standby == probe->view.in_recovery)
         return;
-    role->ssn = conf_ssn_kind(role); /* what the file has */
+    /* What the file has. */
+    role->ssn =
+        role->standby && standby_holds_placeholder(postgres) ? SSN_NOBODY : conf_ssn_kind(role);
     role->standby = probe->view.in_recovery;
     if (!role->standby) {
         role->upstream[0] = '\0';

@@ -133,6 +133,7 @@ static const struct {
     { "{\"pg_stat_statements.max\":5000}", "pg_stat_statements.max", "5000", false },
     { "{\"a b\":1}", "a b", NULL, true },
     { "{\"\":1}", "", NULL, true },
+    { "{\"app.settings.jwt_exp\":1}", "app.settings.jwt_exp", NULL, true },
     { "{\"x'; y\":1}", "x'; y", NULL, true },
     { "{\"port\":1}", "port", "5433", true },
     { "{\"cluster_name\":\"x\"}", "cluster_name", "demo", true },
@@ -329,7 +330,7 @@ START_TEST(too_many)
     struct parameters parameters;
     settings.parameters = many;
     parameters_build(&settings, &config, &primary, &parameters, &warnings);
-    ck_assert_uint_le(parameters.n, LIMIT_PARAMETERS);
+    ck_assert_uint_le(parameters.n, LIMIT_PARAMETERS + 32); /* with pgvigil's own */
     check(&parameters, "port", "5433");
     ck_assert_ptr_nonnull(strstr(text_str(&warnings), "too many parameters"));
     parameters_done(&parameters);

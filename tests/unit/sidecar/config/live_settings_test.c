@@ -2,7 +2,10 @@
 #include "sidecar/config/live_settings.h"
 
 #include <check.h>
+#include <string.h>
 
+#include "base/clean.h"
+#include "settings/repair.h"
 #include "tests/unit/support/suite.h"
 #include "json/json.h"
 
@@ -65,7 +68,8 @@ START_TEST(each_revision_is_applied_once)
     update("{\"ttl\": 17}", 7);
     ck_assert_int_eq(changes, 2);
     ck_assert_int_eq(update("{", 8)->ttl_s, 17);
-    ck_assert_int_eq(changes, 2);
+    update("{", 8);
+    ck_assert_int_eq(changes, 3);
 }
 END_TEST
 
@@ -92,6 +96,72 @@ START_TEST(without_a_readable_config_the_role_is_the_kept_one)
 }
 END_TEST
 
+START_TEST(an_invalid_entry_keeps_its_last_valid_value)
+{
+    update("{\"ttl\": 17, \"synchronous_mode\": true, \"postgresql\": {\"pg_hba\": [\"a\"]}}", 7);
+    const struct settings *settings =
+        update("{\"ttl\": \"secret\", \"synchronous_mode\": \"o\\u0000\", \"failsafe_mode\": true,"
+               " \"standby_cluster\": 5, \"postgresql\": {\"pg_hba\": [\"b\", {}],"
+               " \"use_slots\": false, \"parameters\": {\"a.b.c\": 1, \"a.b\": 2}}}",
+               8);
+    ck_assert(settings->ttl_s == 17 && settings->synchronous_mode == SYNC_ON);
+    ck_assert(settings->failsafe_mode && settings->use_slots && !settings->pause);
+    ck_assert_str_eq(settings->pg_hba.item[0], "a");
+    ck_assert_uint_eq(json_object_size(settings->parameters), 1);
+    ck_assert_ptr_nonnull(strstr(live_settings_alarm(live), "ttl"));
+    ck_assert_ptr_null(strstr(live_settings_alarm(live), "secret"));
+    update("{}", 9);
+    ck_assert_str_eq(live_settings_alarm(live), "");
+}
+END_TEST
+
+START_TEST(without_a_valid_value_the_safe_side_applies_until_one_is_known)
+{
+    static const char *const garbled[] = {
+        "{\"synchronous_mode\": 7, \"synchronous_mode_strict\": [], \"pause\": \"x\"}",
+        "{\"synchronous_mode\": 7, \"synchronous_mode_strict\": [], \"standby_cluster\": {\"hots\": 1}}",
+        "[]",
+        "{",
+    };
+    const struct cluster_key key = { .value = garbled[_i], .mod_revision = 7 };
+    struct settings_sources sources = { .key = &key, .store = &store };
+    for (int round = 0; round < 2; round++) { /* a guess does not become a valid value */
+        live_settings_invalidate(live);
+        live_settings_update(live, &local, &sources);
+        struct policy policy = live_settings_policy(live, &local);
+        ck_assert(policy.sync_on && policy.sync_strict && policy.pause);
+    }
+    sources.dir = DATA_DIR_EMPTY;
+    live_settings_update(live, &local, &sources);
+    ck_assert(!live_settings_policy(live, &local).pause); /* it may clone */
+    sources.dir = DATA_DIR_VALID;
+    sources.kept = "{\"synchronous_mode\": true}";
+    live_settings_update(live, &local, &sources);
+    struct policy policy = live_settings_policy(live, &local);
+    ck_assert(policy.sync_on && !policy.sync_strict && !policy.pause && !policy.standby_cluster);
+    ck_assert_str_ne(live_settings_alarm(live), "");
+}
+END_TEST
+
+START_TEST(a_change_may_keep_an_invalid_entry_but_not_add_one)
+{
+    static const char *const refused[] = { "a.b.c", "a.1", "1a", ".a", "a.", "a$", "Include_Dir" };
+    struct err err;
+    auto_json json_t *before = json_pack("{s:s,s:s}", "ttl", "x", "pause", "x");
+    auto_json json_t *better = json_pack("{s:s}", "ttl", "x");
+    auto_json json_t *other = json_pack("{s:s}", "ttl", "y");
+    ck_assert_int_eq(settings_check_change(before, better, &local, NULL, &err), ERR_OK);
+    ck_assert_int_eq(settings_check_change(before, other, &local, NULL, &err), ERR_INVALID);
+    for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++) {
+        auto_json json_t *tree =
+            json_pack("{s:{s:{s:i}}}", "postgresql", "parameters", refused[i], 1);
+        const struct config file = { .tree = tree };
+        ck_assert_int_eq(settings_check_change(NULL, tree, &local, NULL, &err), ERR_INVALID);
+        ck_assert_int_eq(live_settings_check_local(live, &file, &err), ERR_INVALID);
+    }
+}
+END_TEST
+
 int main(void)
 {
     json_setup();
@@ -102,6 +172,10 @@ int main(void)
     tcase_add_test(tcase, the_role_of_the_cluster_follows_config);
     tcase_add_test(tcase, a_pause_ends_with_its_store);
     tcase_add_test(tcase, without_a_readable_config_the_role_is_the_kept_one);
+    tcase_add_test(tcase, an_invalid_entry_keeps_its_last_valid_value);
+    tcase_add_loop_test(tcase, without_a_valid_value_the_safe_side_applies_until_one_is_known, 0,
+                        4);
+    tcase_add_test(tcase, a_change_may_keep_an_invalid_entry_but_not_add_one);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

@@ -185,6 +185,26 @@ START_TEST(without_saved_copy)
 }
 END_TEST
 
+/* Release 0.2.0 reverted a whole scope. Only what its error implicates stays reverted. */
+START_TEST(opens_the_fallback_of_an_earlier_release)
+{
+    char path[LIMIT_PATH];
+    static const char saved[] =
+        "{\"parameters\":{},\"started\":true,\"fallback\":{\"scope\":3,\"rejected\":{" TYPO
+        ",\"work_mem\":\"7MB\"},\"reason\":\"FATAL: could not access file "
+        "\\\"pg_stat_statement\\\"\"}}";
+    path_join(path, node.postgres->place.state_dir, CONF_SAVED_FILE);
+    pg_node_leave(&node);
+    ck_assert_int_eq(file_replace(path, saved, strlen(saved), 0600, NULL), ERR_OK);
+    pg_node_open(&node, loop, PARAMETERS("\"work_mem\":\"7MB\"," TYPO));
+    await(has_outcome);
+    reload();
+    const char *message = node.postgres->alarms.message[ALARM_CONFIG_REJECTED];
+    ck_assert_ptr_nonnull(strstr(message, "for shared_preload_libraries;"));
+    ck_assert_str_eq(sql("SHOW work_mem"), "7MB");
+}
+END_TEST
+
 START_TEST(invalid_authentication_files)
 {
     static const char *const bad[] = {
@@ -269,6 +289,7 @@ int main(void)
     tcase_add_test(tcase, falls_back);
     tcase_add_test(tcase, restart_tries_again);
     tcase_add_loop_test(tcase, without_saved_copy, 0, 3);
+    tcase_add_test(tcase, opens_the_fallback_of_an_earlier_release);
     tcase_add_test(tcase, invalid_authentication_files);
     tcase_add_test(tcase, removing_the_setting_ends_a_lockout);
     tcase_add_test(tcase, role_and_database_settings);

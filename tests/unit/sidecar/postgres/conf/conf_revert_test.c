@@ -7,88 +7,110 @@
 #include "tests/unit/support/suite.h"
 
 static struct revert_input input;
-
-static json_t *parameters(const char *value)
-{
-    return json_pack("{ss,ss,ss,ss,ss,ss,ss}", "shared_buffers", value, "ssl_cert_file", value,
-                     "auto_explain.log_format", value, "work_mem", value, "synchronous_commit",
-                     value, "port", value, "unix_socket_directories", value);
-}
+static json_t *values;
 
 static void setup(void)
 {
-    input = (struct revert_input){ .wanted = parameters("new"),
-                                   .good = parameters("old"),
-                                   .started = true,
-                                   .keep_socket = true,
-                                   .reason = "" };
+    static const char *const names[] = { "shared_buffers",     "ssl",      "ssl_cert_file",
+                                         "ssl_ciphers",        "work_mem", "password_encryption",
+                                         "synchronous_commit", "port",     "max_wal_size",
+                                         "log_directory",      "hba_file" };
+    input =
+        (struct revert_input){ .wanted = json_object(), .good = json_object(), .started = true };
+    values = json_object();
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        json_object_set_new(input.wanted, names[i], json_string("/new"));
+        json_object_set_new(input.good, names[i], json_string("old"));
+    }
+    json_object_set_new(input.wanted, "shared_preload_libraries", json_string("a, \"ab\",abc"));
+    json_object_set_new(input.wanted, "unix_socket_directories", json_string("/run"));
+    json_object_set_new(input.good, "unix_socket_directories", json_string("/run"));
 }
 
 static void teardown(void)
 {
     json_decref(input.wanted);
     json_decref(input.good);
+    json_decref(values);
 }
 
-/* The names whose wanted value the scope replaces, each followed by a space. */
-static void rejects(enum revert_scope scope, const char *expected)
+/* `expected`: all names that are reverted by now, each followed by a space. */
+static void fails_with(const char *reason, const char *expected)
 {
-    auto_json json_t *rejected = revert_rejected(&input, scope);
     auto_text struct text names = text_new(LIMIT_FILE);
+    auto_json json_t *before = json_copy(values);
     const char *name;
     json_t *value;
-    json_object_foreach (rejected, name, value) {
+    input.reason = reason;
+    bool more = revert_more(&input, values);
+    ck_assert(more != json_equal(before, values));
+    json_object_foreach (values, name, value) {
         text_addf(&names, "%s ", name);
     }
     ck_assert_str_eq(text_str(&names), expected);
 }
 
-START_TEST(each_scope_reverts_more_but_never_replication_or_the_address)
+static const struct {
+    const char *reason, *reverted;
+} failures[] = {
+    { "FATAL: could not create lock file \"/run/.s.PGSQL.5432.lock\": Permission denied", "" },
+    { "FATAL: could not create any TCP/IP sockets; LOG: could not bind IPv4 address \"::\": "
+      "Address already in use; HINT: Is another postmaster already running on port 5432?",
+      "" },
+    { "FATAL: could not open log file \"/new/x.log\": No space left on device", "" },
+    { "FATAL: pre-existing shared memory block (key 1, ID 2) is still in use", "" },
+    { "FATAL: data directory \"/ssl/work_mem\" has invalid permissions", "" },
+    { "PostgreSQL was terminated by signal 9; see the server log", "" },
+    { "PostgreSQL exited with status 1; see the server log", "" },
+    { "FATAL: invalid value for parameter \"synchronous_commit\"", "" },
+    { "FATAL: could not access file \"ab\": No such file", "shared_preload_libraries " },
+    { "FATAL: could not access file \"other\": No such file", "" },
+    { "FATAL: \"max_wal_size\" must be at least twice \"wal_segment_size\"", "max_wal_size " },
+    { "FATAL: could not load server certificate file \"x\": No such file", "ssl ssl_cert_file " },
+    { "FATAL: could not map anonymous shared memory: Cannot allocate memory", "shared_buffers " },
+    { "FATAL: could not load /new", "hba_file " },
+};
+
+START_TEST(only_what_the_error_implicates_is_reverted)
 {
-    auto_json json_t *used = revert_apply(&input, REVERT_RESTART);
-    ck_assert_pstr_eq(json_string_value(json_object_get(used, "shared_buffers")), "old");
-    rejects(REVERT_NONE, "");
-    rejects(REVERT_RESTART, "shared_buffers ");
-    rejects(REVERT_STARTUP, "shared_buffers ssl_cert_file auto_explain.log_format ");
-    rejects(REVERT_ALL, "shared_buffers ssl_cert_file auto_explain.log_format work_mem ");
+    fails_with(failures[_i].reason, failures[_i].reverted);
+}
+END_TEST
+
+START_TEST(each_failure_adds_its_own_parameters)
+{
+    json_object_del(input.wanted, "max_wal_size");
+    fails_with("FATAL: could not access file \"ab\"", "shared_preload_libraries ");
+    fails_with("FATAL: could not access file \"ab\"", "shared_preload_libraries ");
+    fails_with("FATAL: \"max_wal_size\" is too small", "shared_preload_libraries max_wal_size ");
+    auto_json json_t *used = revert_apply(input.wanted, values);
+    auto_json json_t *rejected = revert_rejected(input.wanted, values);
+    ck_assert_ptr_null(json_object_get(used, "shared_preload_libraries"));
+    ck_assert_pstr_eq(json_string_value(json_object_get(used, "max_wal_size")), "old");
+    ck_assert_pstr_eq(json_string_value(json_object_get(used, "work_mem")), "/new");
+    ck_assert(json_is_null(json_object_get(rejected, "max_wal_size")));
+}
+END_TEST
+
+START_TEST(a_new_socket_directory_is_reverted_unless_we_connect_through_it)
+{
+    static const char reason[] = "FATAL: could not create lock file \"/other/.s.PGSQL.5432.lock\"";
+    json_object_set_new(input.wanted, "unix_socket_directories", json_string("/run, /other"));
+    input.keep_socket = true;
+    fails_with(reason, "");
     input.keep_socket = false;
-    rejects(REVERT_RESTART, "shared_buffers unix_socket_directories ");
-}
-END_TEST
-
-START_TEST(scopes_that_change_nothing_are_skipped)
-{
-    ck_assert_int_eq(revert_next(&input, REVERT_NONE), REVERT_RESTART);
-    ck_assert_int_eq(revert_next(&input, REVERT_STARTUP), REVERT_ALL);
-    ck_assert_int_eq(revert_next(&input, REVERT_ALL), REVERT_NONE);
-    json_object_set_new(input.good, "shared_buffers", json_string("new"));
-    ck_assert_int_eq(revert_next(&input, REVERT_NONE), REVERT_STARTUP);
-    input.started = false;
-    ck_assert_int_eq(revert_next(&input, REVERT_STARTUP), REVERT_NONE);
-}
-END_TEST
-
-START_TEST(a_removed_parameter_is_rejected_as_null)
-{
-    json_object_del(input.wanted, "shared_buffers");
-    auto_json json_t *rejected = revert_rejected(&input, REVERT_RESTART);
-    ck_assert(json_is_null(json_object_get(rejected, "shared_buffers")));
+    fails_with(reason, "unix_socket_directories ");
 }
 END_TEST
 
 START_TEST(without_good_values_only_what_the_error_names_is_omitted)
 {
-    json_decref(input.good);
-    input.good = NULL;
+    json_decref(take(input.good));
     input.started = false;
-    json_object_set_new(input.wanted, "shared_preload_libraries", json_string("a, \"ab\",abc"));
-    ck_assert_int_eq(revert_next(&input, REVERT_NONE), REVERT_NONE);
-    input.reason = "FATAL:  could not map anonymous shared memory: Cannot allocate memory";
-    rejects(REVERT_BLAMED, "shared_buffers ");
-    input.reason = "FATAL:  could not access file \"ab\": No such file or directory";
-    ck_assert_int_eq(revert_next(&input, REVERT_NONE), REVERT_BLAMED);
-    auto_json json_t *used = revert_apply(&input, REVERT_BLAMED);
-    ck_assert_pstr_eq(json_string_value(json_object_get(used, "shared_preload_libraries")),
+    fails_with("FATAL: could not load server certificate file \"x\"", "");
+    fails_with("FATAL:  could not map anonymous shared memory", "shared_buffers ");
+    fails_with("FATAL:  could not access file \"ab\"", "shared_buffers shared_preload_libraries ");
+    ck_assert_pstr_eq(json_string_value(json_object_get(values, "shared_preload_libraries")),
                       "a,abc");
 }
 END_TEST
@@ -99,9 +121,10 @@ int main(void)
     TCase *tests = tcase_create("conf_revert");
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_set_timeout(tests, 30);
-    tcase_add_test(tests, each_scope_reverts_more_but_never_replication_or_the_address);
-    tcase_add_test(tests, scopes_that_change_nothing_are_skipped);
-    tcase_add_test(tests, a_removed_parameter_is_rejected_as_null);
+    tcase_add_loop_test(tests, only_what_the_error_implicates_is_reverted, 0,
+                        sizeof(failures) / sizeof(failures[0]));
+    tcase_add_test(tests, each_failure_adds_its_own_parameters);
+    tcase_add_test(tests, a_new_socket_directory_is_reverted_unless_we_connect_through_it);
     tcase_add_test(tests, without_good_values_only_what_the_error_names_is_omitted);
     suite_add_tcase(suite, tests);
     return suite_run(suite);

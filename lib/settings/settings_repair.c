@@ -1,0 +1,373 @@
+#include <string.h>
+
+#include "base/clean.h"
+#include "settings/parameters.h"
+#include "settings/repair.h"
+#include "settings/settings.h"
+#include "json/json.h"
+
+#define PARAMETERS "postgresql.parameters"
+#define STANDBY "standby_cluster"
+
+static const struct config no_file;
+
+/* What applies if no valid value is known, where the default would promise less or remove something. */
+static const struct {
+    const char *path, *json, *outcome;
+} safe_values[] = {
+    { "synchronous_mode", "true", "using on" },
+    { "synchronous_mode_strict", "true", "using true" },
+    { "synchronous_node_count", "15", "all standbys are synchronous" },
+    { "slots", "[]", "declared slots are left as they are" },
+    { "permanent_slots", "[]", "declared slots are left as they are" },
+    { "permanent_replication_slots", "[]", "declared slots are left as they are" },
+    { "ignore_slots", "[{}]", "no slot is dropped" },
+    { "postgresql.pg_hba", NULL, "pg_hba.conf is left as it is" },
+    { "postgresql.pg_ident", NULL, "pg_ident.conf is left as it is" },
+};
+_Static_assert(LIMIT_MEMBERS - 1 == 15, "synchronous_node_count above");
+
+/* These decide whether the cluster may have a primary. */
+static const char *const role_paths[] = { STANDBY, STANDBY ".host", STANDBY ".port",
+                                          STANDBY ".restore_command", NULL };
+static const char *const other_paths[] = { "postgresql",
+                                           STANDBY,
+                                           "master_start_timeout",
+                                           "master_stop_timeout",
+                                           "permanent_slots",
+                                           "permanent_replication_slots",
+                                           NULL };
+
+static const char kept[] = "keeping the last valid value";
+static const char paused[] = "this member is paused";
+
+enum err_code settings_parse(const char *text, size_t len, json_t **ret_config, struct err *err)
+{
+    json_t *config = json_loadb(text, len, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
+    if (config == NULL)
+        return json_parse(text, len, "config", ret_config, err);
+    *ret_config = config;
+    return ERR_OK;
+}
+
+/* ---- one entry ---- */
+
+static json_t *value_at(const json_t *tree, const char *path)
+{
+    return tree != NULL ? option_get((json_t *)(uintptr_t)tree, path) : NULL;
+}
+
+/* A path has at most one dot. NULL removes the entry. */
+static void set_at(json_t *tree, const char *path, const json_t *value)
+{
+    const char *dot = strchr(path, '.');
+    if (dot != NULL) {
+        size_t len = (size_t)(dot - path);
+        if (!json_is_object(json_object_getn(tree, path, len)))
+            json_object_setn_new(tree, path, len, json_object());
+        tree = json_object_getn(tree, path, len);
+        path = dot + 1;
+    }
+    if (value == NULL)
+        json_object_del(tree, path);
+    else
+        json_object_set_new(tree, path, json_deep_copy(value));
+}
+
+static bool has_nul(const json_t *value)
+{
+    for (size_t i = 0; i < json_array_size(value); i++)
+        if (has_nul(json_array_get(value, i)))
+            return true;
+    return json_is_string(value) && strlen(json_string_value(value)) != json_string_length(value);
+}
+
+static enum err_code try_settings(const json_t *config, const struct config *local,
+                                  struct text *warnings, struct err *err)
+{
+    auto_text struct text unused = text_new(LIMIT_LOG_LINE);
+    struct settings *settings = NULL;
+    enum err_code code =
+        settings_new(config, local, &settings, warnings != NULL ? warnings : &unused, err);
+    settings_free(settings);
+    return code;
+}
+
+/* A misspelled `host` would promote the cluster. */
+static bool has_misspelled_source(const json_t *section)
+{
+    auto_json json_t *config = json_pack("{s:O}", STANDBY, section);
+    const char *key;
+    json_t *value;
+    json_object_foreach ((json_t *)(uintptr_t)section, key, value) {
+        auto_text struct text path = text_new(LIMIT_PATH);
+        text_addf(&path, STANDBY ".%s", key);
+        if (option_find(settings_options(), text_str(&path)) == NULL && !json_is_null(value))
+            return !standby_cluster_is_set(config);
+    }
+    return false;
+}
+
+static enum err_code check_section(const char *path, const json_t *value, struct err *err)
+{
+    bool blank = json_is_false(value) || text_equal(json_string_value(value), "");
+    if (!json_is_object(value) && !blank)
+        return err_set(err, ERR_INVALID, "config: %s: expected a mapping of settings", path);
+    if (strcmp(path, STANDBY) == 0 && has_misspelled_source(value))
+        return err_set(err, ERR_INVALID,
+                       "config: " STANDBY ": has an unknown key and no host or restore_command");
+    return ERR_OK;
+}
+
+static enum err_code check_entry(const char *path, const json_t *value, struct err *err)
+{
+    if (value == NULL || json_is_null(value))
+        return ERR_OK;
+    if (has_nul(value))
+        return err_set(err, ERR_INVALID, "config: %s: contains a NUL character", path);
+    if (strcmp(path, "postgresql") == 0 || strcmp(path, STANDBY) == 0)
+        return check_section(path, value, err);
+    if (strcmp(path, PARAMETERS) == 0 && json_object_size(value) > LIMIT_PARAMETERS)
+        return err_set(err, ERR_INVALID, "config: %s: more than %d entries", path,
+                       LIMIT_PARAMETERS);
+    auto_json json_t *alone = json_object();
+    set_at(alone, path, value);
+    return try_settings(alone, &no_file, NULL, err);
+}
+
+/* An entry that `last` lacks had its default, unless its whole section was invalid. */
+static bool is_known(const json_t *last, const char *path)
+{
+    char section[LIMIT_NAME];
+    struct err err;
+    text_copy(section, sizeof(section), path);
+    section[strcspn(section, ".")] = '\0';
+    return json_is_object(last) && check_entry(section, value_at(last, section), &err) == ERR_OK &&
+           check_entry(path, value_at(last, path), &err) == ERR_OK;
+}
+
+static void add_problem(struct settings_repair *repair, const char *path, const json_t *value,
+                        const char *error, const char *outcome)
+{
+    char printable[ERR_TEXT_MAX];
+    text_copy(printable, sizeof(printable), error);
+    text_make_printable(printable);
+    json_object_set_new(repair->problems, path,
+                        json_pack("{s:s,s:s,s:o?}", "error", printable, "outcome", outcome, "value",
+                                  json_deep_copy(value)));
+}
+
+static const char *take_safe_side(struct settings_repair *repair, const char *path)
+{
+    repair->guessed = true;
+    set_at(repair->usable, path, NULL);
+    for (size_t i = 0; i < sizeof(safe_values) / sizeof(safe_values[0]); i++) {
+        if (strcmp(safe_values[i].path, path) != 0)
+            continue;
+        const char *json = safe_values[i].json;
+        auto_json json_t *value = json != NULL ? json_loads(json, JSON_DECODE_ANY, NULL) : NULL;
+        set_at(repair->usable, path, value);
+        return safe_values[i].outcome;
+    }
+    bool role = false;
+    for (const char *const *other = role_paths; *other != NULL; other++)
+        role |= strcmp(*other, path) == 0;
+    if (!role && strcmp(path, "pause") != 0)
+        return "using the default";
+    repair->held = true;
+    repair->may_be_standby |= role;
+    return paused;
+}
+
+static void repair_entry(struct settings_repair *repair, const char *path, const json_t *last)
+{
+    struct err err;
+    auto_json json_t *value = json_incref(value_at(repair->usable, path));
+    if (check_entry(path, value, &err) == ERR_OK)
+        return;
+    const char *outcome = kept;
+    if (is_known(last, path)) {
+        set_at(repair->usable, path, value_at(last, path));
+        set_at(repair->known, path, value_at(last, path));
+    } else {
+        outcome = take_safe_side(repair, path);
+    }
+    add_problem(repair, path, value, err.text, outcome);
+}
+
+/* ---- parameters ---- */
+
+/* What no version of PostgreSQL could read. parameters_build() judges the rest. */
+static enum err_code check_parameter(const char *whose, const char *name, const json_t *value,
+                                     struct err *err)
+{
+    if (value == NULL || json_is_null(value))
+        return ERR_OK;
+    const char *wrong = parameters_name_error(name);
+    if (wrong == NULL && (json_is_object(value) || json_is_array(value)))
+        wrong = "expected a string or a number";
+    if (wrong == NULL && has_nul(value))
+        wrong = "contains a NUL character";
+    if (wrong == NULL)
+        return ERR_OK;
+    return err_set(err, ERR_INVALID, "%s: " PARAMETERS ".%.100s: %s", whose, name, wrong);
+}
+
+static void repair_parameters(struct settings_repair *repair, const json_t *last)
+{
+    json_t *usable = value_at(repair->usable, PARAMETERS);
+    auto_json json_t *stored = json_copy(usable);
+    const char *name;
+    json_t *value;
+    json_object_foreach (stored, name, value) {
+        struct err err, ignored;
+        if (check_parameter("config", name, value, &err) == ERR_OK)
+            continue;
+        json_t *former = json_object_get(value_at(last, PARAMETERS), name);
+        bool known = former != NULL && check_parameter("", name, former, &ignored) == ERR_OK;
+        auto_text struct text path = text_new(LIMIT_FILE);
+        text_addf(&path, PARAMETERS ".%s", name);
+        add_problem(repair, text_str(&path), value, err.text, known ? kept : "skipped");
+        repair->guessed |= last == NULL;
+        if (known) {
+            json_object_set(usable, name, former);
+            json_object_set(value_at(repair->known, PARAMETERS), name, former);
+        } else {
+            json_object_del(usable, name);
+        }
+    }
+}
+
+/* ---- the whole ---- */
+
+/* The one rule that spans two entries: synchronous_mode needs use_slots. */
+static void repair_use_slots(struct settings_repair *repair)
+{
+    static const char path[] = "postgresql.use_slots";
+    struct err err;
+    if (try_settings(repair->usable, &no_file, NULL, &err) == ERR_OK)
+        return;
+    add_problem(repair, path, value_at(repair->usable, path), err.text, "using slots");
+    set_at(repair->usable, path, json_true());
+}
+
+static json_t *safest_config(void)
+{
+    return json_pack("{s:b,s:b,s:i,s:[],s:[{}]}", "synchronous_mode", true,
+                     "synchronous_mode_strict", true, "synchronous_node_count", LIMIT_MEMBERS - 1,
+                     "slots", "ignore_slots");
+}
+
+void settings_repair(const json_t *stored, const json_t *last, struct settings_repair *ret_repair)
+{
+    struct settings_repair repair = { .problems = json_object() };
+    struct option_table table = settings_options();
+    if (!json_is_object(stored)) {
+        repair.guessed = repair.held = !json_is_object(last);
+        add_problem(&repair, "", stored, "config: expected a mapping of settings as JSON",
+                    repair.held ? paused : "keeping the last valid settings");
+        stored = last;
+    }
+    repair.known = repair.held ? NULL : json_deep_copy(stored);
+    repair.usable = repair.held ? safest_config() : json_deep_copy(stored);
+    for (const char *const *path = other_paths; *path != NULL; path++)
+        repair_entry(&repair, *path, last);
+    for (size_t i = 0; i < table.n; i++)
+        repair_entry(&repair, table.rows[i].path, last);
+    repair_parameters(&repair, last);
+    repair_use_slots(&repair);
+    if (repair.may_be_standby)
+        set_at(repair.usable, STANDBY, NULL);
+    if (repair.held)
+        set_at(repair.usable, "pause", json_true());
+    *ret_repair = repair;
+}
+
+void settings_repair_done(struct settings_repair *repair)
+{
+    json_decref(repair->usable);
+    json_decref(repair->known);
+    json_decref(repair->problems);
+    *repair = (struct settings_repair){ 0 };
+}
+
+static const char *field(const json_t *problem, const char *key)
+{
+    return json_string_value(json_object_get(problem, key));
+}
+
+void settings_repair_describe(const struct settings_repair *repair, struct text *to)
+{
+    const char *path;
+    json_t *problem;
+    json_object_foreach (repair->problems, path, problem) {
+        const char *error = field(problem, "error");
+        const char *value = strstr(error, ", not ");
+        text_addf(to, "%.*s (%s)\n", (int)(value != NULL ? (size_t)(value - error) : strlen(error)),
+                  error, field(problem, "outcome"));
+    }
+}
+
+/* ---- requests ---- */
+
+static size_t size_of(const json_t *config)
+{
+    auto_text struct text text = text_new(LIMIT_HTTP_BODY);
+    if (config != NULL)
+        json_write(&text, config);
+    return text.len;
+}
+
+static enum err_code find_new_problem(const struct settings_repair *before,
+                                      const struct settings_repair *after, struct err *err)
+{
+    const char *path;
+    json_t *problem;
+    json_object_foreach (after->problems, path, problem) {
+        const json_t *former = json_object_get(before->problems, path);
+        if (!json_equal(json_object_get(former, "value"), json_object_get(problem, "value")))
+            return err_set(err, ERR_INVALID, "%s", field(problem, "error"));
+    }
+    return ERR_OK;
+}
+
+enum err_code settings_check_change(const json_t *before, const json_t *after,
+                                    const struct config *local, struct text *warnings,
+                                    struct err *err)
+{
+    struct settings_repair old, new;
+    struct err ignored;
+    auto_json json_t *empty = json_object();
+    if (size_of(after) > SETTINGS_BYTES_MAX && size_of(after) > size_of(before))
+        return err_set(err, ERR_INVALID, "config: larger than %d bytes as JSON",
+                       SETTINGS_BYTES_MAX);
+    settings_repair(json_is_object(before) ? before : empty, empty, &old);
+    settings_repair(after, empty, &new);
+    enum err_code code = find_new_problem(&old, &new, err);
+    if (code == ERR_OK && try_settings(old.usable, local, NULL, &ignored) != ERR_OK &&
+        before != NULL)
+        local = &no_file; /* the change is not to blame */
+    if (code == ERR_OK)
+        code = try_settings(new.usable, local, warnings, err);
+    if (code == ERR_OK && warnings != NULL)
+        settings_repair_describe(&new, warnings);
+    settings_repair_done(&old);
+    settings_repair_done(&new);
+    return code;
+}
+
+enum err_code settings_check_local(const json_t *config, const struct config *local,
+                                   struct err *err)
+{
+    json_t *parameters = value_at(local->tree, PARAMETERS);
+    const char *name;
+    json_t *value;
+    if (json_object_size(parameters) > LIMIT_PARAMETERS)
+        return err_set(err, ERR_INVALID, "local file: " PARAMETERS ": more than %d entries",
+                       LIMIT_PARAMETERS);
+    json_object_foreach (parameters, name, value) {
+        if (check_parameter("local file", name, value, err) != ERR_OK)
+            return ERR_INVALID;
+    }
+    return try_settings(config, local, NULL, err);
+}

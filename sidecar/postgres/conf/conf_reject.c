@@ -1,0 +1,221 @@
+#include "sidecar/postgres/conf/conf_reject.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/mem.h"
+#include "sidecar/postgres/conf/conf_survey.h"
+#include "sidecar/postgres/context.h"
+
+void reject_begin(struct conf_rejects *rejects)
+{
+    *rejects = (struct conf_rejects){ .ours = json_object(), .users.rejected = json_object() };
+}
+
+void reject_end(struct conf_rejects *rejects)
+{
+    json_decref(rejects->ours);
+    json_decref(rejects->users.rejected);
+}
+
+void reject_forget(struct postgres *postgres, bool users_too)
+{
+    json_object_clear(postgres->rejects.ours);
+    postgres->checked = false;
+    if (!users_too)
+        return;
+    json_object_clear(postgres->rejects.users.rejected);
+    postgres->rejects.users.blocked[0] = '\0';
+}
+
+const json_t *reject_last_valid(const struct postgres *postgres)
+{
+    const json_t *accepted = json_object_get(postgres->fallback.saved, "accepted");
+    return accepted != NULL ? accepted : json_object_get(postgres->fallback.saved, "parameters");
+}
+
+void reject_apply(const struct postgres *postgres, struct parameters *parameters)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < parameters->n; i++) {
+        struct parameter parameter = parameters->item[i];
+        const json_t *instead = json_object_get(postgres->rejects.ours, parameter.name);
+        if (instead != NULL)
+            free(parameter.value);
+        if (json_is_string(instead))
+            parameter.value = mem_strdup(json_string_value(instead));
+        if (json_is_null(instead))
+            free(parameter.name);
+        else
+            parameters->item[kept++] = parameter;
+    }
+    parameters->n = kept;
+}
+
+void reject_fill(const struct postgres *postgres, struct conf_evidence *ret_evidence)
+{
+    *ret_evidence = postgres->rejects.users;
+    ret_evidence->rejected = json_deep_copy(postgres->rejects.users.rejected);
+    ret_evidence->last_base = json_deep_copy(json_object_get(postgres->fallback.saved, "base"));
+    ret_evidence->synchronous = postgres->parts.settings->synchronous_mode != SYNC_OFF;
+}
+
+/* ---- attribution: each returns whether it has found something new ---- */
+
+static bool reject_ours(struct postgres *postgres, const char *name, bool unknown)
+{
+    struct parameters parameters;
+    postgres_parameters(postgres, !postgres->role.standby, &parameters);
+    const char *value = parameters_get(&parameters, name);
+    const char *last = json_string_value(json_object_get(reject_last_valid(postgres), name));
+    bool found = value != NULL;
+    if (found)
+        json_object_set_new(postgres->rejects.ours, name,
+                            !unknown && last != NULL && strcmp(last, value) != 0 ? json_string(last)
+                                                                                 : json_null());
+    parameters_done(&parameters);
+    return found;
+}
+
+static bool reject_users(struct postgres *postgres, const char *name, const char *value)
+{
+    json_t *rejected = postgres->rejects.users.rejected;
+    auto_free char *key = value != NULL ? conf_setting_key(name, value) : mem_strdup(name);
+    return json_object_get(rejected, key) == NULL &&
+           json_object_set_new_nocheck(rejected, key, json_true()) == 0;
+}
+
+static bool reject_in(struct postgres *postgres, const struct conf_scan *scan, const char *name)
+{
+    for (size_t i = scan->n; i > 0; i--)
+        if (strcmp(scan->entry[i - 1].name, name) == 0 &&
+            reject_users(postgres, name, scan->entry[i - 1].value))
+            return true;
+    return false;
+}
+
+/* For an error that our own reading of the base file cannot confirm. It holds until that file changes. */
+static bool reject_base(struct postgres *postgres, const char *message, size_t len)
+{
+    struct conf_evidence *users = &postgres->rejects.users;
+    const struct conf_survey *survey = postgres->watch.survey;
+    if (survey == NULL ||
+        (users->blocked[0] != '\0' && users->blocked_digest == survey->base_digest))
+        return false;
+    (void)snprintf(users->blocked, sizeof(users->blocked), "%.*s", (int)len, message);
+    users->blocked_digest = survey->base_digest;
+    return true;
+}
+
+/* PostgreSQL checks only the last value of a parameter. */
+static bool reject_value(struct postgres *postgres, const char *name)
+{
+    const struct conf_survey *survey = postgres->watch.survey;
+    const json_t *last_base = json_object_get(postgres->fallback.saved, "base");
+    const char *last = json_string_value(json_object_get(last_base, name));
+    return (survey != NULL && reject_in(postgres, &survey->automatic, name)) ||
+           reject_ours(postgres, name, false) ||
+           (survey != NULL && reject_in(postgres, &survey->base, name)) ||
+           (last != NULL && reject_users(postgres, name, last));
+}
+
+static bool reject_name(struct postgres *postgres, const char *name)
+{
+    const struct conf_survey *survey = postgres->watch.survey;
+    bool found = reject_users(postgres, name, NULL);
+    if (reject_ours(postgres, name, true))
+        return true;
+    if (found || survey == NULL)
+        return found;
+    char message[LIMIT_REASON]; /* it is in a file that only PostgreSQL can read */
+    (void)snprintf(message, sizeof(message), "an included file: unrecognized parameter %s", name);
+    return reject_base(postgres, message, strlen(message));
+}
+
+/* ---- sources ---- */
+
+static bool reject_file_error(struct postgres *postgres, const char *line)
+{
+    static const char *const errors[] = { "syntax error in file",
+                                          "could not open configuration",
+                                          "could not stat file",
+                                          "empty configuration",
+                                          "configuration file recursion",
+                                          "input in flex scanner",
+                                          NULL };
+    for (const char *const *error = errors; *error != NULL; error++) {
+        const char *at = strstr(line, *error);
+        const char *token = at != NULL ? strstr(at, ", near ") : NULL; /* may be part of a secret */
+        if (at != NULL)
+            return reject_base(postgres, at, token != NULL ? (size_t)(token - at) : strlen(at));
+    }
+    return false;
+}
+
+/* 'unrecognized configuration parameter "x" in file …', 'invalid value for parameter "x": …',
+ * '… is outside the valid range for parameter "x"' */
+static bool reject_line(struct postgres *postgres, char *line, json_t *seen)
+{
+    static const char key[] = "parameter \"";
+    char *name = strstr(line, key);
+    if (name == NULL)
+        return reject_file_error(postgres, line);
+    bool unknown = strstr(line, "unrecognized configuration parameter") != NULL;
+    name += strlen(key);
+    name[strcspn(name, "\"")] = '\0';
+    for (char *c = name; *c != '\0'; c++)
+        *c = (char)tolower((unsigned char)*c);
+    if (name[0] == '\0' || json_object_get(seen, name) != NULL)
+        return false;
+    json_object_set_new_nocheck(seen, name, json_true());
+    return unknown ? reject_name(postgres, name) : reject_value(postgres, name);
+}
+
+bool reject_output(struct postgres *postgres, const char *output)
+{
+    auto_json json_t *seen = json_object();
+    bool more = false;
+    while (*output != '\0') {
+        size_t len = strcspn(output, "\n");
+        auto_free char *line = mem_strndup(output, len);
+        more |= reject_line(postgres, line, seen);
+        output += len + (output[len] == '\n');
+    }
+    return more;
+}
+
+/* False: the other settings apply in spite of this error. */
+static bool reject_row(struct postgres *postgres, const PGresult *rows, int row, json_t *seen)
+{
+    const char *name = PQgetvalue(rows, row, ROW_NAME), *error = PQgetvalue(rows, row, ROW_ERROR);
+    const char *owner = PQgetvalue(rows, row, ROW_OWNER);
+    if (error[0] == '\0' || text_starts_with(error, "parameter "))
+        return false;
+    if (json_object_get(seen, name) != NULL)
+        return true;
+    if (strcmp(error, "setting could not be applied") == 0)
+        return strcmp(name, "synchronous_standby_names") == 0 && reject_value(postgres, name);
+    if (name[0] != '\0') {
+        json_object_set_new_nocheck(seen, name, json_true());
+        (void)reject_name(postgres, name);
+    } else if (strcmp(owner, "base") == 0 ||
+               (strcmp(owner, "ours") == 0 && strcmp(error, "syntax error") != 0)) {
+        auto_text struct text message = text_new(LIMIT_REASON);
+        text_addf(&message, "%s line %s: %s", PQgetvalue(rows, row, ROW_FILE),
+                  PQgetvalue(rows, row, ROW_LINE), error);
+        (void)reject_base(postgres, text_str(&message), message.len);
+    }
+    return true;
+}
+
+bool reject_rows(struct postgres *postgres, const PGresult *rows)
+{
+    auto_json json_t *seen = json_object();
+    bool blocked = false;
+    for (int row = 0; PQnfields(rows) >= ROW_COLUMNS && row < PQntuples(rows); row++)
+        blocked |= reject_row(postgres, rows, row, seen);
+    return blocked;
+}

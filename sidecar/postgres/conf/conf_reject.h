@@ -1,0 +1,37 @@
+#pragma once
+/* Attributes PostgreSQL's complaints about the configuration files to the setting or file that caused them, so
+ * that the next write leaves it out. */
+#include <libpq-fe.h>
+#include <stdbool.h>
+
+#include "settings/parameters.h"
+#include "sidecar/postgres/conf/conf.h"
+
+struct postgres;
+
+struct conf_rejects {
+    json_t *ours; /* name of a parameter to the value that replaces it, or to null */
+    struct conf_evidence users;
+};
+
+/* The columns that reject_rows() needs; a condition may follow. */
+#define REJECT_ROWS_SQL                                                                            \
+    "SELECT sourcefile, sourceline, lower(name), setting, error,"                                  \
+    " CASE WHEN sourcefile = current_setting('config_file') THEN 'ours'"                           \
+    " WHEN sourcefile LIKE '%/postgresql.auto.conf' THEN 'auto' ELSE 'base' END"
+enum reject_column { ROW_FILE, ROW_LINE, ROW_NAME, ROW_VALUE, ROW_ERROR, ROW_OWNER, ROW_COLUMNS };
+
+void reject_begin(struct conf_rejects *rejects);
+void reject_end(struct conf_rejects *rejects);
+/* Our parameters are tried again; with `users_too`, also the user's files. */
+void reject_forget(struct postgres *postgres, bool users_too);
+
+/* The output of a postgres that has refused the files. True: more is left out from now on. */
+bool reject_output(struct postgres *postgres, const char *output);
+/* Rows of pg_file_settings. True: an error keeps a reload from applying our settings. */
+bool reject_rows(struct postgres *postgres, const PGresult *rows);
+
+/* The values that the server has last accepted, by name; borrowed, may be NULL. */
+const json_t *reject_last_valid(const struct postgres *postgres);
+void reject_apply(const struct postgres *postgres, struct parameters *parameters);
+void reject_fill(const struct postgres *postgres, struct conf_evidence *ret_evidence);

@@ -1,0 +1,284 @@
+#include "sidecar/postgres/conf/conf_survey.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/mem.h"
+#include "sidecar/postgres/datadir/files.h"
+#include "json/json.h"
+
+#define CHECKSUM "# checksum: "
+#define DISABLED "# pgvigil disabled this line ("
+#define SSN "synchronous_standby_names"
+
+char *conf_setting_key(const char *name, const char *value)
+{
+    struct text key = text_new(CONF_FILE_MAX);
+    text_addf(&key, "%s=%s", name, value);
+    return text_take(&key);
+}
+
+/* What is wrong with a setting according to PostgreSQL, or NULL. */
+static const char *rejection(const struct conf_evidence *evidence, const char *name,
+                             const char *value)
+{
+    auto_free char *key = conf_setting_key(name, value);
+    if (json_object_get(evidence->rejected, name) != NULL)
+        return "unrecognized parameter";
+    return json_object_get(evidence->rejected, key) != NULL ? "invalid value" : NULL;
+}
+
+static const char *fault_of(const struct conf_evidence *evidence, const struct conf_entry *entry)
+{
+    switch (entry->kind) {
+    case CONF_ENTRY_SETTING:
+        break;
+    case CONF_ENTRY_SYNTAX_ERROR:
+        return "syntax error";
+    case CONF_ENTRY_UNREADABLE:
+        return "cannot include";
+    }
+    return rejection(evidence, entry->name, entry->value);
+}
+
+/* ---- the base file ---- */
+
+static char *render_copy(const struct conf_survey *survey, const struct conf_evidence *evidence)
+{
+    struct text copy = text_new(CONF_FILE_MAX);
+    auto_json json_t *values = json_object();
+    const char *name;
+    json_t *value;
+    json_object_foreach (evidence->last_base, name, value) {
+        if (json_is_string(value) && rejection(evidence, name, json_string_value(value)) == NULL)
+            json_object_set(values, name, value);
+    }
+    for (size_t i = 0; i < survey->base.n; i++) {
+        const struct conf_entry *entry = &survey->base.entry[i];
+        if (fault_of(evidence, entry) == NULL)
+            json_object_set_new_nocheck(values, entry->name, json_string_nocheck(entry->value));
+    }
+    text_add(&copy, CONF_MARK ", changes are overwritten. Used while the base file has errors.\n");
+    json_object_foreach (values, name, value)
+        conf_add_setting(&copy, name, json_string_value(value));
+    return text_take(&copy);
+}
+
+static void survey_base(struct conf_survey *survey, const struct conf_evidence *evidence)
+{
+    size_t before = survey->problems.len;
+    bool blocked = evidence->blocked[0] != '\0' && evidence->blocked_digest == survey->base_digest;
+    for (size_t i = 0; i < survey->base.n; i++) {
+        const struct conf_entry *entry = &survey->base.entry[i];
+        const char *fault = fault_of(evidence, entry);
+        bool unreadable = entry->kind == CONF_ENTRY_UNREADABLE;
+        if (fault == NULL || (unreadable && !blocked))
+            continue;
+        const char *subject = unreadable ? entry->value : entry->name;
+        text_addf(&survey->problems, "%s line %u: %s%s%s%s\n", entry->file, entry->line, fault,
+                  subject[0] == '\0'                    ? ""
+                  : strcmp(fault, "invalid value") == 0 ? " for "
+                                                        : " ",
+                  subject, " (skipped)");
+    }
+    if (blocked && survey->problems.len == before)
+        text_addf(&survey->problems, "%s (skipped)\n", evidence->blocked);
+    if (survey->problems.len > before)
+        survey->copy = render_copy(survey, evidence);
+}
+
+/* ---- postgresql.auto.conf ---- */
+
+bool conf_is_recovery_setting(const char *name)
+{
+    static const char *const prefixes[] = { "archive_cleanup_command",  "recovery_end_command",
+                                            "recovery_min_apply_delay", "recovery_target",
+                                            "restore_command",          NULL };
+    for (const char *const *prefix = prefixes; *prefix != NULL; prefix++)
+        if (text_starts_with(name, *prefix))
+            return true;
+    return false;
+}
+
+/* It is read last, so these would override ours. */
+static bool is_managed(const struct conf_survey *survey, const struct conf_evidence *evidence,
+                       const char *name)
+{
+    bool upstream = strcmp(name, "primary_conninfo") == 0 || strcmp(name, "primary_slot_name") == 0;
+    if (survey->moment != CONF_RUNNING)
+        return upstream || strcmp(name, SSN) == 0 ||
+               (survey->moment == CONF_STARTING && conf_is_recovery_setting(name));
+    return (upstream && conf_scan_find(&survey->ours, name) != NULL) ||
+           (evidence->synchronous && strcmp(name, SSN) == 0);
+}
+
+enum verdict { LINE_KEEP, LINE_REMOVE, LINE_DISABLE };
+
+/* Judges the entries that `line` leads to, which start at *next. */
+static enum verdict judge_line(const struct conf_survey *survey,
+                               const struct conf_evidence *evidence, unsigned line, size_t *next,
+                               struct text *why)
+{
+    enum verdict verdict = LINE_KEEP;
+    const struct conf_scan *scan = &survey->automatic;
+    for (; *next < scan->n && scan->entry[*next].top_line == line; ++*next) {
+        const struct conf_entry *entry = &scan->entry[*next];
+        const char *fault = fault_of(evidence, entry);
+        bool managed = is_managed(survey, evidence, entry->name);
+        bool direct = strcmp(strrchr(entry->file, '/'), "/postgresql.auto.conf") == 0;
+        if (verdict != LINE_KEEP || (fault == NULL && !managed))
+            continue;
+        /* pg_basebackup, pg_rewind and restore tools leave such lines. */
+        verdict = managed && direct && survey->moment != CONF_RUNNING ? LINE_REMOVE : LINE_DISABLE;
+        if (managed)
+            text_addf(why, "%s is managed by pgvigil", entry->name);
+        else
+            text_addf(why, "%s%s", entry->kind == CONF_ENTRY_UNREADABLE ? "missing include" : fault,
+                      direct ? "" : " in an included file");
+    }
+    return verdict;
+}
+
+/* A disabled line is reported until it is corrected or deleted, which any ALTER SYSTEM does. */
+static void report_disabled(struct conf_survey *survey, const char *path)
+{
+    unsigned number = 1;
+    for (const char *line = text_str(&survey->auto_conf); *line != '\0'; number++) {
+        size_t len = strcspn(line, "\n");
+        if (text_starts_with(line, DISABLED))
+            text_addf(&survey->problems, "%s line %u: %.*s (commented out)\n", path, number,
+                      (int)strcspn(line + strlen(DISABLED), ")\n"), line + strlen(DISABLED));
+        line += len + (line[len] == '\n');
+    }
+}
+
+static void survey_auto_conf(struct conf_survey *survey, const struct place *place,
+                             const struct conf_evidence *evidence)
+{
+    char path[LIMIT_PATH];
+    auto_text struct text text = text_new(CONF_FILE_MAX / 2);
+    if (file_read(path_join(path, place->data, "postgresql.auto.conf"), &text, NULL) != ERR_OK)
+        return; /* PostgreSQL skips it too */
+    conf_scan_text(&survey->automatic, path, text_str(&text), text.len, true);
+    size_t next = 0;
+    unsigned line = 1;
+    for (size_t begin = 0; begin < text.len; line++) {
+        const char *newline = memchr(text.data + begin, '\n', text.len - begin);
+        size_t end = newline != NULL ? (size_t)(newline - text.data) + 1 : text.len;
+        auto_text struct text why = text_new(LIMIT_REASON);
+        enum verdict verdict = judge_line(survey, evidence, line, &next, &why);
+        if (verdict == LINE_DISABLE)
+            text_addf(&survey->auto_conf, DISABLED "%s): ", text_str(&why));
+        if (verdict != LINE_REMOVE)
+            text_add_bytes(&survey->auto_conf, text.data + begin, end - begin);
+        survey->auto_differs |= verdict != LINE_KEEP;
+        begin = end;
+    }
+    conf_scan_done(&survey->automatic);
+    conf_scan_text(&survey->automatic, path, text_str(&survey->auto_conf), survey->auto_conf.len,
+                   true);
+    report_disabled(survey, path);
+}
+
+/* ---- postgresql.conf ---- */
+
+static void add_checksum(struct text *conf, size_t len)
+{
+    text_addf(conf, CHECKSUM "%016" PRIx64 "\n", conf_digest(text_str(conf), len));
+}
+
+/* Earlier releases wrote no checksum. */
+static bool is_edited(const struct text *disk)
+{
+    const char *checksum = strstr(text_str(disk), "\n" CHECKSUM);
+    if (checksum == NULL)
+        return !text_starts_with(text_str(disk), CONF_MARK);
+    auto_text struct text sealed = text_new(CONF_FILE_MAX);
+    text_add_bytes(&sealed, disk->data, (size_t)(checksum - disk->data) + 1);
+    add_checksum(&sealed, sealed.len);
+    return sealed.len != disk->len || memcmp(sealed.data, disk->data, disk->len) != 0;
+}
+
+static char *final_conf(const struct conf_survey *survey, const char *generated,
+                        const char *copy_path)
+{
+    struct text conf = text_new(CONF_FILE_MAX);
+    const char *include = survey->copy != NULL ? strstr(generated, "\ninclude '") : NULL;
+    if (include != NULL) {
+        text_add_bytes(&conf, generated, (size_t)(include - generated) + 1);
+        text_add(&conf, "# The base file has errors; see the alarm setting-ignored.\n");
+        conf_add_setting(&conf, "include_if_exists", copy_path);
+        text_add(&conf, "#");
+        generated = include + 1;
+    }
+    text_add(&conf, generated);
+    add_checksum(&conf, conf.len);
+    return text_take(&conf);
+}
+
+static bool has_content(const char *path, const char *content, struct text *disk)
+{
+    if (file_read(path, disk, NULL) != ERR_OK) {
+        text_clear(disk);
+        return false;
+    }
+    return disk->len == strlen(content) && strcmp(text_str(disk), content) == 0;
+}
+
+struct conf_survey *conf_survey_new(const struct place *place, const struct conf_files *files,
+                                    enum conf_moment moment)
+{
+    char path[LIMIT_PATH], copy_path[LIMIT_PATH];
+    auto_text struct text copy = text_new(CONF_FILE_MAX);
+    struct conf_survey *survey = mem_struct(struct conf_survey);
+    survey->moment = moment;
+    survey->auto_conf = text_new(CONF_FILE_MAX);
+    survey->edited = text_new(CONF_FILE_MAX);
+    survey->problems = text_new(LIMIT_FILE);
+    path_join(path, place->conf_dir, "postgresql.conf");
+    path_join(copy_path, place->state_dir, CONF_BASE_COPY);
+
+    conf_scan_text(&survey->ours, path, files->conf, strlen(files->conf), false);
+    const struct conf_entry *include = conf_scan_find(&survey->ours, "include");
+    if (include != NULL)
+        conf_scan_include(&survey->base, include);
+    survey->base_digest = conf_scan_digest(&survey->base);
+    survey_base(survey, &files->evidence);
+    survey_auto_conf(survey, place, &files->evidence);
+    survey->digest = survey->base_digest * 31 + conf_scan_digest(&survey->automatic);
+
+    survey->conf = final_conf(survey, files->conf, copy_path);
+    bool same = has_content(path, survey->conf, &survey->edited);
+    if (same || !is_edited(&survey->edited))
+        text_done(&survey->edited);
+    survey->differs = !same || survey->auto_differs ||
+                      (survey->copy != NULL && !has_content(copy_path, survey->copy, &copy));
+    return survey;
+}
+
+struct conf_survey *conf_survey_free(struct conf_survey *survey)
+{
+    if (survey == NULL)
+        return NULL;
+    conf_scan_done(&survey->ours);
+    conf_scan_done(&survey->base);
+    conf_scan_done(&survey->automatic);
+    free(survey->conf);
+    free(survey->copy);
+    text_done(&survey->auto_conf);
+    text_done(&survey->edited);
+    text_done(&survey->problems);
+    free(survey);
+    return NULL;
+}
+
+const char *conf_survey_value(const struct conf_survey *survey, const char *name)
+{
+    const struct conf_entry *ours = conf_scan_find(&survey->ours, name);
+    const struct conf_entry *later = conf_scan_find(&survey->automatic, name);
+    if (ours == NULL)
+        return NULL;
+    return later != NULL ? later->value : ours->value;
+}

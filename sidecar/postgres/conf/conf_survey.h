@@ -1,0 +1,46 @@
+#pragma once
+/* Works out what must be on disk so that PostgreSQL accepts our settings whatever the user's files contain. One
+ * syntax error, unknown parameter or missing include would make it ignore every reload, and refuse to start.
+ *
+ * The base file and its includes are never modified. While they have an error, postgresql.conf includes a copy
+ * instead: their last valid settings, and over them the lines that are valid now. postgresql.auto.conf is always
+ * read, so an offending line there is turned into a comment. */
+#include "base/text.h"
+#include "sidecar/postgres/conf/conf.h"
+#include "sidecar/postgres/conf/conf_scan.h"
+
+/* In the state directory. */
+#define CONF_BASE_COPY "postgresql.base.valid.conf"
+
+enum conf_moment {
+    CONF_RUNNING,
+    CONF_STARTING,   /* replication and recovery settings are removed from postgresql.auto.conf */
+    CONF_RECOVERING, /* the same, but a new cluster's recovery settings stay */
+};
+
+struct conf_survey {
+    enum conf_moment moment;
+    struct conf_scan ours;      /* the generated postgresql.conf */
+    struct conf_scan base;      /* what it includes */
+    struct conf_scan automatic; /* postgresql.auto.conf, as it is to be */
+    uint64_t base_digest, digest;
+
+    char *conf; /* postgresql.conf, as it is to be */
+    char *copy; /* CONF_BASE_COPY; NULL: the base file is included */
+    struct text auto_conf;
+    bool auto_differs;
+    struct text edited;   /* postgresql.conf on disk, if somebody else has changed it */
+    bool differs;         /* one of the three must be written */
+    struct text problems; /* one line each, without values */
+};
+
+/* Blocks. */
+struct conf_survey *conf_survey_new(const struct place *place, const struct conf_files *files,
+                                    enum conf_moment moment);
+struct conf_survey *conf_survey_free(struct conf_survey *survey);
+
+/* What a reload makes of a setting that we generate; NULL: we do not. */
+const char *conf_survey_value(const struct conf_survey *survey, const char *name);
+/* The key of one setting in conf_evidence.rejected. The caller frees it. */
+char *conf_setting_key(const char *name, const char *value);
+bool conf_is_recovery_setting(const char *name);

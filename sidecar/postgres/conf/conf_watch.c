@@ -1,0 +1,246 @@
+#include "sidecar/postgres/conf/conf_watch.h"
+
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "cluster/alarm_summary.h"
+#include "sidecar/postgres/context.h"
+
+enum { TICK_MS = 4000, TICK_SLACK_MS = 1000, SOON_MS = 50, QUERY_MS = 3000 };
+
+/* Reading pg_file_settings sets pending_restart, which tells a valid value from an invalid one. */
+static const char validate_sql[] =
+    "SELECT count(*) FROM pg_file_settings; " REJECT_ROWS_SQL
+    ", lower(name) IN (SELECT lower(name) FROM pg_settings WHERE pending_restart)"
+    " FROM pg_file_settings ORDER BY seqno";
+enum { ROW_PENDING = ROW_COLUMNS };
+
+/* ---- the alarm ---- */
+
+/* Alarms are public, and a value may be secret. */
+static void add_without_values(struct text *to, const char *lines)
+{
+    while (*lines != '\0') {
+        size_t len = strcspn(lines, "\n");
+        const char *value = memmem(lines, len, ", not ", strlen(", not "));
+        if (text_starts_with(lines, "postgresql.parameters: "))
+            text_addf(to, "%.*s\n", (int)(value != NULL ? (size_t)(value - lines) : len), lines);
+        lines += len + (lines[len] == '\n');
+    }
+}
+
+static void add_overrides(struct text *to, const struct postgres *postgres,
+                          const struct parameters *parameters)
+{
+    const struct conf_survey *survey = postgres->watch.survey;
+    for (size_t i = 0; i < survey->automatic.n; i++) {
+        const struct conf_entry *entry = &survey->automatic.entry[i];
+        const struct conf_entry *ours = conf_scan_find(&survey->ours, entry->name);
+        bool unused = conf_is_recovery_setting(entry->name) && !postgres->role.standby;
+        if (ours == NULL || unused || conf_scan_find(&survey->automatic, entry->name) != entry ||
+            strcmp(ours->value, entry->value) == 0 ||
+            (ours->value[0] == '\0' && strcmp(entry->name, "synchronous_standby_names") == 0))
+            continue;
+        bool loses = false;
+        for (size_t j = 0; j < parameters->n; j++)
+            loses |= parameters->item[j].command_line &&
+                     strcmp(parameters->item[j].name, entry->name) == 0;
+        text_addf(to, "%s line %u: %s %s the cluster's value (run ALTER SYSTEM RESET %s)\n",
+                  entry->file, entry->line, entry->name, loses ? "cannot override" : "overrides",
+                  entry->name);
+    }
+}
+
+static void update_alarm(struct postgres *postgres)
+{
+    struct conf_watch *watch = &postgres->watch;
+    auto_text struct text problems = text_new(LIMIT_FILE), message = text_new(ALARM_TEXT_MAX - 1);
+    struct parameters parameters;
+    const char *name;
+    json_t *instead;
+    postgres_parameters(postgres, !postgres->role.standby, &parameters);
+    text_add(&problems, text_str(&watch->survey->problems));
+    text_add(&problems, text_str(&watch->errors));
+    add_overrides(&problems, postgres, &parameters);
+    parameters_done(&parameters);
+    json_object_foreach (postgres->rejects.ours, name, instead)
+        text_addf(&problems, "postgresql.parameters: %s: rejected by PostgreSQL (%s)\n", name,
+                  json_is_null(instead) ? "skipped" : "keeping the last valid value");
+    if (strcmp(text_str(&problems), text_str(&watch->reported)) != 0)
+        log_warn_lines("configuration", text_str(&problems));
+    text_clear(&watch->reported);
+    text_add(&watch->reported, text_str(&problems));
+    if (postgres_version(postgres) != 0)
+        add_without_values(&problems, text_str(postgres->warned));
+    alarm_summarize(&message, text_str(&problems),
+                    "Correct or delete the line in the file; change postgresql.parameters with "
+                    "\"pgvigilctl edit-config\" or in the member's own file");
+    alarm_raise(&postgres->alarms, ALARM_SETTING_IGNORED, "%s", text_str(&message));
+}
+
+/* ---- validation ---- */
+
+/* `error`: the last valid value stays on record. */
+static void record(json_t *to, const json_t *former, const PGresult *rows, int row, bool error)
+{
+    const char *name = PQgetvalue(rows, row, ROW_NAME);
+    if (strcmp(name, "primary_conninfo") == 0) /* may contain a password */
+        return;
+    json_object_set_new(to, name,
+                        error ? json_incref(json_object_get(former, name))
+                              : json_string(PQgetvalue(rows, row, ROW_VALUE)));
+}
+
+static void take_rows(struct postgres *postgres, const PGresult *rows)
+{
+    json_t *saved = postgres->fallback.saved;
+    auto_json json_t *accepted = json_object(), *base = json_object();
+    for (int row = 0; row < PQntuples(rows); row++) {
+        const char *name = PQgetvalue(rows, row, ROW_NAME);
+        const char *owner = PQgetvalue(rows, row, ROW_OWNER);
+        bool error = !PQgetisnull(rows, row, ROW_ERROR) &&
+                     strcmp(PQgetvalue(rows, row, ROW_PENDING), "t") != 0;
+        if (name[0] == '\0')
+            continue;
+        if (error)
+            text_addf(&postgres->watch.errors, "%s line %s: invalid value for %s (not applied)\n",
+                      PQgetvalue(rows, row, ROW_FILE), PQgetvalue(rows, row, ROW_LINE), name);
+        if (strcmp(owner, "base") == 0)
+            record(base, json_object_get(saved, "base"), rows, row, error);
+        else if (strcmp(owner, "ours") == 0 &&
+                 parameters_find(postgres->parts.settings->parameters, name) != NULL)
+            record(accepted, reject_last_valid(postgres), rows, row, error);
+    }
+    json_object_set(saved, "accepted", accepted);
+    if (postgres->watch.survey->copy == NULL && !postgres->files_differ)
+        json_object_set(saved, "base", base);
+    postgres_look(postgres); /* saves them */
+}
+
+static void on_validated(void *arg, const struct session_answer *answer)
+{
+    struct postgres *postgres = arg;
+    struct conf_watch *watch = &postgres->watch;
+    if (answer->code != ERR_OK || PQnfields(answer->result) <= ROW_PENDING) {
+        watch->due = true;
+    } else if (!watch->due && !postgres->writing) { /* else the files have changed meanwhile */
+        text_clear(&watch->errors);
+        watch->due = reject_rows(postgres, answer->result);
+        if (watch->due)
+            conf_compare(postgres);
+        else
+            take_rows(postgres, answer->result);
+        update_alarm(postgres);
+    } else {
+        watch->due = true;
+    }
+    session_close(watch->session);
+}
+
+static void on_checkpointed(void *arg, const struct session_answer *answer)
+{
+    struct conf_watch *watch = &((struct postgres *)arg)->watch;
+    watch->commits_wait |= watch->confirming && answer->code == ERR_OK;
+    watch->confirming = false;
+    session_close(watch->session);
+}
+
+static void ask(struct postgres *postgres, const char *sql, session_done_fn *done)
+{
+    const struct session_query query = { .sql = sql,
+                                         .deadline =
+                                             mono_add(loop_now(postgres->parts.loop), QUERY_MS),
+                                         .done = done,
+                                         .arg = postgres };
+    session_query(postgres->watch.session, &query);
+}
+
+static void doubt_waiting(struct conf_watch *watch)
+{
+    watch->commits_wait = watch->confirming = false;
+}
+
+/* Confirms the placeholder of a strict standby in advance, so that a promotion need not. */
+static void on_tick(void *arg)
+{
+    struct postgres *postgres = arg;
+    struct conf_watch *watch = &postgres->watch;
+    const struct probe_state *probe = probe_state(postgres->probe);
+    source_arm_loosely(watch->timer, TICK_MS, TICK_SLACK_MS);
+    watch->ticked = true;
+    conf_compare_users(postgres);
+    if (!probe->queryable || postgres->writing)
+        return;
+    if (probe->view.ssn != SSN_NOBODY || !probe->view.in_recovery) {
+        doubt_waiting(watch);
+    } else if (!watch->commits_wait && !watch->due && !session_busy(watch->session) &&
+               postgres->state == PG_UP) {
+        watch->confirming = true;
+        ask(postgres, WATCH_CHECKPOINT_SQL, on_checkpointed);
+    }
+}
+
+/* ---- events ---- */
+
+void watch_surveyed(struct postgres *postgres, struct conf_survey *survey)
+{
+    struct conf_watch *watch = &postgres->watch;
+    struct names names;
+    int any;
+    if (watch->survey == NULL || watch->survey->digest != survey->digest) {
+        postgres->checked = false;
+        watch->due = true;
+    }
+    conf_survey_free(watch->survey);
+    watch->survey = survey;
+    const char *ssn = conf_survey_value(survey, "synchronous_standby_names");
+    bool placeholder = ssn != NULL && ssn_parse(ssn, &names, &any) == SSN_NOBODY;
+    if (survey->moment != CONF_RUNNING || !placeholder || survey->auto_differs ||
+        survey->edited.len > 0)
+        doubt_waiting(watch);
+    if (survey->moment != CONF_RUNNING) {
+        watch->commits_wait = placeholder;
+        watch->due = true;
+        text_clear(&watch->errors);
+    }
+    if (survey->moment != CONF_RUNNING || !postgres->writing) /* not in the way of a failover */
+        update_alarm(postgres);
+}
+
+void watch_compared(struct postgres *postgres)
+{
+    struct conf_watch *watch = &postgres->watch;
+    if (!watch->due || postgres->state != PG_UP || postgres->fallback.saved == NULL ||
+        session_busy(watch->session) || !watch->ticked)
+        return;
+    watch->due = watch->ticked = false;
+    ask(postgres, validate_sql, on_validated);
+}
+
+void watch_reloaded(struct postgres *postgres, bool soon)
+{
+    postgres->watch.due = true;
+    if (soon)
+        source_arm_in(postgres->watch.timer, SOON_MS);
+}
+
+void watch_begin(struct postgres *postgres)
+{
+    struct conf_watch *watch = &postgres->watch;
+    watch->errors = text_new(LIMIT_FILE);
+    watch->reported = text_new(LIMIT_FILE);
+    watch->session = upkeep_session(postgres, "-c statement_timeout=2500");
+    watch->timer = loop_timer(postgres->parts.loop, on_tick, postgres);
+    source_arm_loosely(watch->timer, TICK_MS, TICK_SLACK_MS);
+}
+
+void watch_end(struct postgres *postgres)
+{
+    struct conf_watch *watch = &postgres->watch;
+    source_free(watch->timer);
+    session_free(watch->session);
+    conf_survey_free(watch->survey);
+    text_done(&watch->errors);
+    text_done(&watch->reported);
+}
