@@ -49,10 +49,12 @@ static bool may_revert(const struct revert_input *input, const char *name)
 
 /* ---- what an error implicates ---- */
 
+/* A size beyond 2 PB is reported as an invalid value of shared_memory_size. */
 static bool is_out_of_memory(const char *reason)
 {
-    return has_any(
-        reason, LIST("shared memory", "semaphore", "out of memory", "memory alloc", "huge page"));
+    return has_any(reason, LIST("shared memory", "shared_memory_size", "semaphore", "out of memory",
+                                "memory alloc", "huge page")) &&
+           strstr(reason, "Permission denied") == NULL;
 }
 
 /* Such an error may still mention a parameter, or a path from one. semget() and shmget() report their limits as

@@ -66,27 +66,31 @@ static char *render_copy(const struct conf_survey *survey, const struct conf_evi
     return text_take(&copy);
 }
 
+static void report_base(struct conf_survey *survey, const struct conf_entry *entry,
+                        const char *fault)
+{
+    const char *subject = entry->kind == CONF_ENTRY_UNREADABLE ? entry->value : entry->name;
+    text_addf(&survey->problems, "%s line %u: %s%s%s (skipped)\n", entry->file, entry->line, fault,
+              subject[0] != '\0' ? ": " : "", subject);
+}
+
+/* That we cannot read an include is no reason for the copy, unless PostgreSQL has complained too. */
 static void survey_base(struct conf_survey *survey, const struct conf_evidence *evidence)
 {
-    size_t before = survey->problems.len;
-    bool blocked = evidence->blocked[0] != '\0' && evidence->blocked_digest == survey->base_digest;
+    bool broken = evidence->blocked[0] != '\0' && evidence->blocked_digest == survey->base_digest;
+    for (size_t i = 0; i < survey->base.n; i++)
+        broken |= survey->base.entry[i].kind != CONF_ENTRY_UNREADABLE &&
+                  fault_of(evidence, &survey->base.entry[i]) != NULL;
+    if (!broken)
+        return;
     for (size_t i = 0; i < survey->base.n; i++) {
-        const struct conf_entry *entry = &survey->base.entry[i];
-        const char *fault = fault_of(evidence, entry);
-        bool unreadable = entry->kind == CONF_ENTRY_UNREADABLE;
-        if (fault == NULL || (unreadable && !blocked))
-            continue;
-        const char *subject = unreadable ? entry->value : entry->name;
-        text_addf(&survey->problems, "%s line %u: %s%s%s%s\n", entry->file, entry->line, fault,
-                  subject[0] == '\0'                    ? ""
-                  : strcmp(fault, "invalid value") == 0 ? " for "
-                                                        : " ",
-                  subject, " (skipped)");
+        const char *fault = fault_of(evidence, &survey->base.entry[i]);
+        if (fault != NULL)
+            report_base(survey, &survey->base.entry[i], fault);
     }
-    if (blocked && survey->problems.len == before)
+    if (survey->problems.len == 0)
         text_addf(&survey->problems, "%s (skipped)\n", evidence->blocked);
-    if (survey->problems.len > before)
-        survey->copy = render_copy(survey, evidence);
+    survey->copy = render_copy(survey, evidence);
 }
 
 /* ---- postgresql.auto.conf ---- */

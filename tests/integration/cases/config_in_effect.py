@@ -1,5 +1,7 @@
 """What is configured is in effect, or an alarm says that it is not."""
 import json
+import os
+import re
 import signal
 
 from lab.cluster import DATA, wait_for
@@ -156,21 +158,38 @@ def entry_invalid(context):
     context.settle()
 
 
+def cluster_wide_sockets(_, config):
+    own = config.get("postgresql", {}).get("parameters", {}).pop("unix_socket_directories", None)
+    if own:
+        config["bootstrap"]["dcs"]["postgresql"]["parameters"]["unix_socket_directories"] = own
+
+
 @case("start-fails-elsewhere")
 def start_fails_elsewhere(context):
     """Starts that fail because the socket cannot be created revert and blame no setting."""
-    cluster, primary, standby = start(context)
+    cluster = context.up(edit=cluster_wide_sockets)
+    context.load()
+    primary = cluster.leader()
+    standby = next(node for node in cluster.data if node is not primary)
+    sockets = os.path.join(os.path.dirname(show(standby, "data_directory")), "sockets")
+    standby.exec("mkdir", sockets)
+    patch(primary, parameters={"unix_socket_directories": sockets})
+    wait_for("a pending restart", lambda: standby.rest("/patroni")[1].get("pending_restart"), 60, 0.3)
+    standby.rest("/restart", "POST", {}, timeout=90)
+    wait_for("the new directory", lambda: show(standby, "unix_socket_directories") == sockets, 60, 0.3)
+    cluster.wait_sync(120, standby)
+
     patch(primary, parameters={"work_mem": "7MB", "password_encryption": "md5", "max_files_per_process": 900})
     on_all(cluster, "the reload", lambda n: show(n, "work_mem") == "7MB")
-    standby.exec("chmod", "755", "/tmp", user="root")
+    standby.exec("chmod", "500", sockets)
     began, seen = now(), set()
-    standby.signal(r"bin/postgres -D", signal.SIGINT)
+    os.kill(standby.postmaster(), signal.SIGINT)
 
     def failed_thrice():
         seen.update(standby.alarms())
-        return standby.logs().count("could not create lock file") >= 3
+        return len(re.findall(r"\] FATAL:  could not .* lock file", standby.logs())) >= 3
     wait_for("three failed starts", failed_thrice, 90, 0.3)
-    standby.exec("chmod", "1777", "/tmp", user="root")
+    standby.exec("chmod", "700", sockets)
     cluster.wait_sync(120, standby)
     assert "start-failed" in seen and "config-rejected" not in seen | set(standby.alarms()), seen
     assert [show(standby, name) for name in ("work_mem", "password_encryption", "max_files_per_process")] \
