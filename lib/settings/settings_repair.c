@@ -366,7 +366,8 @@ enum err_code settings_check_local(const json_t *config, const struct config *lo
         return err_set(err, ERR_INVALID, "local file: " PARAMETERS ": more than %d entries",
                        LIMIT_PARAMETERS);
     json_object_foreach (parameters, name, value) {
-        if (check_parameter("local file", name, value, err) != ERR_OK)
+        if (parameters_name_error(name) != NULL &&
+            check_parameter("local file", name, value, err) != ERR_OK)
             return ERR_INVALID;
     }
     return try_settings(config, local, NULL, err);
