@@ -267,6 +267,7 @@ static void build_hooks(struct sidecar *sidecar)
         .changed = sidecar_urgent,
         .arg = sidecar,
     });
+    announcer_set_settings(sidecar->announcer, live_settings_alarm(sidecar->settings));
     announcer_set_scripts(sidecar->announcer, &sidecar->scripts);
     sidecar->watchdog = watchdog_link_new(sidecar->loop, sidecar->guard, sidecar_urgent, sidecar);
     announcer_set_watchdog(sidecar->announcer, watchdog_link_trouble(sidecar->watchdog));

@@ -46,6 +46,7 @@ static bool observe_settings(struct sidecar *sidecar)
         .key = cluster_get(sidecar->cluster, KEY_CONFIG, &key) ? &key : NULL,
         .kept = sidecar->postgres != NULL ? postgres_kept_config(sidecar->postgres) : NULL,
         .store = &sidecar->view.store,
+        .dir = sidecar->view.pg.dir,
     };
     bool promoting =
         sources.key != NULL && remote_key_apply(sidecar->remote_key, &sidecar->view, &key);

@@ -135,7 +135,7 @@ groups:
           description: "The alarm in pgvigilctl list has the FATAL message."
           runbook_url: "docs/runbook.md#start-failed"
       - alert: PgvigilConfigRejected
-        expr: pgvigil_alarm_active{code=~"config-rejected|hba-rejected"} == 1
+        expr: pgvigil_alarm_active{code=~"config-rejected|hba-rejected|config-invalid|setting-ignored"} == 1
         for: 1m
         labels:
           severity: warning

@@ -13,8 +13,8 @@ enum {
     LIMIT_SSN = 2304,             /* bytes of synchronous_standby_names: all members, all quoted */
     LIMIT_REASON = 320,           /* bytes of a decision's reason */
     LIMIT_STEPS = 24,             /* steps of a plan */
-    LIMIT_PARAMETERS = 256,       /* entries of postgresql.parameters */
-    LIMIT_HBA_LINES = 256,        /* entries of postgresql.pg_hba */
+    LIMIT_PARAMETERS = 2000,      /* entries of postgresql.parameters */
+    LIMIT_HBA_LINES = 5000,       /* entries of postgresql.pg_hba */
     LIMIT_DECLARED = 4096,        /* entries of a list in pgvigil.roles_file */
     LIMIT_TAGS = 16,              /* tags of a member */
     LIMIT_PERMANENT_SLOTS = 4096, /* entries of `slots` */

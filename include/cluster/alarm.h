@@ -11,6 +11,8 @@
     X(START_FAILED, "start-failed")                                                                \
     X(CONFIG_REJECTED, "config-rejected")                                                          \
     X(HBA_REJECTED, "hba-rejected")                                                                \
+    X(CONFIG_INVALID, "config-invalid")                                                            \
+    X(SETTING_IGNORED, "setting-ignored")                                                          \
     X(TLS_REFUSED, "tls-refused")                                                                  \
     X(POSTGRES_STALLED, "postgres-stalled")                                                        \
     X(PROBE_FAILING, "probe-failing")                                                              \

@@ -39,14 +39,17 @@ struct parameter_node {
     uint32_t newest_timeline; /* the cluster's, in that repository; 0: not known */
     const json_t
         *remote; /* a standby that follows the remote: standby_cluster's recovery parameters */
+    const json_t *last_valid; /* name to text: replaces an invalid value; may be NULL */
 };
 
-/* Never fails: a value that makes no sense gives way to the default, with a line in `warnings` (may
- * be NULL). listen_addresses, port and cluster_name come from the config. */
+/* Never fails: a value that makes no sense gives way to the last valid one or the default, with a line
+ * in `warnings` (may be NULL). listen_addresses, port and cluster_name come from the config. */
 void parameters_build(const struct settings *settings, const struct config *config,
                       const struct parameter_node *node, struct parameters *ret_parameters,
                       struct text *warnings);
 void parameters_done(struct parameters *parameters);
+/* Why postgresql.conf cannot set a parameter of this name; NULL if it can. */
+const char *parameters_name_error(const char *name);
 /* NULL when it is not in the list; borrowed. */
 const char *parameters_get(const struct parameters *parameters, const char *name);
 /* In a JSON object of parameters, ignoring the name's case. NULL: not set. */

@@ -1,7 +1,7 @@
 #pragma once
 /* The dynamic settings: the key `config` of the store over the built-in defaults, and below what the
  * local file may say (in `postgresql` only, patroni-compat 1.1). A struct settings is never changed:
- * every new `config` makes a new one, and a bad `config` makes none. */
+ * every new `config` makes a new one. settings/repair.h deals with invalid entries. */
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -11,6 +11,11 @@
 #include "base/text.h"
 #include "settings/config.h"
 #include "settings/standby_cluster.h"
+
+enum {
+    SETTINGS_BYTES_MAX = 1000000,     /* of `config` as JSON; below the limits of REST and etcd */
+    SETTINGS_LINES_BYTES_MAX = 900000 /* of all lines of pg_hba, and of pg_ident */
+};
 
 /* `quorum` is understood and refused with a clear message. */
 enum sync_mode { SYNC_OFF, SYNC_ON, SYNC_QUORUM };

@@ -4,6 +4,8 @@
 #include "sidecar/postgres/conf/conf.h"
 #include "sidecar/postgres/conf/conf_fallback.h"
 #include "sidecar/postgres/conf/conf_hba.h"
+#include "sidecar/postgres/conf/conf_reject.h"
+#include "sidecar/postgres/conf/conf_watch.h"
 #include "sidecar/postgres/conf/upstream_address.h"
 #include "sidecar/postgres/datadir/look.h"
 #include "sidecar/postgres/datadir/place.h"
@@ -33,13 +35,6 @@ struct lives {
     bool answered;     /* this one has answered a query */
     bool told_to_stop; /* by us */
     unsigned failures; /* in a row */
-};
-
-/* Parameters that this server's binary does not know or take: left out until the settings change, so
- * that a mistake of a person does not keep Postgres from starting. */
-struct refused {
-    size_t n;
-    char name[PG_PENDING_MAX][LIMIT_NAME];
 };
 
 /* What of an answer is news to a decision: all but positions. */
@@ -79,10 +74,11 @@ struct postgres {
     struct mono no_room_until; /* pg_view.no_room */
     bool clear_orphans; /* reinit: the next clone may clear the directories of a lost PGDATA */
 
-    struct text *warned;    /* what was said of the parameters */
-    int binary_version;     /* of the programs that the guard runs; 0: not asked yet */
-    bool checked;           /* the server's binary has seen these settings */
-    struct refused refused; /* parameters that the server does not take */
+    struct text *warned; /* what was said of the parameters */
+    int binary_version;  /* of the programs that the guard runs; 0: not asked yet */
+    bool checked;        /* the server's binary has seen these settings */
+    struct conf_rejects rejects;
+    struct conf_watch watch;
     struct fallback fallback;
     struct hba_check hba;
     struct passwords *passwords;
@@ -131,8 +127,6 @@ int postgres_version(const struct postgres *postgres);
 /* Parameters of this node in the given role; the caller frees them. */
 void postgres_parameters(const struct postgres *postgres, bool primary,
                          struct parameters *ret_parameters);
-/* What `postgres -C` has said against the files. True: something more is left out from now on. */
-bool postgres_refuse(struct postgres *postgres, const char *output);
 /* The files for postgres->role; the caller frees them. */
 void postgres_render(const struct postgres *postgres, struct conf_files *ret_files);
 /* The role has changed, or the files were written: compare again. */
@@ -154,8 +148,9 @@ bool postgres_reads_archive(const struct postgres *postgres);
 
 /* postgres_conf.c */
 void conf_compare(struct postgres *postgres);
-void conf_adopt_disk(struct postgres *postgres);  /* the look has read postgresql.conf */
-void conf_follow_role(struct postgres *postgres); /* the probe has seen whether it is a standby */
+void conf_compare_users(struct postgres *postgres); /* only postgresql.conf and the user's files */
+void conf_adopt_disk(struct postgres *postgres);    /* the look has read postgresql.conf */
+void conf_follow_role(struct postgres *postgres);   /* the probe has seen whether it is a standby */
 /* context.c: sessions for work beside the plans. `database` as in session_options. */
 struct session *upkeep_session(struct postgres *postgres, const char *settings);
 struct session *upkeep_session_to(struct postgres *postgres, const char *database, bool replication,

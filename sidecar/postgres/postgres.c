@@ -50,6 +50,8 @@ struct postgres *postgres_new(const struct postgres_parts *parts)
     remote_watch_settings(postgres);
     fallback_begin(postgres);
     hba_begin(postgres);
+    reject_begin(&postgres->rejects);
+    watch_begin(postgres);
     postgres->passwords = passwords_new(postgres);
     postgres->slots = slots_new(parts->loop, postgres->place.slots);
     postgres->slot_upkeep = slot_upkeep_new(postgres);
@@ -74,6 +76,8 @@ struct postgres *postgres_free(struct postgres *postgres)
     source_free(postgres->compare);
     fallback_end(postgres);
     hba_end(postgres);
+    watch_end(postgres);
+    reject_end(&postgres->rejects);
     passwords_free(postgres->passwords);
     stall_watch_free(postgres->stall);
     probe_free(postgres->probe);
@@ -100,8 +104,7 @@ static void reconfigure(struct postgres *postgres)
 {
     hba_try_again(postgres);
     fallback_update_alarm(postgres);
-    postgres->refused.n = 0;
-    postgres->checked = false;
+    reject_forget(postgres, false);
     postgres->pending_for = 0;
     conf_compare(postgres);
     probe_look_at_settings(postgres->probe);
@@ -119,6 +122,7 @@ void postgres_config_changed(struct postgres *postgres, const struct config *con
 {
     postgres->parts.config = config;
     declared_reload(postgres->declared);
+    reject_forget(postgres, true);
     /* A file that was edited by hand may be what lets us connect again. */
     if (postgres->state == PG_STARTING)
         postgres->reload_due = true;

@@ -486,3 +486,14 @@ def existing_secret(release):
     assert [rule["verbs"] for rule in rules if "mine" in rule.get("resourceNames", [])] == [["get", "list", "watch"]]
     assert all(pods(objects)[part] == pods(render(release, {}))[part] for part in ("data", "witness"))
     refused(release, {"existingSecret": "shop-app"}, "existingSecret")
+
+
+@check
+def parameter_names_and_limits(release):
+    """Names that postgresql.conf cannot hold are refused, and so are lists beyond the sidecar's limits."""
+    for name in ("app.settings.jwt_exp", "1a", "include_dir"):
+        refused(release, {"postgresql": {"parameters": {name: "1"}}}, name)
+        refused(release, {"settings": {"postgresql": {"parameters": {name: "1"}}}}, name)
+    line = "host all all 192.0.2.0/24 reject"
+    render(release, {"postgresql": {"parameters": {"app.jwt_exp": "1"}, "hba": [line] * 1000}})
+    refused(release, {"postgresql": {"hba": [line] * 5000}}, "pg_hba")

@@ -11,6 +11,8 @@ tests:
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="config-rejected"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="hba-rejected"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="postgres-stalled"}', values: '0x9 1x9 0x5'}
+      - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="config-invalid"}', values: '0x9 1x9 0x5'}
+      - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="setting-ignored"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="probe-failing"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="bootstrap-failed"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="reinit-required"}', values: '0x9 1x9 0x5'}
@@ -36,6 +38,8 @@ tests:
           - {labels: '{alertname="PgvigilConfigRejected", code="config-rejected", severity="warning"}', value: 1}
           - {labels: '{alertname="PgvigilConfigRejected", code="hba-rejected", severity="warning"}', value: 1}
           - {labels: '{alertname="PgvigilPostgresStalled", code="postgres-stalled", severity="critical"}', value: 1}
+          - {labels: '{alertname="PgvigilConfigRejected", code="config-invalid", severity="warning"}', value: 1}
+          - {labels: '{alertname="PgvigilConfigRejected", code="setting-ignored", severity="warning"}', value: 1}
           - {labels: '{alertname="PgvigilProbeFailing", code="probe-failing", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilBootstrapFailed", code="bootstrap-failed", severity="warning"}', value: 1}
           - {labels: '{alertname="PgvigilReinitRequired", code="reinit-required", severity="critical"}', value: 1}
@@ -52,6 +56,8 @@ tests:
           - {labels: '{alertname="PgvigilConfigRejected", code="config-rejected", severity="warning"}', value: 1}
           - {labels: '{alertname="PgvigilConfigRejected", code="hba-rejected", severity="warning"}', value: 1}
           - {labels: '{alertname="PgvigilPostgresStalled", code="postgres-stalled", severity="critical"}', value: 1}
+          - {labels: '{alertname="PgvigilConfigRejected", code="config-invalid", severity="warning"}', value: 1}
+          - {labels: '{alertname="PgvigilConfigRejected", code="setting-ignored", severity="warning"}', value: 1}
           - {labels: '{alertname="PgvigilProbeFailing", code="probe-failing", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilBootstrapFailed", code="bootstrap-failed", severity="warning"}', value: 1}
           - {labels: '{alertname="PgvigilReinitRequired", code="reinit-required", severity="critical"}', value: 1}

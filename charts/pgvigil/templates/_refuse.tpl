@@ -20,6 +20,19 @@
 {{- fail (printf "postgresql.parameters.%s: this parameter is managed by pgvigil; remove it" $name) }}
 {{- end }}
 {{- end }}
+{{- $postgresql := (include "pgvigil.settings" . | fromYaml).postgresql }}
+{{- range $name, $value := ($postgresql).parameters }}
+{{- $valid := and (regexMatch "^[A-Za-z_][A-Za-z0-9_]*([.][A-Za-z_][A-Za-z0-9_]*)?$" $name) (lt (len $name) 64) }}
+{{- if and (not (kindIs "invalid" $value)) (or (not $valid) (has (lower $name) (list "include" "include_dir" "include_if_exists"))) }}
+{{- fail (printf "postgresql.parameters.%s: postgresql.conf cannot set a parameter of this name. Use at most 63 letters, digits and underscores with at most one dot, or set it with ALTER DATABASE or ALTER ROLE" $name) }}
+{{- end }}
+{{- end }}
+{{- range $key, $limit := dict "parameters" 2000 "pg_hba" 5000 "pg_ident" 5000 }}
+{{- $entries := get (default dict $postgresql) $key }}
+{{- if and (or (kindIs "map" $entries) (kindIs "slice" $entries)) (gt (len $entries) $limit) }}
+{{- fail (printf "postgresql.%s: more than %d entries, counting those that the chart adds" $key $limit) }}
+{{- end }}
+{{- end }}
 {{- if eq (toString (get .Values.postgresql.parameters "wal_level")) "minimal" }}
 {{- fail "postgresql.parameters.wal_level=minimal: standbys cannot replicate at this level; use replica or logical" }}
 {{- end }}

@@ -149,7 +149,7 @@ enum err_code datadir_check_unused(const struct place *place, struct err *err)
 char *datadir_config(const struct place *place)
 {
     char path[LIMIT_PATH];
-    struct text text = text_new(LIMIT_FILE);
+    struct text text = text_new(LIMIT_HTTP_BODY);
     if (file_read(path_join(path, place->data, DATADIR_DYNAMIC), &text, NULL) == ERR_OK)
         return text_take(&text);
     text_done(&text);

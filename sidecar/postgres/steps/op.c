@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clean.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "sidecar/postgres/datadir/datadir.h"
@@ -74,6 +76,7 @@ static void free_job(void *arg)
     struct op_job *job = arg;
     conf_files_done(&job->files);
     slot_files_done(&job->slot_files);
+    conf_survey_free(job->survey);
     if (job->text != NULL)
         explicit_bzero(job->text, strlen(job->text));
     free(job->text);
@@ -92,6 +95,16 @@ static void do_work(void *arg)
         job->code = job->work(job, &job->err);
 }
 
+static void take_survey(struct postgres *postgres, struct conf_survey *survey)
+{
+    if (survey->edited.len > 0)
+        log_warn("configuration: postgresql.conf was edited and has been generated again; the "
+                 "edited file is kept as %s/" CONF_EDITED "*. Use \"pgvigilctl edit-config\" or "
+                 "postgresql.base.conf instead",
+                 postgres->place.conf_dir);
+    watch_surveyed(postgres, survey);
+}
+
 static void on_worked(void *arg)
 {
     struct op_job *job = arg;
@@ -99,6 +112,8 @@ static void on_worked(void *arg)
     op->work = source_free(op->work);
     op->flag = job->flag;
     memcpy(op->name, job->name, sizeof(op->name));
+    if (job->survey != NULL)
+        take_survey(op->pg, take(job->survey));
     op->worked(op, job->code, &job->err);
     free_job(job);
 }

@@ -22,6 +22,7 @@ struct op_job {
     struct pg_op *op; /* for the loop only */
     struct place place;
     struct conf_files files;
+    struct conf_survey *survey; /* of conf_write; goes to conf_watch.h after the work */
     struct slot_files slot_files;
     enum conf_signal signal;
     bool starting;
@@ -93,8 +94,11 @@ struct pg_op {
     struct conf_role former; /* to go back to when writing failed */
     enum conf_signal signal;
     bool starting;
-    op_after_fn *checked; /* of pg_write_checked */
-    op_fn *versioned;     /* of pg_ask_version and pg_match_source */
+    op_after_fn *checked;      /* of pg_write_checked */
+    op_fn *rewrite, *verified; /* of pg_verify_reload */
+    unsigned rewrites;
+    char loaded_at[LIMIT_NAME]; /* RELOAD: PG_LOAD_TIME before the signal; "": not known */
+    op_fn *versioned;           /* of pg_ask_version and pg_match_source */
     int source_major;
     bool old_source; /* see pg_retry_older_source */
     op_fn *restored; /* of restore_run */
@@ -150,6 +154,11 @@ void pg_write_files(struct pg_op *op, enum conf_signal signal, bool starting, op
 void pg_write_checked(struct pg_op *op, enum conf_signal signal, bool starting, op_after_fn *after);
 /* The outcome of either; false: the operation has failed, and the role is the former one. */
 bool op_files_written(struct pg_op *op, enum err_code code, const struct err *err);
+
+/* step_verify.c: then() once the reload is in effect. If an error in the files blocks it, rewrite() (may be NULL)
+ * writes them without the cause and reloads again. */
+#define PG_LOAD_TIME "extract(epoch FROM pg_conf_load_time())"
+void pg_verify_reload(struct pg_op *op, op_fn *rewrite, op_fn *then);
 
 /* step_program.c: the arguments of the postmaster, program included; the caller frees the texts. */
 struct argv {

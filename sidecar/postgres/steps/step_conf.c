@@ -20,6 +20,7 @@ static enum err_code write_files(struct op_job *job, struct err *err)
         .signal = job->signal,
         .starting = job->starting,
         .alone = job->starting && job->alone,
+        .ret_survey = &job->survey,
     };
     auto_close int turn = -1;
     enum err_code code = write_turn_take(&job->place, &turn, err);
@@ -46,7 +47,7 @@ void pg_write_files(struct pg_op *op, enum conf_signal signal, bool starting, op
 
 /* ---- and asking the server's binary ---- */
 
-enum { CHECKS_MAX = 4 };
+enum { CHECKS_MAX = 8 };
 
 static void write_and_check(struct pg_op *op);
 
@@ -55,7 +56,7 @@ static void when_checked(struct pg_op *op, const struct tool_result *result)
     struct err err = { .code = ERR_OK };
     enum err_code code = tool_verdict(result, "postgres -C", &err);
     if (code != ERR_OK && result->code == ERR_OK && op->checks < CHECKS_MAX &&
-        postgres_refuse(op->pg, result->output)) {
+        reject_output(op->pg, result->output)) {
         write_and_check(op);
         return;
     }
@@ -124,6 +125,23 @@ static void end_sessions(struct pg_op *op)
         SESSION_ROW, 1, when_ended);
 }
 
+static void after_write(struct pg_op *op, enum err_code code, const struct err *err);
+
+static void write_and_reload(struct pg_op *op)
+{
+    pg_write_files(op, CONF_SIGNAL_KEEP, false, after_write);
+}
+
+static void when_in_effect(struct pg_op *op)
+{
+    probe_look_at_settings(op->pg->probe);
+    watch_reloaded(op->pg, op->step.kind == STEP_RELOAD);
+    if (op->step.kind == STEP_END_BLOCKERS)
+        end_sessions(op);
+    else
+        op_done(op);
+}
+
 static void after_signal(struct pg_op *op, enum err_code code, const struct err *err)
 {
     if (code != ERR_OK) {
@@ -131,11 +149,7 @@ static void after_signal(struct pg_op *op, enum err_code code, const struct err 
         return;
     }
     op->pg->reload_due = false;
-    probe_look_at_settings(op->pg->probe);
-    if (op->step.kind == STEP_END_BLOCKERS)
-        end_sessions(op);
-    else
-        op_done(op);
+    pg_verify_reload(op, op->writes ? write_and_reload : NULL, when_in_effect);
 }
 
 bool op_files_written(struct pg_op *op, enum err_code code, const struct err *err)
@@ -182,7 +196,7 @@ void pg_set_ssn(struct pg_op *op)
     op->pg->role.ssn = op->step.ssn;
     op->pg->role.ssn_names = op->step.names;
     op->pg->role.ssn_any = op->step.any;
-    pg_write_files(op, CONF_SIGNAL_KEEP, false, after_write);
+    write_and_reload(op);
 }
 
 /* Design part 6: "new leader appears: change primary_conninfo by reload, no restart". Without a name:
@@ -203,12 +217,18 @@ void pg_follow(struct pg_op *op)
     role->ssn = SSN_EMPTY; /* of a promotion that was given up */
     probe_restart_follow(op->pg->probe);
     upstream_forget(op->pg);
-    pg_write_files(op, CONF_SIGNAL_KEEP, false, after_write);
+    if (op->pg->state == PG_UP)
+        write_and_reload(op);
+    else /* no session can verify the reload */
+        pg_write_checked(op, CONF_SIGNAL_KEEP, false, after_write);
 }
 
 static enum err_code write_soon(struct op_job *job, struct err *err)
 {
-    return conf_write_soon(&job->place, &job->files, err);
+    const struct conf_write write = { .place = &job->place,
+                                      .files = &job->files,
+                                      .ret_survey = &job->survey };
+    return conf_write_soon(&write, err);
 }
 
 /* Everything that was received is replayed: nobody blocks, and the failover need not wait for a file. */
@@ -253,7 +273,17 @@ void pg_write_conf(struct pg_op *op)
         write_conf(op);
 }
 
+static void when_load_time_read(struct pg_op *op, const struct session_answer *answer)
+{
+    if (answer->code == ERR_OK)
+        session_text(answer->result, 0, op->loaded_at, sizeof(op->loaded_at));
+    op_signal(op, SIGHUP, after_signal);
+}
+
 void pg_reload(struct pg_op *op)
 {
-    op_signal(op, SIGHUP, after_signal);
+    if (op->pg->state == PG_UP)
+        op_query(op, "SELECT " PG_LOAD_TIME, SESSION_ROW, 1, when_load_time_read);
+    else
+        op_signal(op, SIGHUP, after_signal);
 }

@@ -190,6 +190,7 @@ static enum err_code write_for_recovery(struct op_job *job, struct err *err)
         .signal = CONF_SIGNAL_NONE,
         .starting = true,
         .alone = job->alone,
+        .ret_survey = &job->survey,
     };
     if (file_exists(job->place.rewinding))
         return err_set(err, ERR_CONFLICT,
@@ -231,7 +232,7 @@ static struct op_job *job_with_files(struct pg_op *op)
     job->control = op->pg->look.found.control;
     postgres_render(op->pg, &job->files);
     /* The checkpoints of crash recovery would remove WAL that pg_rewind then has to read. */
-    struct text conf = text_new(LIMIT_FILE);
+    struct text conf = text_new(CONF_FILE_MAX);
     text_add(&conf, job->files.conf);
     conf_add_setting(&conf, "wal_keep_size", "1TB");
     free(job->files.conf);

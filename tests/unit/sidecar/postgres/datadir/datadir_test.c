@@ -372,6 +372,14 @@ START_TEST(test_history)
 }
 END_TEST
 
+static bool conf_differs(const struct place *where, const struct conf_files *files)
+{
+    struct conf_survey *survey = conf_survey_new(where, files, CONF_RUNNING);
+    bool differs = survey->differs || conf_others_differ(where, files);
+    conf_survey_free(survey);
+    return differs;
+}
+
 /* The original is kept and included; what would win over us is taken out; 0700 before a start. */
 START_TEST(test_conf_write)
 {
