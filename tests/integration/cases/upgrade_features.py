@@ -141,7 +141,7 @@ class Installation:
             source = docker("create", "--label", f"pgvigil={self.cluster.name}", IMAGE)
             for program in RELEASE.programs:
                 docker("cp", f"{source}:/usr/local/bin/{program}", folder)
-            docker("cp", f"{folder}/.", f"{node.container}:/usr/local/bin/")
+                docker("cp", f"{folder}/{program}", f"{node.container}:/usr/local/bin/")
         assert node.signal(SIDECAR, signal.SIGKILL) == 1
         wait_for(f"the new sidecar on {node}", lambda: version_of(node) != RELEASE.name, 60, 0.3)
         self.wait_steady()
@@ -158,9 +158,10 @@ class Installation:
         Program(witness).restore("--latest", f"--backup={label}")
         witness.exec(
             f"{BIN}/postgres", "--single", "-D", "/tmp/restored", "-c", "wal_level=logical",
-            "-c", "config_file=/tmp/restored/postgresql.base.conf", "postgres", stdin="copy load to '/tmp/rows'\n",
+            "-c", "config_file=/tmp/restored/postgresql.base.conf", "postgres",
+            stdin="copy load to '/tmp/restored/rows'\n",
         )
-        rows = (line.split("\t") for line in witness.exec("cat", "/tmp/rows").splitlines())
+        rows = (line.split("\t") for line in witness.exec("cat", "/tmp/restored/rows").splitlines())
         return {(node, int(lane), int(number)) for node, lane, number in rows}
 
 

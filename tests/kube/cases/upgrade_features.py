@@ -50,7 +50,7 @@ def backup_labels(release):
 
 def archive_all(release):
     (name,) = release.sql("select pg_walfile_name(pg_switch_wal()) from pg_create_restore_point('end')")
-    archived = f"select last_archived_wal >= '{name}' from pg_stat_archiver"
+    archived = f"select last_archived_wal collate \"C\" >= '{name}' from pg_stat_archiver"
     wait_for(f"{name} in the archive", lambda: release.sql(archived) == ["t"], 90, 1)
 
 
@@ -62,7 +62,8 @@ def restored_rows(release, label):
 
 
 def consume(release):
-    return set(CHANGE.findall("\n".join(release.sql("select data from pg_logical_slot_get_changes('cdc', null, null)"))))
+    changes = release.sql("select data from pg_logical_slot_get_changes('cdc', null, null)")
+    return set(CHANGE.findall("\n".join(changes)))
 
 
 def wait_steady(release):
