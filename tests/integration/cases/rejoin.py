@@ -174,21 +174,15 @@ def delayed_standby_restarted(context):
 @case("failed-start-is-no-divergence", short=True)
 def failed_start_is_no_divergence(context):
     """Asynchronous, on timeline 1: a crashed standby whose starts fail is only started again."""
-    def socket_directory(node, config):
-        if not node.witness:
-            config["postgresql"]["parameters"]["unix_socket_directories"] = "/dev/shm"
-
-    cluster = context.make(ttl=5, edit=socket_directory, dcs={"synchronous_mode": False, "postgresql": REMOVES})
+    cluster = context.make(ttl=5, dcs={"synchronous_mode": False, "postgresql": REMOVES})
     cluster.start()
     primary, standby = roles(cluster)
     wait_for("the standby streams", lambda: standby.name in streaming(primary), 120, 0.3)
     context.load()
-    standby.exec("sh", "-c", "chmod 755 /dev/shm", user="root")
+    standby.exec("sh", "-c", "chmod 755 /tmp; rm /tmp/.s.PGSQL.*", user="root")
     os.kill(standby.postmaster(), signal.SIGKILL)
-    wait_for("four failed starts", lambda: standby.logs().count("could not create lock file") >= 4
-             or standby.logs().count("could not open lock file") >= 4
-             or standby.logs().count("could not remove old lock file") >= 4, 90, 0.3)
-    standby.exec("chmod", "1777", "/dev/shm", user="root")
+    wait_for("four failed starts", lambda: standby.logs().count("FATAL:  could not create lock file") >= 4, 90, 0.5)
+    standby.exec("chmod", "1777", "/tmp", user="root")
     wait_for("the standby streams again", lambda: standby.name in streaming(primary), 60, 0.3)
     context.settle(sync=False)
     wait_for("every acknowledged row on the standby", lambda: not context.writer.missing(standby), 60, 0.5)
