@@ -172,11 +172,16 @@ bool history_wal_missing(const struct view *view, struct decision *decision)
 }
 
 /* PostgreSQL's word on a pg_rewind that did not get to its end: take a new base backup. */
+bool history_rewind_failed(const struct view *view)
+{
+    return view->memory.rewind_failed || view->pg.rewinding || view->memory.rewinds >= REWINDS_MAX;
+}
+
 static bool rewind_or_clone(const struct view *view, struct decision *decision,
                             enum history_verdict verdict, const char *fact)
 {
     bool useless = view->memory.rewinds >= REWINDS_MAX;
-    bool failed = view->memory.rewind_failed || view->pg.rewinding || useless;
+    bool failed = history_rewind_failed(view);
     if (view->policy.use_rewind && !failed)
         return say(decision, ACT_REWIND, "the local timeline %s that of %s", fact,
                    view->store.leader);

@@ -29,6 +29,9 @@ bool history_mend(const struct view *view, struct decision *decision, enum histo
  * that for a member that cannot follow; else false. */
 bool history_wal_missing(const struct view *view, struct decision *decision);
 
+/* pg_rewind has failed, was interrupted, or keeps leaving this member diverged. */
+bool history_rewind_failed(const struct view *view);
+
 /* auto_reclone allows a clone beside the old data. */
 bool history_may_set_aside(const struct view *view);
 

@@ -305,6 +305,16 @@ static void plan_read_wal(struct plan *plan, const struct view *view)
         add(plan, STEP_SEEK_END, READ_WAL_MS)->lsn = history_fork(view);
 }
 
+/* Crash recovery makes a standby diverge. It also calls a rewound directory clean before it is consistent, and
+ * pg_rewind then misses the pages that were copied. */
+static bool may_run_crash_recovery(const struct view *view)
+{
+    if (view->pg.was_primary || view->pg.in_backup)
+        return !view->pg.in_backup;
+    return remote_is_source(view) ? remote_has_diverged(view)
+                                  : history_against_leader(view) == HISTORY_DIVERGED;
+}
+
 /* The leader's first checkpoint removes WAL from before the fork, and pg_rewind deletes its own copy of a
  * file that disappears while it runs. Before PostgreSQL 16 it also takes the timeline from that checkpoint.
  * The new data ID asks the leader for it (core/checkpoint.h), and crash recovery uses the time. */
@@ -322,10 +332,7 @@ static void plan_rewind(struct plan *plan, const struct view *view, const struct
     if (!remote_is_source(view))
         add_named(plan, STEP_AWAIT_CHECKPOINT, CHECKPOINT_MS, decision->peer);
     add_named(plan, STEP_REWIND, UNBOUNDED, decision->peer);
-    plan->steps[plan->n - 1].recovers =
-        view->pg.was_primary ||
-        (remote_is_source(view) ? remote_has_diverged(view)
-                                : history_against_leader(view) == HISTORY_DIVERGED);
+    plan->steps[plan->n - 1].recovers = may_run_crash_recovery(view);
     add_rejoin(plan, view, decision);
 }
 

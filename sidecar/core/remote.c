@@ -56,7 +56,8 @@ bool remote_has_diverged(const struct view *view)
     const struct pg_view *pg = &view->pg;
     const struct remote_view *remote = &view->remote;
     if (!remote_is_wanted(view) || remote->timeline.tli == 0 || pg->timeline.tli == 0 ||
-        remote->system_id != pg->system_id)
+        remote->system_id != pg->system_id ||
+        !timeline_comparable(&remote->timeline, &pg->timeline))
         return false;
     /* A stopped primary's last record begins at its position: it must lie before the fork. */
     lsn_t end = pg->position + (pg->was_primary ? 1 : 0);

@@ -48,6 +48,9 @@ static bool lacks_wal(struct replay_memory *memory, const struct view *view, int
     const struct pg_view *pg = &view->pg;
     if (remote_self_leads(view))
         return view->policy.remote_streams && for_ms >= STALL_MS;
+    /* It waits for the standby leader to catch up, and a promotion must know of its WAL. */
+    if (view->policy.standby_cluster && pg->position > view->store.optime)
+        return false;
     if (view->tags.nostream)
         return view->store.optime > pg->replayed + ARCHIVE_LAG_BYTES && for_ms >= PATIENT_MS;
     return for_ms >= NO_WAL_MS && leader_outlives_wait(memory, view);

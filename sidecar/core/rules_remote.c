@@ -25,7 +25,7 @@ static bool lacks_wal(const struct view *view)
 static bool mend_divergence(const struct view *view, struct decision *decision)
 {
     const struct policy *policy = &view->policy;
-    bool failed = view->memory.rewind_failed || view->pg.rewinding;
+    bool failed = history_rewind_failed(view);
     if (!failed && policy->use_rewind)
         return say(decision, ACT_REWIND,
                    "the local timeline has diverged from that of the remote primary");

@@ -76,7 +76,8 @@ static enum err_code find_segment(struct op_job *job, struct err *err)
     const struct controldata *control = &job->control;
     const struct wal_file fork = { controldata_timeline(control),
                                    job->number / control->segment_size };
-    path_join(wal, job->place.data, "pg_wal");
+    wal_remove_blank(path_join(wal, job->place.data, "pg_wal"), control->segment_size,
+                     controldata_position(control));
     if (access(path_join(path, wal, wal_file_name(fork, control->segment_size, name)), F_OK) == 0)
         return ERR_OK;
     bool absent = errno == ENOENT;

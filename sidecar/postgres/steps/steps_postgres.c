@@ -184,7 +184,7 @@ static const struct {
     [STEP_RELOAD] = { .begin = pg_reload },
     [STEP_SLOTS] = { .begin = pg_slots },
     [STEP_READ_WAL] = { .begin = pg_read_wal },
-    [STEP_SEEK_END] = { .begin = pg_seek_end },
+    [STEP_SEEK_END] = { .begin = pg_seek_end, .writes = true },
     [STEP_TRIM_WAL] = { .begin = pg_trim_wal, .writes = true },
 };
 

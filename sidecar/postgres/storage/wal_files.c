@@ -9,12 +9,12 @@
 
 #include "base/clean.h"
 #include "base/text.h"
-#include "sidecar/core/fact.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/storage/tree.h"
 
-/* Whether a complete segment begins at the position of its name. */
-static enum fact begins_as_named(const char *directory, const char *name, uint64_t segment_size)
+/* The position in the first page of a complete segment, and the one that its name stands for. */
+static bool read_start(const char *directory, const char *name, uint64_t segment_size,
+                       lsn_t *ret_found, lsn_t *ret_named)
 {
     struct {
         uint16_t magic;
@@ -26,22 +26,37 @@ static enum fact begins_as_named(const char *directory, const char *name, uint64
     struct wal_file file;
     struct stat st;
     if (!wal_file_parse(name, segment_size, &file) || file.segment == WAL_HISTORY)
-        return FACT_UNKNOWN;
+        return false;
     auto_close int fd = open(path_join(path, directory, name), O_RDONLY | O_CLOEXEC);
     if (fd < 0 || fstat(fd, &st) != 0 || (uint64_t)st.st_size != segment_size ||
         read(fd, &page, sizeof(page)) != (ssize_t)sizeof(page))
-        return FACT_UNKNOWN;
-    return fact_of(page.position == file.segment * segment_size);
+        return false;
+    *ret_found = page.position;
+    *ret_named = file.segment * segment_size;
+    return true;
 }
 
 bool wal_segment_is_current(const char *directory, const char *name, uint64_t segment_size)
 {
-    return begins_as_named(directory, name, segment_size) == FACT_TRUE;
+    lsn_t found, named;
+    return read_start(directory, name, segment_size, &found, &named) && found == named;
 }
 
 bool wal_segment_is_spare(const char *directory, const char *name, uint64_t segment_size)
 {
-    return begins_as_named(directory, name, segment_size) == FACT_FALSE;
+    lsn_t found, named;
+    return read_start(directory, name, segment_size, &found, &named) && found != named;
+}
+
+void wal_remove_blank(const char *directory, uint64_t segment_size, lsn_t after)
+{
+    char path[LIMIT_PATH];
+    lsn_t found, named;
+    auto_dir DIR *dir = opendir(directory);
+    for (const char *name; (name = dir_next(dir)) != NULL;)
+        if (read_start(directory, name, segment_size, &found, &named) && found == LSN_NONE &&
+            named > after)
+            (void)unlink(path_join(path, directory, name));
 }
 
 static enum err_code zero_from(const char *path, uint64_t offset, uint64_t size, struct err *err)

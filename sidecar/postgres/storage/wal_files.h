@@ -8,6 +8,9 @@
 bool wal_segment_is_current(const char *directory, const char *name, uint64_t segment_size);
 /* It is such a renamed segment, and has not been written to yet. */
 bool wal_segment_is_spare(const char *directory, const char *name, uint64_t segment_size);
+/* Removes the preallocated segments past `after` that hold only zeros. pg_waldump takes the segment size from
+ * whichever file it lists first, and fails at such a one. */
+void wal_remove_blank(const char *directory, uint64_t segment_size, lsn_t after);
 
 /* Discards the WAL of timeline `tli` from `end` on. An interrupted call can be repeated. */
 enum err_code wal_trim(const struct place *place, uint32_t tli, uint64_t segment_size, lsn_t end,

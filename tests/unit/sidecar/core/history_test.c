@@ -154,7 +154,10 @@ START_TEST(diverged_while_starting)
     view.pg.state = PG_STARTING;
     DECIDES(&view, "starting", ACT_WAIT);
     view.pg.position = VIEW_LSN + 1;
-    DECIDES(&view, "starting", ACT_REWIND);
+    struct decision decision = DECIDES(&view, "starting", ACT_REWIND);
+    view.pg.in_backup = _i == 1;
+    struct plan plan = plan_make(&view, &decision);
+    ck_assert_int_eq(plan.steps[plan.n - 2].recovers, !view.pg.in_backup);
 }
 END_TEST
 
@@ -321,7 +324,7 @@ int main(void)
     tcase_add_test(tests, leader_history);
     tcase_add_test(tests, own_history_unknown);
     tcase_add_test(tests, surplus_wal);
-    tcase_add_test(tests, diverged_while_starting);
+    tcase_add_loop_test(tests, diverged_while_starting, 0, 2);
     tcase_add_test(tests, mends);
     tcase_add_loop_test(tests, never_clones_for_an_unknown_history, 0, 2);
     tcase_add_test(tests, rewinds_that_do_not_help_count_as_failed);

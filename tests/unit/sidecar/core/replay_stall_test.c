@@ -136,6 +136,18 @@ START_TEST(other_wal_on_the_same_timeline_shows_no_lag_of_zero)
 }
 END_TEST
 
+START_TEST(a_member_ahead_of_its_standby_leader_shows_its_wal)
+{
+    starve();
+    view.policy.standby_cluster = true;
+    view.pg.replayed = view.pg.position = VIEW_LSN + 120;
+    view.pg.upstream_check = UPSTREAM_BEHIND;
+    pass(20, true);
+    ck_assert(!replay_bars_promotion(&view));
+    ck_assert_uint_eq(shown().receive_lsn, VIEW_LSN + 120);
+}
+END_TEST
+
 START_TEST(a_hung_startup_process_bars_promotion)
 {
     view.store.optime = view.pg.position += 40;
@@ -228,6 +240,7 @@ int main(void)
     tcase_add_test(tests, a_stall_outlasts_the_leader_and_ends_with_progress);
     tcase_add_test(tests, a_member_of_sync_stays_a_candidate_without_wal);
     tcase_add_loop_test(tests, other_wal_on_the_same_timeline_shows_no_lag_of_zero, 0, 2);
+    tcase_add_test(tests, a_member_ahead_of_its_standby_leader_shows_its_wal);
     tcase_add_test(tests, a_hung_startup_process_bars_promotion);
     tcase_add_loop_test(tests, held_replay_is_reported_and_may_be_promoted, 0, 2);
     tcase_add_test(tests, nostream_stalls_only_far_behind);

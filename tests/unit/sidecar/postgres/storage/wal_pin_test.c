@@ -96,6 +96,17 @@ START_TEST(trims_one_timeline_from_the_position_on)
 }
 END_TEST
 
+START_TEST(only_blank_segments_are_removed_for_pg_waldump)
+{
+    char path[LIMIT_PATH], to[LIMIT_PATH];
+    ck_assert_int_eq(rename(segment_path(1, 1, path), segment_path(1, 7, to)), 0);
+    ck_assert_int_eq(truncate(segment_path(1, 6, path), 0), 0);
+    ck_assert_int_eq(truncate(path, (off_t)size), 0);
+    wal_remove_blank(wal, size, 2 * size);
+    ck_assert(has(1, 5) && !has(1, 6) && has(1, 7));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("postgres/wal_pin");
@@ -104,6 +115,7 @@ int main(void)
     tcase_add_test(tests, restores_only_whole_segments_from_the_start_to_the_fork);
     tcase_add_test(tests, a_recycled_segment_gets_its_name_back);
     tcase_add_test(tests, trims_one_timeline_from_the_position_on);
+    tcase_add_test(tests, only_blank_segments_are_removed_for_pg_waldump);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
