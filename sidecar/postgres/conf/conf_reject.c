@@ -31,38 +31,6 @@ void reject_forget(struct postgres *postgres, bool users_too)
     postgres->rejects.users.blocked[0] = '\0';
 }
 
-const json_t *reject_last_valid(const struct postgres *postgres)
-{
-    const json_t *accepted = json_object_get(postgres->fallback.saved, "accepted");
-    return accepted != NULL ? accepted : json_object_get(postgres->fallback.saved, "parameters");
-}
-
-void reject_apply(const struct postgres *postgres, struct parameters *parameters)
-{
-    size_t kept = 0;
-    for (size_t i = 0; i < parameters->n; i++) {
-        struct parameter parameter = parameters->item[i];
-        const json_t *instead = json_object_get(postgres->rejects.ours, parameter.name);
-        if (instead != NULL)
-            free(parameter.value);
-        if (json_is_string(instead))
-            parameter.value = mem_strdup(json_string_value(instead));
-        if (json_is_null(instead))
-            free(parameter.name);
-        else
-            parameters->item[kept++] = parameter;
-    }
-    parameters->n = kept;
-}
-
-void reject_fill(const struct postgres *postgres, struct conf_evidence *ret_evidence)
-{
-    *ret_evidence = postgres->rejects.users;
-    ret_evidence->rejected = json_deep_copy(postgres->rejects.users.rejected);
-    ret_evidence->last_base = json_deep_copy(json_object_get(postgres->fallback.saved, "base"));
-    ret_evidence->synchronous = postgres->parts.settings->synchronous_mode != SYNC_OFF;
-}
-
 /* ---- attribution: each returns whether it has found something new ---- */
 
 static bool reject_ours(struct postgres *postgres, const char *name, bool unknown)

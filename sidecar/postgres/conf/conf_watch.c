@@ -208,9 +208,10 @@ void watch_surveyed(struct postgres *postgres, struct conf_survey *survey)
         update_alarm(postgres);
 }
 
-void watch_compared(struct postgres *postgres)
+static void on_compared(struct postgres *postgres, struct conf_survey *survey)
 {
     struct conf_watch *watch = &postgres->watch;
+    watch_surveyed(postgres, survey);
     if (!watch->due || postgres->state != PG_UP || postgres->fallback.saved == NULL ||
         session_busy(watch->session) || !watch->ticked)
         return;
@@ -228,6 +229,7 @@ void watch_reloaded(struct postgres *postgres, bool soon)
 void watch_begin(struct postgres *postgres)
 {
     struct conf_watch *watch = &postgres->watch;
+    watch->compared = on_compared;
     watch->errors = text_new(LIMIT_FILE);
     watch->reported = text_new(LIMIT_FILE);
     watch->session = upkeep_session(postgres, "-c statement_timeout=2500");

@@ -12,6 +12,8 @@ struct postgres;
 
 struct conf_watch {
     struct conf_survey *survey; /* of the last write or comparison; NULL: none yet */
+    /* conf_compare() reports here. Takes the survey. */
+    void (*compared)(struct postgres *postgres, struct conf_survey *survey);
     struct source *timer;
     struct session *session;
     bool due;             /* the server has not validated the files as they are */
@@ -27,7 +29,5 @@ void watch_begin(struct postgres *postgres);
 void watch_end(struct postgres *postgres);
 /* Takes the survey. */
 void watch_surveyed(struct postgres *postgres, struct conf_survey *survey);
-/* The files were compared with what they should be. */
-void watch_compared(struct postgres *postgres);
 /* The server has been told to reload them. `soon`: nothing urgent is under way. */
 void watch_reloaded(struct postgres *postgres, bool soon);

@@ -153,8 +153,7 @@ static void on_compared(void *arg)
     if (postgres->files_differ != job->differs)
         postgres_changed(postgres);
     postgres->files_differ = job->differs;
-    watch_surveyed(postgres, take(job->survey));
-    watch_compared(postgres);
+    postgres->watch.compared(postgres, take(job->survey));
     free_job(job);
 }
 
