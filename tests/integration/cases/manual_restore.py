@@ -60,7 +60,7 @@ def restore_by_hand_is_left_alone(context):
 
     # The administrator also completes the recovery, which leaves only the new timeline's history as a sign.
     primary.kill()
-    restore_by_hand(primary, f"--type=time '--target={time}' --target-action=promote --target-timeline=current", RECOVER)
+    restore_by_hand(primary, f"--type=time '--target={time}' --target-action=promote --target-timeline=1", RECOVER)
     primary.start()
     wait_for("the alarm", lambda: "by hand" in primary.alarms().get("reinit-required", ""), 90, 0.3)
     assert "pg_rewind" not in primary.exec("cat", f"{PGDATA}/backup_label.old")
