@@ -17,7 +17,8 @@ RECOVER = (
 def restore_by_hand(node, options, then="true"):
     """On a stopped node. Returns the fingerprint of the result."""
     script = (
-        f"pgbackrest --stanza=demo --repo1-path={SOURCE['repo1-path']} --pg1-path={PGDATA} --log-level-file=off"
+        f"rm -f {PGDATA}/postmaster.pid;"
+        f" pgbackrest --stanza=demo --repo1-path={SOURCE['repo1-path']} --pg1-path={PGDATA} --log-level-file=off"
         f" --log-level-console=off --delta {options} restore; cd {PGDATA}; {then}; {FINGERPRINT}"
     )
     container = ["--rm", "--user", "postgres", "--network", "none", "--volumes-from", node.container]
