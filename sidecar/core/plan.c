@@ -347,6 +347,18 @@ static void plan_trim_wal(struct plan *plan, const struct view *view,
         add(plan, STEP_TRIM_WAL, READ_WAL_MS)->lsn = history_fork(view);
 }
 
+static void plan_rejoin(struct plan *plan, const struct view *view, const struct decision *decision)
+{
+    if (decision->action == ACT_CLONE)
+        plan_clone(plan, view, decision);
+    else if (decision->action == ACT_TRIM_WAL)
+        plan_trim_wal(plan, view, decision);
+    else if (decision->action == ACT_REWIND)
+        plan_rewind(plan, view, decision);
+    else
+        plan_reclone(plan, view, decision);
+}
+
 static void plan_restart(struct plan *plan, const struct view *view,
                          const struct decision *decision)
 {
@@ -430,9 +442,6 @@ static void plan_usual(struct plan *plan, const struct view *view, const struct 
     case ACT_FINISH_BOOTSTRAP:
         plan_finish_bootstrap(plan, view);
         break;
-    case ACT_CLONE:
-        plan_clone(plan, view, decision);
-        break;
     case ACT_READ_WAL:
         plan_read_wal(plan, view);
         break;
@@ -459,14 +468,11 @@ static void plan_usual(struct plan *plan, const struct view *view, const struct 
     case ACT_LEAVE:
         plan_leave(plan, view);
         break;
-    case ACT_REWIND:
-        plan_rewind(plan, view, decision);
-        break;
+    case ACT_CLONE:
     case ACT_TRIM_WAL:
-        plan_trim_wal(plan, view, decision);
-        break;
+    case ACT_REWIND:
     case ACT_RECLONE:
-        plan_reclone(plan, view, decision);
+        plan_rejoin(plan, view, decision);
         break;
     case ACT_SYNC_SHRINK:
     case ACT_SYNC_GROW:

@@ -95,7 +95,8 @@ static bool has_recovered(const struct replay_memory *memory, const struct view 
 {
     const struct pg_view *pg = &view->pg;
     if (memory->stall == REPLAY_STALL_DIVERGED)
-        return view_leader_is_primary(view) && history_is_told(view);
+        return remote_self_leads(view) ? pg->replayed != memory->stalled_at || replay_streams(view)
+                                       : view_leader_is_primary(view) && history_is_told(view);
     if (memory->stall == REPLAY_STALL_HELD)
         return pg->replay_wait != REPLAY_PAUSED && pg->replay_wait != REPLAY_BLOCKED;
     return pg->replayed > memory->stalled_at || (replay_streams(view) && !memory->has_record);
@@ -108,6 +109,7 @@ static void observe_running(struct replay_memory *memory, const struct view *vie
         if (memory->stall != REPLAY_STALL_DIVERGED)
             restart_clock(memory, view);
         memory->stall = REPLAY_STALL_DIVERGED;
+        memory->stalled_at = pg->replayed;
         return;
     }
     if (pg->replayed != memory->seen || memory->since.ms == 0)

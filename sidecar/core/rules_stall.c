@@ -1,4 +1,6 @@
 /* H1: PostgreSQL runs, but makes no progress. */
+#include "sidecar/core/cascade.h"
+#include "sidecar/core/history.h"
 #include "sidecar/core/rules.h"
 #include "sidecar/core/stall.h"
 #include "sidecar/core/vote.h"
@@ -17,7 +19,8 @@ static bool kill_loses_nothing(const struct view *view, struct stall_verdict sta
                                const char *candidate)
 {
     const struct walsender *sender = view_walsender(view, candidate);
-    return stall_standbys_have_all(view) || (stall.cause == STALL_WAL && view->pg.state == PG_UP &&
+    bool sampled = view->pg.state == PG_UP && mono_before(stall.since, view->pg.stall.sampled_at);
+    return stall_standbys_have_all(view) || (stall.cause == STALL_WAL && sampled &&
                                              sender != NULL && sender->flush >= view->pg.position);
 }
 
@@ -71,6 +74,16 @@ static bool as_leader(const struct view *view, struct stall_verdict stall,
     return release(decision, stall, "ready to take over:", working->member.name);
 }
 
+/* A smart shutdown cannot be canceled, and waits for every session, including the sidecar's. */
+static bool end_smart_shutdown(const struct view *view, struct decision *decision)
+{
+    bool may_start = view->pg.in_recovery || (view->store.reachable && view_self_leads(view));
+    if (view->policy.pause || view->guard.stop_requested || !may_start)
+        return false;
+    text_into(decision->peer, cascade_own_upstream(view));
+    return say(decision, ACT_RESTART, "%s", stall_text(STALL_SHUTDOWN));
+}
+
 /* After the kill for a restart, the rules for a crash apply. */
 bool rule_stalled(const struct view *view, struct decision *decision)
 {
@@ -78,6 +91,8 @@ bool rule_stalled(const struct view *view, struct decision *decision)
     if (!view->guard.tree_alive || view_is_inert(view) || view->pg.stall.killed_since.ms != 0 ||
         !view->clear_head || !cannot_stop_cleanly(view, stall))
         return false;
+    if (stall.cause == STALL_SHUTDOWN && end_smart_shutdown(view, decision))
+        return true;
     if (view->store.reachable && view_self_leads(view) && as_leader(view, stall, decision))
         return true;
     if (!view->orders.restart || view->guard.stop_requested)

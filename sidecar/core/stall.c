@@ -5,9 +5,10 @@
 #include "sidecar/core/sync.h"
 
 enum {
-    SUSPECT_MS = 400,   /* below SYNC_RETURN_MS */
-    VERIFIED_MS = 2000, /* how long a passed test counts */
-    TAKEOVER_MS = 2000, /* from the kill to the end of renewals, plus a promotion */
+    SUSPECT_MS = 400,     /* below SYNC_RETURN_MS */
+    TEST_WRITE_SYNCS = 7, /* calls of fsync in PostgreSQL's test write */
+    VERIFIED_MS = 2000,   /* how long a passed test counts */
+    TAKEOVER_MS = 2000,   /* from the kill to the end of renewals, plus a promotion */
 };
 
 int64_t stall_test_interval_ms(const struct policy *policy)
@@ -29,7 +30,7 @@ static void consider(struct stall_verdict *found, const struct view *view,
 
 /* A primary can commit for a long time without its data volume, if WAL is on another. */
 static void consider_disk(struct stall_verdict *found, const struct view *view, struct mono since,
-                          int64_t after_ms)
+                          int64_t after_ms, int syncs)
 {
     const struct pg_view *pg = &view->pg;
     bool starts = pg->state == PG_STARTING && pg->timeline.tli == 0; /* it has never answered */
@@ -39,7 +40,7 @@ static void consider_disk(struct stall_verdict *found, const struct view *view, 
         consider(
             found, view,
             (struct stall_verdict){ STALL_DISK, mono_max(since, pg->stall.clients_since), true },
-            view->policy.ttl_ms * 7 / 10);
+            syncs * view->policy.ttl_ms * 7 / 10);
 }
 
 /* PostgreSQL's test write calls fsync seven times, which a slow disk makes long. Only a standby that is about
@@ -59,6 +60,9 @@ struct stall_verdict stall_find(const struct view *view)
     struct stall_verdict found = { .cause = STALL_NONE };
     consider(&found, view, (struct stall_verdict){ STALL_KILLED, facts->killed_since, true },
              ttl_ms / 2);
+    if (view->pg.state == PG_UP)
+        consider(&found, view,
+                 (struct stall_verdict){ STALL_SHUTDOWN, facts->shutdown_since, true }, ttl_ms / 4);
     if (found.cause != STALL_NONE)
         return found;
     consider(&found, view, (struct stall_verdict){ STALL_WAL, facts->wal_since, true },
@@ -66,8 +70,8 @@ struct stall_verdict stall_find(const struct view *view)
     consider(&found, view, (struct stall_verdict){ STALL_CONNECT, facts->connect_since, true },
              ttl_ms * 11 / 20);
     consider(&found, view, (struct stall_verdict){ STALL_STREAM, facts->stream_since, true }, 0);
-    consider_disk(&found, view, facts->disk_since, ttl_ms / 2);
-    consider_disk(&found, view, facts->fsync_since, fsync_limit_ms(view));
+    consider_disk(&found, view, facts->disk_since, ttl_ms / 2, 1);
+    consider_disk(&found, view, facts->fsync_since, fsync_limit_ms(view), TEST_WRITE_SYNCS);
     return found;
 }
 
@@ -194,6 +198,7 @@ static const char *const cause_texts[] = {
     [STALL_CONNECT] = "the postmaster accepts no connections",
     [STALL_DISK] = "a test write on the data, WAL or state volume does not finish",
     [STALL_STREAM] = "a WAL sender or receiver process is not running",
+    [STALL_SHUTDOWN] = "the postmaster has begun a smart shutdown and accepts no connections",
     [STALL_KILLED] = "PostgreSQL was killed, but some of its processes do not exit",
 };
 
@@ -208,7 +213,10 @@ void stall_raise_alarm(struct alarms *alarms, const struct view *view)
     char outlook[LIMIT_REASON] = "Check the node and its storage";
     if (stall.cause == STALL_NONE)
         return;
-    if (stall.cause != STALL_KILLED && stall_of_leader(view)) {
+    if (stall.cause == STALL_SHUTDOWN) {
+        (void)snprintf(outlook, sizeof(outlook), "%s",
+                       "Run \"pg_ctl stop -m fast\" or \"pgvigilctl restart\"");
+    } else if (stall.cause != STALL_KILLED && stall_of_leader(view)) {
         const char *why = why_it_stays(view);
         (void)snprintf(outlook, sizeof(outlook), "This leader %s%s",
                        why != NULL ? "is not replaced: " : "is replaced unless it recovers",

@@ -9,11 +9,12 @@
 
 enum stall_cause {
     STALL_NONE,
-    STALL_WAL,     /* nothing is committed, or flushed by a standby */
-    STALL_CONNECT, /* the postmaster accepts no connection */
-    STALL_DISK,    /* a volume completes no write */
-    STALL_STREAM,  /* a WAL sender or receiver does not run */
-    STALL_KILLED,  /* processes outlive SIGKILL */
+    STALL_WAL,      /* nothing is committed, or flushed by a standby */
+    STALL_CONNECT,  /* the postmaster accepts no connection */
+    STALL_DISK,     /* a volume completes no write */
+    STALL_STREAM,   /* a WAL sender or receiver does not run */
+    STALL_SHUTDOWN, /* a smart shutdown that pgvigil did not request refuses connections */
+    STALL_KILLED,   /* processes outlive SIGKILL */
 };
 
 struct stall_verdict {

@@ -12,8 +12,10 @@ struct stall_facts {
     struct mono stream_since; /* a WAL sender or receiver is silent, and has outlived its timeout */
     struct mono killed_since; /* processes were killed and are not exiting */
     struct mono checkpoint_ignored_since; /* the checkpointer sleeps although a step waits for it */
+    struct mono shutdown_since; /* the postmaster is in a smart shutdown, and waits for sessions */
 
     /* Single events. */
+    struct mono sampled_at;  /* the probe was last answered */
     struct mono verified_at; /* a new session and test writes on all volumes last succeeded */
     struct mono stalled_at;  /* a stall was last reported */
 };

@@ -21,7 +21,9 @@ void stall_track(struct stall_tracker *tracker, struct stall_facts *facts,
     mono_keep_since(&tracker->io_since, stands && sample->io_waits, at);
     mono_keep_since(&facts->checkpoint_ignored_since, sample->checkpoint_ignored, at);
     mono_keep_since(&tracker->sync_since, sample->checkpoint_syncs, at);
+    mono_keep_since(&facts->shutdown_since, sample->shuts_down, at);
     track_stream(tracker, facts, sample, at, ttl_ms);
+    facts->sampled_at = at;
     tracker->last = *sample;
 }
 

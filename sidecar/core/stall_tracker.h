@@ -13,6 +13,7 @@ struct stall_sample {
     bool clients_wait;       /* a client waits for I/O or for a standby */
     bool checkpoint_ignored; /* see struct stall_facts */
     bool checkpoint_syncs;
+    bool shuts_down;
     /* Identifies the last message of the synchronous WAL senders while commits wait for them, or of a
      * standby's idle WAL receiver; 0: there is no such process. */
     int64_t stream;

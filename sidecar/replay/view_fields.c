@@ -101,6 +101,8 @@ static const struct field stall_fields[] = {
     AT(struct stall_facts, FIELD_MONO, stream_since),
     AT(struct stall_facts, FIELD_MONO, killed_since),
     AT(struct stall_facts, FIELD_MONO, checkpoint_ignored_since),
+    AT(struct stall_facts, FIELD_MONO, shutdown_since),
+    AT(struct stall_facts, FIELD_MONO, sampled_at),
     AT(struct stall_facts, FIELD_MONO, verified_at),
     AT(struct stall_facts, FIELD_MONO, stalled_at),
     END,

@@ -14,5 +14,6 @@ struct stall_sample stall_column_read(const char *text, lsn_t position)
         .checkpoint_syncs = json_is_true(json_array_get(row, 4)),
         .stream = json_integer_value(json_array_get(row, 5)),
         .stream_timeout_ms = json_integer_value(json_array_get(row, 6)),
+        .shuts_down = json_is_true(json_array_get(row, 7)),
     };
 }

@@ -3,11 +3,12 @@
 #include "sidecar/core/stall_tracker.h"
 
 /* `rec` is pg_is_in_recovery(). The spelling of wait events changed in PostgreSQL 17. A WAL receiver reports
- * none while it writes. The checkpointer prepares WAL files ahead of time, and holds no lock meanwhile. */
+ * none while it writes, nor while it resolves a name before it has connected. The checkpointer prepares WAL files ahead of time, and holds no lock meanwhile. */
 #define STALL_COLUMN_SQL                                                                              \
     "(SELECT json_build_array("                                                                       \
     "  bool_or(CASE WHEN rec THEN backend_type = 'walreceiver'"                                       \
     "    AND coalesce(wait_event_type, 'IO') IN ('IO', 'LWLock')"                                     \
+    "    AND EXISTS (SELECT FROM pg_stat_get_wal_receiver() WHERE pid IS NOT NULL)"                   \
     "   ELSE lower(wait_event) IN ('walwrite', 'walsync', 'walinsert', 'walbufmapping',"              \
     "    'procarraygroupupdate', 'xactgroupupdate')"                                                  \
     "    OR (lower(wait_event) LIKE 'walinit%' AND backend_type <> 'checkpointer')"                   \
@@ -24,7 +25,8 @@
     "   WHEN bool_or(wait_event = 'SyncRep') THEN (SELECT sum(hashtext(concat(pid, reply_time)))"     \
     "    FROM pg_stat_get_wal_senders() WHERE sync_priority > 0) END,"                                \
     "  (extract(epoch FROM current_setting(CASE WHEN rec THEN 'wal_receiver_timeout'"                 \
-    "   ELSE 'wal_sender_timeout' END)::interval) * 1000)::bigint)"                                   \
+    "   ELSE 'wal_sender_timeout' END)::interval) * 1000)::bigint,"                                   \
+    "  split_part(pg_read_file('postmaster.pid', 0, 4096, true), chr(10), 8) = 'stopping')"           \
     " FROM pg_stat_get_activity(NULL))"
 
 struct stall_sample stall_column_read(const char *text, lsn_t position);

@@ -140,7 +140,7 @@ def stream_backlog(context):
 
 @case("failover-asynchronous-archive")
 def asynchronous_archive(context):
-    """Without synchronous replication, a failover waits for a stuck archive that has commits which the standby lacks."""
+    """Without synchronous replication, a failover waits for a stuck archive with commits that the standby lacks."""
     parameters = {"archive_mode": "on", "archive_command": ARCHIVE, "restore_command": RESTORE}
     cluster = context.make(shared=True, ttl=5, dcs={"synchronous_mode": False, "maximum_lag_on_failover": 1 << 30,
                                                     "postgresql": {"parameters": parameters}})

@@ -41,7 +41,8 @@ def replay_stalled(context):
     primary.sql("alter role replicator nologin")
     primary.sql("select pg_terminate_backend(pid) from pg_stat_replication")
     stalls(cluster, standby, "not permitted to log in")
-    assert primary.rest("/switchover", "POST", {"leader": primary.name, "candidate": standby.name}, timeout=30)[0] == 412
+    request = {"leader": primary.name, "candidate": standby.name}
+    assert primary.rest("/switchover", "POST", request, timeout=30)[0] == 412
     primary.sql("alter role replicator login")
     recovers(cluster, standby)
 

@@ -118,6 +118,19 @@ def postmaster_stopped(context):
     return said
 
 
+@case("stall-smart-shutdown")
+def smart_shutdown(context):
+    """SIGTERM to the postmaster refuses new clients and waits for the old ones. The server is restarted."""
+    primary, standby = up(context)
+    for node in primary, standby:
+        postmaster = node.postmaster()
+        os.kill(postmaster, signal.SIGTERM)
+        wait_for(f"{node} accepts connections again",
+                 lambda n=node, old=postmaster: n.postmaster() != old and n.sql("select 1"), 60, 0.2)
+        context.cluster.wait_sync()
+    assert context.settle() is primary
+
+
 @case("stall-unkillable")
 def unkillable(context):
     """The primary's processes outlive SIGKILL, and resume after the takeover. failsafe_mode must not delay it."""

@@ -204,6 +204,17 @@ START_TEST(divergence_is_remembered_without_a_leader)
 }
 END_TEST
 
+START_TEST(divergence_ends_for_a_standby_leader_that_streams)
+{
+    view_of_leader(&view);
+    view.policy.standby_cluster = view.pg.in_recovery = view.pg.streaming = true;
+    view.pg.replayed = view.pg.position;
+    view.memory.replay.stall = REPLAY_STALL_DIVERGED;
+    pass(1, true);
+    ck_assert(!replay_is_broken(&view));
+}
+END_TEST
+
 /* After a restart of the sidecar, /history is all that tells of the divergence. */
 START_TEST(wal_past_the_fork_does_not_count_in_an_asynchronous_race)
 {
@@ -245,6 +256,7 @@ int main(void)
     tcase_add_loop_test(tests, held_replay_is_reported_and_may_be_promoted, 0, 2);
     tcase_add_test(tests, nostream_stalls_only_far_behind);
     tcase_add_test(tests, divergence_is_remembered_without_a_leader);
+    tcase_add_test(tests, divergence_ends_for_a_standby_leader_that_streams);
     tcase_add_test(tests, wal_past_the_fork_does_not_count_in_an_asynchronous_race);
     tcase_add_test(tests, a_start_that_cannot_stream_is_reported);
     suite_add_tcase(suite, tests);

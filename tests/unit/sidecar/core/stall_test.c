@@ -28,6 +28,7 @@ static void stalled_leader(int64_t for_ms)
     view_of_leader(&view);
     view.policy.stall_timeout_ms = 3 * TTL;
     view.pg.stall.wal_since = ago(for_ms);
+    view.pg.stall.sampled_at = view.now;
     verify(view_edit_peer(&view, "b"));
 }
 
@@ -245,6 +246,41 @@ START_TEST(a_standby_vouches_for_itself_only_after_a_fresh_test)
 }
 END_TEST
 
+START_TEST(slow_reads_beside_a_slow_test_write_are_no_stall)
+{
+    stalled_leader(0);
+    view.pg.stall =
+        (struct stall_facts){ .fsync_since = ago(2 * TTL), .clients_since = ago(2 * TTL) };
+    ck_assert(!stall_of_leader(&view));
+    view.pg.stall.fsync_since = view.pg.stall.clients_since = ago(5 * TTL);
+    ck_assert(stall_of_leader(&view));
+}
+END_TEST
+
+START_TEST(an_asynchronous_switchover_needs_positions_from_during_the_stall)
+{
+    stalled_leader(TTL);
+    asynchronous();
+    view_ask_failover(&view, "a", "b");
+    DECIDES(&view, "stalled", ACT_RELEASE);
+    view.pg.stall.sampled_at = ago(TTL + 1500);
+    DECIDES(&view, "stalled", ACT_CLEAR_FAILOVER);
+}
+END_TEST
+
+START_TEST(a_smart_shutdown_ends_in_a_restart_outside_a_pause)
+{
+    stalled_leader(0);
+    view.pg.stall.shutdown_since = ago(TTL / 2);
+    DECIDES(&view, "stalled", ACT_RESTART);
+    view.policy.pause = true;
+    stays("pg_ctl stop -m fast");
+    view_of_standby(&view);
+    view.pg.stall.shutdown_since = ago(TTL / 2);
+    ck_assert_str_eq(DECIDES(&view, "stalled", ACT_RESTART).peer, "b");
+}
+END_TEST
+
 START_TEST(a_stalled_standby_is_no_candidate)
 {
     struct member member = { .stalled = false };
@@ -290,6 +326,9 @@ int main(void)
     tcase_add_test(tests, a_slow_disk_keeps_the_clean_handover);
     tcase_add_test(tests, only_a_failover_gives_up_asynchronous_commits);
     tcase_add_test(tests, a_standby_vouches_for_itself_only_after_a_fresh_test);
+    tcase_add_test(tests, slow_reads_beside_a_slow_test_write_are_no_stall);
+    tcase_add_test(tests, an_asynchronous_switchover_needs_positions_from_during_the_stall);
+    tcase_add_test(tests, a_smart_shutdown_ends_in_a_restart_outside_a_pause);
     tcase_add_test(tests, a_stalled_standby_is_no_candidate);
     tcase_add_test(tests, a_leader_in_recovery_is_replaced_until_sync_is_reset);
     suite_add_tcase(suite, tests);
