@@ -71,12 +71,17 @@ static bool original_runs(struct ctl *ctl, const json_t *facts)
     auto_json json_t *status =
         former[0] != '\0' ? relocate_get(ctl, text_str(&url), REST_PATRONI) : NULL;
     const json_t *identity = json_object_get(status, "patroni");
-    if (!text_equal(ctl_text(identity, "name"), ctl_text(facts, "name")) ||
-        !text_equal(ctl_text(identity, "scope"), ctl->scope) ||
+    if (!text_equal(ctl_text(identity, "scope"), ctl->scope) ||
         text_equal(ctl_text(json_object_get(status, "pgvigil"), "rule"), "address-changed"))
         return false;
+    if (!text_equal(ctl_text(identity, "name"), ctl_text(facts, "name"))) {
+        ctl_fail("These volumes were last used at %s, where %s runs. To add %s to that cluster, "
+                 "start it with empty volumes",
+                 former, ctl_text(identity, "name"), ctl_text(facts, "name"));
+        return true;
+    }
     ctl_fail(
-        "%s still runs at %s, so it has not moved. Stop it there for good, or run \"pgvigilctl "
+        "%s still runs at %s, so it has not moved. Stop it there permanently, or run \"pgvigilctl "
         "relocate copy\"",
         ctl_text(facts, "name"), former);
     return true;

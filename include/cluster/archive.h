@@ -35,7 +35,7 @@ struct archive_ledger {
     size_t n;
     struct wal_range pending[ARCHIVE_RANGES_MAX]; /* left by earlier primaries, oldest first */
     uint32_t untracked; /* files up to this timeline may be pending but found no room; 0: none */
-    uint32_t foreign; /* highest timeline that another server has archived above `tli`; 0: none */
+    uint32_t foreign;   /* highest timeline that another server has archived above `tli`; 0: none */
 };
 
 /* The value of ARCHIVE_REPORT_PREFIX + name, written by a former primary under its lease. */

@@ -24,6 +24,8 @@ enum err_code settings_parse(const char *text, size_t len, json_t **ret_config, 
 /* `stored` is NULL if /config is not JSON. `last` is an earlier `known`, or NULL. Both are borrowed. */
 void settings_repair(const json_t *stored, const json_t *last, struct settings_repair *ret_repair);
 void settings_repair_done(struct settings_repair *repair);
+/* An invalid standby_cluster must not be taken for one that was removed. */
+bool settings_standby_is_valid(const json_t *config);
 /* Lists the problems without their values, which may be secret. */
 void settings_repair_describe(const struct settings_repair *repair, struct text *to);
 

@@ -110,7 +110,9 @@ static bool has_misspelled_source(const json_t *section)
 
 static enum err_code check_section(const char *path, const json_t *value, struct err *err)
 {
-    bool blank = json_is_false(value) || text_equal(json_string_value(value), "");
+    const char *text = json_string_value(value); /* "None": from patronictl edit-config -s */
+    bool blank = json_is_false(value) || text_equal(text, "") || text_equal(text, "None") ||
+                 (json_is_array(value) && json_array_size(value) == 0);
     if (!json_is_object(value) && !blank)
         return err_set(err, ERR_INVALID, "config: %s: expected a mapping of settings", path);
     if (strcmp(path, STANDBY) == 0 && has_misspelled_source(value))
@@ -133,6 +135,15 @@ static enum err_code check_entry(const char *path, const json_t *value, struct e
     auto_json json_t *alone = json_object();
     set_at(alone, path, value);
     return try_settings(alone, &no_file, NULL, err);
+}
+
+bool settings_standby_is_valid(const json_t *config)
+{
+    struct err err;
+    for (const char *const *path = role_paths; *path != NULL; path++)
+        if (check_entry(*path, value_at(config, *path), &err) != ERR_OK)
+            return false;
+    return true;
 }
 
 /* An entry that `last` lacks had its default, unless its whole section was invalid. */

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/keys.h"
+#include "settings/repair.h"
 #include "settings/standby_cluster.h"
 #include "sidecar/act/store_txn.h"
 #include "sidecar/core/promotion.h"
@@ -51,7 +52,7 @@ static json_t *parse(const struct cluster_key *key)
 {
     json_t *json = NULL;
     if (key->mod_revision != 0)
-        (void)json_parse(key->value, key->len, key->name, &json, NULL);
+        (void)settings_parse(key->value, key->len, &json, NULL);
     return json;
 }
 
@@ -82,7 +83,8 @@ static void refresh(struct remote_key *remote)
         auto_json json_t *wanted = json_pack("{s:O}", section_name, section);
         if (!json_equal(wanted, copy))
             remote->wanted = json_dumps(wanted, JSON_COMPACT);
-    } else if (json_is_object(config) && standby_cluster_is_set(copy)) {
+    } else if (json_is_object(config) && settings_standby_is_valid(config) &&
+               standby_cluster_is_set(copy)) {
         remote->merged = merge(config, json_object_get(copy, section_name));
     }
 }

@@ -433,7 +433,8 @@ void etcd_child_start(struct etcd_child *child, enum etcd_begin begin, enum memb
     etcd_argv_build(&spec, &argv);
     if (etcd_env(environ, env) == ETCD_ENV_MAX)
         log_warn("etcd-member: etcd inherits only the first %d environment variables; remove "
-                 "those that it does not need", ETCD_ENV_MAX);
+                 "those that it does not need",
+                 ETCD_ENV_MAX);
     if (begin != ETCD_BEGIN_AGAIN)
         child->data_failures = child->retired = 0;
     child->starting = true;

@@ -79,11 +79,6 @@ static void follow_ledger(struct postgres *postgres)
 }
 
 /* The first start can come before the ledger is read, and PostgreSQL keeps a history file that it got. */
-uint32_t restore_watch_newest_timeline(const struct postgres *postgres)
-{
-    return postgres->restore.ledger_read ? postgres->restore.newest_timeline : 1;
-}
-
 void restore_watch_update(struct postgres *postgres, struct view *view)
 {
     struct restore_watch *watch = &postgres->restore;

@@ -24,7 +24,10 @@ struct restore_watch {
 };
 
 /* The highest timeline that recovery may learn of from the backup repository; 0: any. */
-uint32_t restore_watch_newest_timeline(const struct postgres *postgres);
+static inline uint32_t restore_watch_newest_timeline(const struct restore_watch *watch)
+{
+    return watch->ledger_read ? watch->newest_timeline : 1;
+}
 
 /* Once per cycle, after view->pg is filled. Sets view->pg.restore_stalled_ms and archive_skipped. */
 void restore_watch_update(struct postgres *postgres, struct view *view);

@@ -1,6 +1,7 @@
 #include "sidecar/relocation/former.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -104,5 +105,7 @@ bool former_find(const struct config *config, const struct addresses *now,
                        from_etcd_data(config, now, &beside_etcd));
     if (etcd_knows && (!recorded || relocation_is_needed(&beside_etcd, now, false)))
         *ret_former = beside_etcd;
-    return recorded || etcd_knows || from_state_file(config, ret_former);
+    /* Only the chart is sure to give a member the same address in both places. */
+    bool may_guess = config->managed.name != NULL || getenv("KUBERNETES_SERVICE_HOST") != NULL;
+    return recorded || etcd_knows || (may_guess && from_state_file(config, ret_former));
 }

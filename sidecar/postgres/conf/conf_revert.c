@@ -141,6 +141,7 @@ static bool is_subject(const char *reason, const char *name)
         { LIST("could not open log file"), LIST("log_directory", "log_filename") },
         { LIST("could not access file", "could not load library"), LIST("dynamic_library_path") },
         { LIST("could not restore file"), LIST("restore_command") },
+        { LIST("io_uring"), LIST("io_method") },
         { LIST("file descriptors"), LIST("max_files_per_process") },
         { LIST("too many server processes"),
           LIST("max_connections", "max_worker_", "max_wal_senders", "autovacuum_max_workers",
@@ -157,13 +158,29 @@ static bool is_subject(const char *reason, const char *name)
            has_any(name, LIST("buffer", "max_", "huge_", "memory", "_size"));
 }
 
+/* One of `libraries` that was not loaded before occurs in the error. Very short names occur by chance. */
+static bool names_new_library(const char *reason, const char *libraries, const char *good)
+{
+    for (const char *at = libraries; at != NULL && *(at += strspn(at, " ,\"")) != '\0';) {
+        size_t len = strcspn(at, " ,\"");
+        auto_free char *library = mem_strndup(at, len);
+        if (len > 3 && strstr(reason, library) != NULL &&
+            (good == NULL || strstr(good, library) == NULL))
+            return true;
+        at += len;
+    }
+    return false;
+}
+
 /* A preloaded library has its own errors, and allocates shared memory according to its own parameters. */
-static bool concerns_extension(const char *reason, const char *name, const char *libraries)
+static bool concerns_extension(const char *reason, const char *name, const char *libraries,
+                               const char *good)
 {
     const char *dot = strchr(name, '.');
     auto_free char *library = mem_strndup(name, dot != NULL ? (size_t)(dot - name) : 0);
     if (dot == NULL)
-        return strcmp(name, LIBRARIES) == 0 && is_out_of_memory(reason);
+        return strcmp(name, LIBRARIES) == 0 &&
+               (is_out_of_memory(reason) || names_new_library(reason, libraries, good));
     return libraries != NULL && strstr(libraries, library) != NULL &&
            (is_out_of_memory(reason) || strstr(reason, library) != NULL);
 }
@@ -188,7 +205,7 @@ static bool revert_implicated(const struct revert_input *input, json_t *values, 
         if (text_equal(good, value) || json_object_get(values, name) != NULL ||
             !may_revert(input, name))
             continue;
-        if (extensions ? !concerns_extension(reason, name, text_at(used, LIBRARIES))
+        if (extensions ? !concerns_extension(reason, name, text_at(used, LIBRARIES), good)
                        : !names_parameter(reason, name) && !names_value(reason, name, value) &&
                              !is_subject(reason, name))
             continue;

@@ -43,7 +43,7 @@ void postgres_parameters(const struct postgres *postgres, bool primary,
     struct parameter_node node = {
         .primary = primary,
         .needs_archive = postgres->restore.from_repository,
-        .newest_timeline = restore_watch_newest_timeline(postgres),
+        .newest_timeline = restore_watch_newest_timeline(&postgres->restore),
         .server_version = postgres_version(postgres),
         .remote =
             !primary && remote_is_named(postgres->role.upstream) ? postgres->remote.recovery : NULL,

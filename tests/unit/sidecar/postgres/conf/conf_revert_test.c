@@ -50,6 +50,16 @@ static void fails_with(const char *reason, const char *expected)
     ck_assert_str_eq(text_str(&names), expected);
 }
 
+START_TEST(errors_that_name_only_a_feature_or_a_library)
+{
+    json_object_set_new(input.wanted, "io_method", json_string("io_uring"));
+    json_object_set_new(input.wanted, "shared_preload_libraries", json_string("pgsodium"));
+    fails_with("FATAL: could not setup io_uring queue: Operation not permitted", "io_method ");
+    fails_with("FATAL: The getkey script \"/share/pgsodium_getkey\" does not exist.",
+               "io_method shared_preload_libraries ");
+}
+END_TEST
+
 static const struct {
     const char *reason, *reverted;
 } failures[] = {
@@ -126,6 +136,7 @@ int main(void)
     tcase_add_test(tests, each_failure_adds_its_own_parameters);
     tcase_add_test(tests, a_new_socket_directory_is_reverted_unless_we_connect_through_it);
     tcase_add_test(tests, without_good_values_only_what_the_error_names_is_omitted);
+    tcase_add_test(tests, errors_that_name_only_a_feature_or_a_library);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
