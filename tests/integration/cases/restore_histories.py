@@ -125,18 +125,20 @@ def adopt_long_history(context):
     """Data with 1,200 earlier timelines, some with decreasing switch points, fail over and are rewound."""
     cluster = context.up(shared=True)
     primary, standby = roles(cluster)
-    for node in (standby, primary, cluster.witness):
+    for node in (standby, primary):
         node.stop()
-    for node in cluster.nodes:
-        node.on_volume(f"rm -rf {DATA}/etcd/* {DATA}/pg/pgvigil" + ("" if node is primary else f" {DATA}/pg/*"))
+    standby.wipe("pg/data")
+    backup.enable(cluster, SOURCE)
+    standby.start()
+    # The position that was confirmed on timeline 1 is not part of the history that is made up here.
+    wait_for("etcd", lambda: cluster.etcd("del", "/service/demo/pgvigil/confirmed", node=standby), 60, 0.5)
     points = [0x1000000 + 16 * tli + (0x8000000 if tli in (7, 1199) else 0) for tli in range(1, 1201)]
     primary.on_volume(
         f"cd {PGDATA}; rm -f standby.signal; {BIN}/pg_resetwal -l 000004B10000000000000007 .;"
         f" cat >pg_wal/000004B1.history; {BIN}/postgres --single -D . postgres </dev/null",
         stdin="".join(f"{tli}\t0/{lsn:X}\tno recovery target specified\n\n" for tli, lsn in enumerate(points, 1)),
     )
-    backup.enable(cluster, SOURCE)
-    cluster.start()
+    primary.start()
     cluster.wait_healthy(180)
     backup.start(*cluster.data)
     context.load(pause=0.02)
