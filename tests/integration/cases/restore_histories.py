@@ -4,6 +4,7 @@ import json
 
 from lab import backup
 from lab.cluster import BIN, DATA, wait_for
+from lab.docker import docker
 
 from . import case
 from .archive import roles
@@ -90,6 +91,9 @@ def restore_before_promotion(context):
         assert program.steps(f"--time={time}") == steps
         points = switch_points(program.node.exec("cat", "/tmp/restored/pg_wal/00000004.history"))
         assert len(points) == entries and points == sorted(points), points
+    # The shared volume is a tmpfs, which lasts only while a container has it.
+    holder = ["--label", f"pgvigil={cluster.name}", "--network", "none", "-v", f"{cluster.name}-shared:/shared"]
+    docker("run", "-d", *holder, "--entrypoint", "sleep", cluster.image, "3600")
     lose_everything(context)
 
     def restoring(node, config):
