@@ -42,12 +42,26 @@ static struct wall backed_up(const struct lineage *lineage, const struct catalog
     return (struct wall){ 0 };
 }
 
-/* A demoted primary archives the segment that contains the switch point, but none after it. */
+/* A former primary archives the segment that contains the switch point late, but none after it. */
 static bool continues_past(const struct branch *branch, lsn_t lsn, uint64_t segment_size)
 {
     struct wal_file file;
     return wal_file_parse(branch->last_segment, segment_size, &file) &&
            file.segment * segment_size >= lsn;
+}
+
+/* When the WAL that continues `parent` past `fork` was last archived, also after later promotions. */
+static struct wall continued_until(const struct lineage *lineage, const struct branch *parent,
+                                   lsn_t fork)
+{
+    struct wall until = parent->last_archived;
+    for (size_t i = 0; i < lineage->n; i++) {
+        const struct branch *other = &lineage->branches[i];
+        const struct timeline_entry *entry = left(other, parent->history.tli);
+        if (entry != NULL && entry->switch_at > fork && other->last_archived.ms > until.ms)
+            until = other->last_archived;
+    }
+    return until;
 }
 
 /* `doubts` are those of the branches before it. */
@@ -68,7 +82,10 @@ static struct doubt doubt_of(const struct lineage *lineage, const struct catalog
                           ? continues_past(other, fork->switch_at, catalog_segment_size(catalog))
                           : doubts[i].branch == NULL && vouched.ms == 0 &&
                                 other->history.tli >= branch->history.entries[0].tli;
-        if (beside && other->last_archived.ms >= since_ms)
+        struct wall until = other->last_archived;
+        if (fork != NULL && until.ms >= branch->created.ms)
+            until = continued_until(lineage, other, fork->switch_at);
+        if (beside && until.ms >= since_ms)
             return (struct doubt){ branch, other };
     }
     return (struct doubt){ branch->history.targeted && vouched.ms == 0 ? branch : NULL, NULL };
@@ -99,11 +116,11 @@ static enum err_code name_choice(const struct branch *branch, struct doubt doubt
     uint32_t other = doubt.rival != NULL ? doubt.rival->history.tli : fork->tli;
     return err_set(err, ERR_CONFLICT,
                    "timeline %u may be that of a restored copy: it left timeline %u at %s on "
-                   "%.19sZ, %s. Set the target's timeline to %u for the original or to %u for the "
-                   "branch",
+                   "%.19sZ, %s. Set the target's timeline to %u if it is a copy's, or to %u if the "
+                   "cluster was promoted to it",
                    history->tli, fork->tli, lsn_format(fork->switch_at, lsn),
                    clock_iso(doubt.branch->created, at),
-                   doubt.rival != NULL ? "and the original was still archived afterwards"
+                   doubt.rival != NULL ? "and other WAL was still archived afterwards"
                                        : "at a recovery target",
                    other, branch->history.tli);
 }
@@ -112,12 +129,21 @@ enum err_code lineage_choose(const struct lineage *lineage, const struct catalog
                              uint32_t *ret_tli, struct err *err)
 {
     auto_free struct doubt *doubts = find_doubts(lineage, catalog);
+    const struct backup *latest = &catalog->backups[catalog->n - 1];
     for (size_t i = lineage->n; i-- > 0;) {
         const struct branch *branch = &lineage->branches[i];
         if (is_foreign(branch, doubts[i], catalog))
             continue;
         if (doubts[i].branch != NULL)
             return name_choice(branch, doubts[i], err);
+        /* The times of a repository that was copied say nothing. */
+        if (!catalog_leads_to(latest, &branch->history))
+            return err_set(
+                err, ERR_CONFLICT,
+                "the latest backup, on timeline %u, does not lead to timeline %u. One of "
+                "them may be that of a restored copy; set the target's timeline to the "
+                "cluster's",
+                latest->tli, branch->history.tli);
         *ret_tli = branch->history.tli;
         return ERR_OK;
     }

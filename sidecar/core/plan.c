@@ -280,6 +280,13 @@ static void plan_clone(struct plan *plan, const struct view *view, const struct 
     add_clone(plan, view, decision);
 }
 
+static void add_archive_wal(struct plan *plan, const struct view *view,
+                            const struct decision *decision)
+{
+    add_named(plan, STEP_ARCHIVE_WAL, UNBOUNDED, decision->peer);
+    plan->steps[plan->n - 1].lsn = history_fork(view);
+}
+
 static void plan_reclone(struct plan *plan, const struct view *view,
                          const struct decision *decision)
 {
@@ -290,7 +297,7 @@ static void plan_reclone(struct plan *plan, const struct view *view,
         add_named(plan, STEP_CHECK_ROOM, MEASURE_MS, decision->peer);
     if (view->guard.tree_alive)
         add_stop(plan, STOP_MS);
-    add_named(plan, STEP_ARCHIVE_WAL, UNBOUNDED, decision->peer);
+    add_archive_wal(plan, view, decision);
     add(plan, STEP_WRITE_DATA_ID, QUICK_MS);
     add(plan, decision->keeps_data ? STEP_SET_ASIDE : STEP_REMOVE_DATA, UNBOUNDED);
     add_clone(plan, view, decision);
@@ -323,7 +330,7 @@ static void plan_rewind(struct plan *plan, const struct view *view, const struct
     add_named(plan, STEP_REACH_LEADER, REACH_MS, decision->peer);
     if (view->guard.tree_alive)
         add_stop(plan, STOP_MS);
-    add_named(plan, STEP_ARCHIVE_WAL, UNBOUNDED, decision->peer);
+    add_archive_wal(plan, view, decision);
     add(plan, STEP_WRITE_DATA_ID, QUICK_MS);
     if (!view->guard.tree_alive && view->pg.was_primary && !view->pg.clean_stop) {
         add_named(plan, STEP_RECOVER, UNBOUNDED, decision->peer);

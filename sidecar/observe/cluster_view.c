@@ -230,9 +230,23 @@ static void read_status(const struct etcd_table *table, struct store_view *view)
         complain(entry, &err);
 }
 
+/* A primary whose timeline has skipped a number names the last entry of its history. */
+static bool forked_at(const struct etcd_table *table, const char *member,
+                      const struct history_entry *last)
+{
+    char key[sizeof(KEY_MEMBERS) + LIMIT_NAME];
+    (void)snprintf(key, sizeof(key), KEY_MEMBERS "%s", member);
+    const struct etcd_entry *entry = etcd_table_find(table, key);
+    auto_json json_t *json = entry != NULL ? json_loadb(entry->value, entry->len, 0, NULL) : NULL;
+    const json_t *fork = json_object_get(json, "pgvigil_fork");
+    return json_integer_value(json_array_get(fork, 0)) == last->tli &&
+           (lsn_t)json_integer_value(json_array_get(fork, 1)) == last->lsn;
+}
+
 /* The content of a peer's history, where /history tells it: it is on the timeline that this peer
  * itself began as leader, or that a standby leader keeps there. Numbers alone prove nothing (design part 6). */
-static void give_history(const struct history *history, struct store_view *view)
+static void give_history(const struct etcd_table *table, const struct history *history,
+                         struct store_view *view)
 {
     const struct history_entry *last = &history->entries[history->n - 1];
     view->history_end = (struct timeline_entry){ .tli = last->tli, .switch_at = last->lsn };
@@ -240,7 +254,10 @@ static void give_history(const struct history *history, struct store_view *view)
         struct peer *peer = &view->peers[at];
         bool author = strcmp(peer->member.name, last->leader) == 0 ||
                       peer->member.role == MEMBER_ROLE_STANDBY_LEADER;
-        if (!author || peer->member.timeline != history_timeline(history))
+        bool next = peer->member.timeline == history_timeline(history);
+        bool later = peer->member.timeline > history_timeline(history) &&
+                     forked_at(table, peer->member.name, last);
+        if (!(author && next) && !later)
             continue;
         peer->timeline = (struct timeline){ .tli = peer->member.timeline };
         for (size_t entry = 0; entry < history->n; entry++)
@@ -261,7 +278,7 @@ static void read_history(const struct etcd_table *table, struct store_view *view
     if (history_from_json(entry->value, entry->len, history, &err) != ERR_OK)
         complain(entry, &err);
     else if (history->n > 0)
-        give_history(history, view);
+        give_history(table, history, view);
 }
 
 void cluster_view_read(struct etcd_table *table, const char *self, struct cluster_words *ret)

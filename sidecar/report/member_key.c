@@ -86,6 +86,19 @@ json_t *member_key_extras(const struct config *config, const struct pg_facts *fa
     return extras;
 }
 
+/* /history does not name the current timeline. Where its number is not the next one, the primary says which
+ * entry it follows. */
+static void add_fork(const struct view *view, json_t *extras)
+{
+    const struct timeline *timeline = &view->pg.timeline;
+    if (!view_is_primary(view) || timeline->n == 0)
+        return;
+    const struct timeline_entry *last = &timeline->entries[timeline->n - 1];
+    if (last->tli + 1 != timeline->tli)
+        json_object_set_new(extras, "pgvigil_fork",
+                            json_pack("[I,I]", (json_int_t)last->tli, (json_int_t)last->switch_at));
+}
+
 void member_key_publish(struct publish *publish, const struct config *config,
                         const struct machine *machine, const struct pg_facts *facts,
                         const char *scheduled)
@@ -97,6 +110,7 @@ void member_key_publish(struct publish *publish, const struct config *config,
     member_key_positions(facts, &member);
     machine_show(machine, &member);
     auto_json json_t *extras = member_key_extras(config, facts, scheduled);
+    add_fork(machine->view, extras);
     auto_json json_t *json = member_to_json(&member, extras);
     auto_text struct text text = text_new(LIMIT_HTTP_BODY);
     json_write(&text, json);

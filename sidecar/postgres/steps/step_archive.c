@@ -54,6 +54,15 @@ static void run_command(struct pg_op *op, const char *command)
     op_command(op, "/bin/sh", args, NULL, NULL, after_command);
 }
 
+/* The cluster's history lacks it, and in the archive it would look like a timeline that went on. */
+static bool lies_past_the_fork(const struct pg_op *op)
+{
+    uint64_t size = op->pg->look.found.control.segment_size;
+    struct wal_file file;
+    return op->step.lsn != LSN_NONE && wal_file_parse(op->name, size, &file) &&
+           file.segment * size >= op->step.lsn;
+}
+
 static void after_find(struct pg_op *op, enum err_code code, const struct err *err)
 {
     struct parameters parameters = { .n = 0 };
@@ -67,7 +76,8 @@ static void after_find(struct pg_op *op, enum err_code code, const struct err *e
     }
     postgres_parameters(op->pg, true, &parameters);
     const char *command = parameters_get(&parameters, "archive_command");
-    if (command != NULL && command[0] != '\0' && op_elapsed_ms(op) < START_WITHIN_MS)
+    if (command != NULL && command[0] != '\0' && op_elapsed_ms(op) < START_WITHIN_MS &&
+        !lies_past_the_fork(op))
         run_command(op, command);
     else
         spool_rest(op);

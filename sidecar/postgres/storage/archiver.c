@@ -157,6 +157,19 @@ static bool spooled_is_obsolete(const struct archiver *archiver)
                           archiver->segment_size, file));
 }
 
+/* This server's history left the file's timeline before it: a rewind or clone has discarded that WAL. */
+static bool is_discarded(const struct archiver *archiver, const char *name)
+{
+    const struct timeline *timeline = &probe_of(archiver)->view.timeline;
+    struct wal_file file;
+    if (!wal_file_parse(name, archiver->segment_size, &file) || file.segment == WAL_HISTORY)
+        return false;
+    for (uint32_t i = 0; i < timeline->n; i++)
+        if (timeline->entries[i].tli == file.tli)
+            return file.segment * archiver->segment_size >= timeline->entries[i].switch_at;
+    return false;
+}
+
 static void on_pushed(void *arg, enum push_result result)
 {
     struct archiver *archiver = arg;
@@ -202,6 +215,13 @@ static void push_next(struct archiver *archiver)
         mono_before(now_of(archiver), archiver->retry_at) ||
         (!inherits && archiver->scan.spooled == 0))
         return;
+    if (archiver->scan.spooled > 0 && is_discarded(archiver, archiver->scan.next_spooled)) {
+        memcpy(archiver->spooled, archiver->scan.next_spooled, WAL_NAME_MAX);
+        log_info("archive: dropping %s, which lies past the fork", archiver->spooled);
+        archiver->spooled_done = true;
+        archiver->scan_at = now_of(archiver);
+        return;
+    }
     archiver->pushing = true;
     archiver->from_spool = archiver->scan.spooled > 0 && !(inherits && archiver->from_spool);
     if (archiver->from_spool) {

@@ -20,9 +20,9 @@ static const struct {
     uint32_t backup_tli, backup_segment, backup_s;
     uint32_t chosen; /* 0: refused */
 } archives[] = {
-    /* A failover, also to a standby that lagged behind the last backup. */
+    /* A failover. One that lost the last backup looks like a copy in a repository that was copied. */
     { { { "", 0, 4, 90 }, { FROM_1, 100, 9, 200 } }, 1, 2, 50, 2 },
-    { { { "", 0, 7, 90 }, { FROM_1, 100, 9, 200 } }, 1, 6, 80, 2 },
+    { { { "", 0, 7, 90 }, { FROM_1, 100, 9, 200 } }, 1, 6, 80, 0 },
     /* The demoted primary archives its last segment late. */
     { { { "", 0, 8, 110 }, { LATER_1, 100, 9, 200 } }, 1, 2, 50, 2 },
     /* A copy: without and with a later backup, and with a backup of its own. */
@@ -34,6 +34,8 @@ static const struct {
     { { { "", 0, 4, 90 }, { "1\t0/4000100\tbefore 2026\n", 100, 9, 200 } }, 2, 6, 150, 2 },
     /* The cluster was promoted past a copy that still runs. */
     { { { "", 0, 7, 140 }, { FROM_1, 100, 9, 300 }, { LATER_1, 150, 9, 200 } }, 1, 2, 50, 3 },
+    /* The same, and the copy has taken the latest backup. */
+    { { { "", 0, 7, 140 }, { FROM_1, 100, 9, 300 }, { LATER_1, 150, 9, 400 } }, 2, 6, 250, 0 },
     /* A copy of the old timeline, made after a failover. */
     { { { "", 0, 4, 90 }, { FROM_1, 100, 9, 300 }, { FROM_1, 150, 6, 200 } }, 1, 2, 50, 0 },
     { { { "", 0, 4, 90 }, { FROM_1, 100, 9, 300 }, { FROM_1, 150, 6, 200 } }, 2, 8, 250, 2 },

@@ -137,6 +137,11 @@ START_TEST(history_gives_content_to_its_leader_only)
     ck_assert_uint_eq(view->peers[0].timeline.n, 2);
     ck_assert_uint_eq(view->peers[0].timeline.entries[1].switch_at, 200);
     ck_assert_uint_eq(view->peers[1].timeline.tli, 0);
+    /* A promotion has skipped a number, or /history is out of date. */
+    put("members/b", "{\"role\":\"primary\",\"timeline\":5,\"pgvigil_fork\":[3,300]}");
+    ck_assert_uint_eq(read()->peers[0].timeline.tli, 0);
+    put("members/b", "{\"role\":\"primary\",\"timeline\":5,\"pgvigil_fork\":[2,200]}");
+    ck_assert_uint_eq(read()->peers[0].timeline.tli, 5);
 }
 END_TEST
 
