@@ -367,7 +367,7 @@ metadata:
     app.kubernetes.io/version: "0.3.0"
     helm.sh/chart: pgvigil-0.3.0
   annotations:
-    pgvigil/revision: "8ecb5d815f188f66"
+    pgvigil/revision: "3c52b548dec6a830"
     pgvigil/tls: "auto"
     pgvigil/bootstrap: "fe2fcd7f1bbc5463"
 data:
@@ -403,7 +403,7 @@ metadata:
     app.kubernetes.io/version: "0.3.0"
     helm.sh/chart: pgvigil-0.3.0
 data:
-  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"8ecb5d815f188f66\",\"roles\":[]}"
+  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"3c52b548dec6a830\",\"roles\":[]}"
 
 ---
 # Source: pgvigil/templates/rbac.yaml
@@ -694,8 +694,8 @@ metadata:
     app.kubernetes.io/version: "0.3.0"
     helm.sh/chart: pgvigil-0.3.0
   annotations: 
-    pgvigil/revision: 8ecb5d815f188f66
-    pgvigil/template: d10e93b0ce203cf3
+    pgvigil/revision: 3c52b548dec6a830
+    pgvigil/template: 49690b04645a4a92
 spec:
   replicas: 1
   revisionHistoryLimit: 2
@@ -881,7 +881,7 @@ metadata:
     app.kubernetes.io/version: "0.3.0"
     helm.sh/chart: pgvigil-0.3.0
   annotations:
-    pgvigil/revision: "8ecb5d815f188f66"
+    pgvigil/revision: "3c52b548dec6a830"
 spec:
   serviceName: db
   replicas: 2
