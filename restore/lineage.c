@@ -64,6 +64,25 @@ static struct wall continued_until(const struct lineage *lineage, const struct b
     return until;
 }
 
+static uint64_t last_segment(const struct branch *branch, uint64_t segment_size)
+{
+    struct wal_file file;
+    return wal_file_parse(branch->last_segment, segment_size, &file) ? file.segment : 0;
+}
+
+/* The parent has later WAL than the branch and all its descendants. This needs no file times. */
+static bool is_outrun(const struct lineage *lineage, const struct branch *branch,
+                      const struct branch *parent, uint64_t segment_size)
+{
+    for (size_t i = 0; i < lineage->n; i++) {
+        const struct branch *other = &lineage->branches[i];
+        if ((other == branch || left(other, branch->history.tli) != NULL) &&
+            last_segment(other, segment_size) >= last_segment(parent, segment_size))
+            return false;
+    }
+    return true;
+}
+
 /* `doubts` are those of the branches before it. */
 static struct doubt doubt_of(const struct lineage *lineage, const struct catalog *catalog,
                              const struct doubt *doubts, size_t index)
@@ -85,7 +104,9 @@ static struct doubt doubt_of(const struct lineage *lineage, const struct catalog
         struct wall until = other->last_archived;
         if (fork != NULL && until.ms >= branch->created.ms)
             until = continued_until(lineage, other, fork->switch_at);
-        if (beside && until.ms >= since_ms)
+        bool outrun = fork != NULL && vouched.ms == 0 &&
+                      is_outrun(lineage, branch, other, catalog_segment_size(catalog));
+        if (beside && (until.ms >= since_ms || outrun))
             return (struct doubt){ branch, other };
     }
     return (struct doubt){ branch->history.targeted && vouched.ms == 0 ? branch : NULL, NULL };
@@ -120,7 +141,7 @@ static enum err_code name_choice(const struct branch *branch, struct doubt doubt
                    "cluster was promoted to it",
                    history->tli, fork->tli, lsn_format(fork->switch_at, lsn),
                    clock_iso(doubt.branch->created, at),
-                   doubt.rival != NULL ? "and other WAL was still archived afterwards"
+                   doubt.rival != NULL ? "and the archive has other WAL after that"
                                        : "at a recovery target",
                    other, branch->history.tli);
 }

@@ -132,6 +132,11 @@ static void refuse(const struct hold *hold, enum relocation as, struct text *why
                   "pgvigil.etcd.members still lists %s, a member of the original; list only the "
                   "copy's own members, and restart the sidecar",
                   shared);
+    else if (as == RELOCATION_MOVED && relocation_takes_identity(&hold->former, &hold->now))
+        text_addf(why,
+                  "these volumes belong to the member at %s, which pgvigil.etcd.members still "
+                  "lists; to add this member to that cluster, start it with empty volumes",
+                  hold->former.peer);
 }
 
 static void reply_facts(const struct hold *hold, enum relocation as, const struct text *why,

@@ -64,6 +64,14 @@ bool relocation_rebuilds(const struct addresses *former, const struct addresses 
     return !now->external && now->n > 1 && relocation_shared_etcd(former, now) == NULL;
 }
 
+bool relocation_takes_identity(const struct addresses *former, const struct addresses *now)
+{
+    for (size_t i = 0; !now->external && i < now->n; i++)
+        if (strcasecmp(now->etcd[i], former->peer) == 0 && strcasecmp(now->etcd[i], now->peer) != 0)
+            return true;
+    return false;
+}
+
 static bool extends(const char *name, const char *full)
 {
     size_t len = host_length(name);

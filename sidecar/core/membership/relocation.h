@@ -32,6 +32,9 @@ const char *relocation_shared_etcd(const struct addresses *former, const struct 
 bool relocation_rebuilds(const struct addresses *former, const struct addresses *now,
                          enum relocation as);
 
+/* The volumes' etcd address is now configured for another member, so they are a clone of that member's. */
+bool relocation_takes_identity(const struct addresses *former, const struct addresses *now);
+
 /* Whether two addresses certainly differ although they come from different settings. A name may stand for
  * any IP address, and a name without its domain for the full one. */
 bool relocation_clearly_differs(const char *one, const char *other);

@@ -29,6 +29,8 @@ static const struct {
     { { { "", 0, 5, 110 }, { FROM_1, 100, 9, 200 } }, 1, 2, 50, 0 },
     { { { "", 0, 7, 160 }, { FROM_1, 100, 9, 200 } }, 1, 6, 150, 1 },
     { { { "", 0, 7, 160 }, { FROM_1, 100, 9, 200 } }, 2, 6, 150, 0 },
+    /* The same in a repository that was copied, in the order of the file names. */
+    { { { "", 0, 9, 90 }, { FROM_1, 100, 6, 110 } }, 1, 2, 50, 0 },
     /* A recovery target: a copy's, or the cluster's own, which has been backed up since. */
     { { { "", 0, 4, 90 }, { "1\t0/4000100\tbefore 2026\n", 100, 9, 200 } }, 1, 2, 50, 0 },
     { { { "", 0, 4, 90 }, { "1\t0/4000100\tbefore 2026\n", 100, 9, 200 } }, 2, 6, 150, 2 },

@@ -35,6 +35,16 @@ START_TEST(a_voter_is_known_by_its_own_peer_address)
 }
 END_TEST
 
+START_TEST(a_clone_of_another_member_has_not_moved)
+{
+    struct addresses now = original;
+    ck_assert(!relocation_takes_identity(&original, &now));
+    ck_assert(!relocation_takes_identity(&original, &restored));
+    (void)text_copy(now.peer, LIMIT_URL, now.etcd[1]);
+    ck_assert(relocation_takes_identity(&original, &now));
+}
+END_TEST
+
 START_TEST(other_members_are_known_by_their_rest_address)
 {
     const struct addresses one = { .rest = "10.0.0.1:8008" }, two = { .rest = "[fd00::2]:8008" };
@@ -101,6 +111,7 @@ int main(void)
     Suite *suite = suite_create("relocation");
     TCase *tcase = tcase_create("relocation");
     tcase_add_test(tcase, a_voter_is_known_by_its_own_peer_address);
+    tcase_add_test(tcase, a_clone_of_another_member_has_not_moved);
     tcase_add_test(tcase, other_members_are_known_by_their_rest_address);
     tcase_add_test(tcase, an_etcd_on_loopback_is_neither_an_identity_nor_shared);
     tcase_add_test(tcase, a_move_keeps_etcd_while_a_member_stays);
