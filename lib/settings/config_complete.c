@@ -360,6 +360,13 @@ static void warn_tags(const struct config *config, const struct tags *tags, stru
     tags_warn_conflicts(config->tags, warnings);
 }
 
+static enum err_code read_tags(const struct config *config, struct tags *ret_tags, struct err *err)
+{
+    if (tags_from_json(config->tags, ret_tags, err) != ERR_OK)
+        return ERR_INVALID;
+    return tags_check(config->tags, err);
+}
+
 enum err_code config_complete(struct config *config, bool witness, struct text *warnings,
                               struct err *err)
 {
@@ -389,10 +396,8 @@ enum err_code config_complete(struct config *config, bool witness, struct text *
                        "pgvigil.etcd.members");
     if (code == ERR_OK)
         code = complete_state(config, err);
-    if (code == ERR_OK && tags_from_json(config->tags, &tags, err) != ERR_OK)
-        code = ERR_INVALID;
     if (code == ERR_OK)
-        code = tags_check(config->tags, err);
+        code = read_tags(config, &tags, err);
     if (code != ERR_OK)
         return code;
     warn_open_api(&config->restapi, warnings);

@@ -392,6 +392,18 @@ static void fill_standby_cluster(struct node *node)
         (void)text_copy(view->upstream, sizeof(view->upstream), REMOTE_NAME);
 }
 
+static void fill_replay(const struct sim *sim, const struct pg *pg, struct pg_view *view)
+{
+    bool up = pg->state == PG_UP;
+    view->streaming = pg->connected;
+    view->follow_stuck = pg->refused_us != 0 && sim->now_us - pg->refused_us > SECONDS(1);
+    view->replayed = up && pg->in_recovery ? pg->flush : LSN_NONE;
+    view->starved = view->follow_stuck;
+    view->upstream_check = view->starved ? UPSTREAM_SERVES : UPSTREAM_UNASKED;
+    view->restore_stalled_ms =
+        up && pg->restore_hung_us != 0 ? (sim->now_us - pg->restore_hung_us) / 1000 : 0;
+}
+
 static void fill_pg(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
@@ -425,13 +437,7 @@ static void fill_pg(struct sim *sim, int i)
     view->state_since = (struct mono){ node->view.now.ms - (sim->now_us - pg->since_us) / 1000 };
     put_name(view->upstream, pg->in_recovery ? pg->upstream : NODE_NONE);
     fill_standby_cluster(node);
-    view->streaming = pg->connected;
-    view->follow_stuck = pg->refused_us != 0 && sim->now_us - pg->refused_us > SECONDS(1);
-    view->replayed = up && pg->in_recovery ? pg->flush : LSN_NONE;
-    view->starved = view->follow_stuck;
-    view->upstream_check = view->starved ? UPSTREAM_SERVES : UPSTREAM_UNASKED;
-    view->restore_stalled_ms =
-        up && pg->restore_hung_us != 0 ? (sim->now_us - pg->restore_hung_us) / 1000 : 0;
+    fill_replay(sim, pg, view);
     view->ssn = pg->ssn.kind;
     put_set(&view->ssn_names, pg->ssn.kind == SSN_NAMES ? pg->ssn.names : 0);
     view->ssn_disk = pg->ssn_disk.kind;

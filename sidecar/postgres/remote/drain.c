@@ -175,15 +175,26 @@ static void on_fetched(void *arg, const struct tool_result *result)
     end_call(postgres, first && fetch.outcome != FETCH_BROKEN, drain->searching ? 0 : AGAIN_MS);
 }
 
+static const char *placeholder_value(char letter, const char *name)
+{
+    switch (letter) {
+    case 'f':
+        return name;
+    case 'p':
+        return FETCHED;
+    case 'r':
+        return "000000000000000000000000";
+    case '%':
+        return "%";
+    default:
+        return NULL;
+    }
+}
+
 static void expand_command(const char *command, const char *name, struct text *to)
 {
     for (const char *at = command; *at != '\0'; at++) {
-        const char *value = at[0] != '%'   ? NULL
-                            : at[1] == 'f' ? name
-                            : at[1] == 'p' ? FETCHED
-                            : at[1] == 'r' ? "000000000000000000000000"
-                            : at[1] == '%' ? "%"
-                                           : NULL;
+        const char *value = at[0] == '%' ? placeholder_value(at[1], name) : NULL;
         if (value != NULL)
             text_add(to, value);
         else
