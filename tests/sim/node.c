@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "sidecar/core/archive_need.h"
+#include "sidecar/core/replay_stall.h"
 #include "tests/sim/sim.h"
 
 static const char *const names[DATA_MAX] = { "n1", "n2", "n3", "n4", "n5" };
@@ -86,6 +87,31 @@ static void tell_decision(struct sim *sim, int i, const struct decision *decisio
              decision->reason);
 }
 
+/* Another server was promoted from the same position: equal histories with different WAL. */
+static bool has_twin(const struct sim *sim, int branch)
+{
+    const struct branch *own = &sim->branch[branch];
+    for (int b = 0; b < sim->n_branches && own->parent >= 0; b++)
+        if (b != branch && sim->branch[b].parent == own->parent && sim->branch[b].fork == own->fork)
+            return true;
+    return false;
+}
+
+/* pg_rewind cannot tell such timelines apart. An operator runs the command that the alarm names. */
+static void answer_stall(struct sim *sim, int i)
+{
+    static struct alarms alarms;
+    const struct node *node = &sim->node[i];
+    const struct view *view = &node->view;
+    if (view->memory.replay.stall != REPLAY_STALL_NO_WAL || view->orders.reinit ||
+        !has_twin(sim, sim->pg[i].branch))
+        return;
+    alarm_clear(&alarms, ALARM_REPLAY_STALLED);
+    replay_alarm(&alarms, view, &node->machine.decision);
+    if (view->pg.upstream_check == UPSTREAM_SERVES && alarm_active(&alarms, ALARM_REPLAY_STALLED))
+        node_send(sim, i, &(struct machine_event){ .kind = MACHINE_REINIT });
+}
+
 static void on_cycle(struct sim *sim, const struct event *event)
 {
     int i = event->host;
@@ -101,6 +127,7 @@ static void on_cycle(struct sim *sim, const struct event *event)
     node_send(sim, i, &observed);
     keeper_after_cycle(sim, i);
     tell_decision(sim, i, decision);
+    answer_stall(sim, i);
     if (strcmp(decision->rule, "demote-before-expiry") == 0)
         check_demoted(sim, i);
     publish(sim, i);
@@ -111,6 +138,9 @@ static void on_cycle(struct sim *sim, const struct event *event)
     failsafe_cycle(sim, i);
     pooler_after_cycle(sim, i);
     cycle_at(sim, i, MS(machine_pace(&node->machine).in_ms));
+    /* The view was behind, and the product's next probe reports the waiting commits. */
+    if (sim->pg[i].n_waiters > 0 && node->view.pg.waiters == 0)
+        cycle_at(sim, i, MS(333));
     node->cycle_us = sim->now_us;
 }
 
