@@ -44,7 +44,7 @@ rm -r $folder
 
 
 def backup_labels(release):
-    done = plugin(release, "backup", "list", "-f", "json")
+    done = plugin(release, "--release", release.name, "backup", "list", "-f", "json")
     return [backup["Backup"] for backup in json.loads(done.stdout)] if done.returncode == 0 else []
 
 
