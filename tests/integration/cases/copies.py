@@ -178,13 +178,15 @@ def beside_original(context):
 
 @case("copy-of-released-volumes")
 def of_released_volumes(context):
-    """Volumes without a record of their addresses are recognised too, also that of a member without etcd."""
+    """Volumes without a record of their addresses are recognised too, in a pod also those of a member without etcd."""
     cluster = context.up(data=3, ttl=TTL, image=released.node_image(IMAGE))
     primary = cluster.wait_leader()
     wait_for("all members to be ready", lambda: all(n.rest("/readiness")[0] == 200 for n in cluster.nodes), 120, 0.5)
     context.load(pause=0.02)
     copy = elsewhere(context)
-    create(context, copy.nodes)
+    create(context, copy.voters)
+    copy.docker_options = [*copy.docker_options, "-e", "KUBERNETES_SERVICE_HOST=127.0.0.1"]
+    create(context, [copy.node("n3")])
     for node in cluster.nodes:
         if node is not primary:
             snapshot(context, node, copy)
