@@ -30,7 +30,7 @@ struct stall_verdict stall_find(const struct view *view);
 /* There are first signs. Commits that wait then say nothing about the standbys. */
 bool stall_is_suspected(const struct view *view);
 
-/* This member leads and is stalled. Its member key says so, which asks the standbys to test themselves. */
+/* This member leads and is stalled. Its member key reports it, so the standbys test themselves. */
 bool stall_of_leader(const struct view *view);
 /* This member is a standby that is asked to. */
 bool stall_wants_verification(const struct view *view);

@@ -30,7 +30,7 @@ def hang(node: Any, sidecar: bool = False, writes: bool = False, ms: int = 0, di
     node.exec("sh", "-c", f"echo {words} >/tmp/hang.new && mv /tmp/hang.new /tmp/hang")
 
 
-def mend(node: Any) -> None:
+def end_stall(node: Any) -> None:
     node.exec("rm", "-f", "/tmp/hang")
 
 

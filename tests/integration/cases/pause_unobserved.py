@@ -29,7 +29,7 @@ def status(node):
 
 
 def resume_without_promotion(context, standby):
-    """The standby refuses the race for good once the last leader's lease has expired."""
+    """The standby still refuses promotion after the last leader's lease has expired."""
     wait_for("resume", lambda: standby.rest("/config", "PATCH", {"pause": None}, timeout=10)[0] == 200, 60, 0.3)
 
     def decided():

@@ -67,7 +67,7 @@ def postmaster_stopped(node, _dice):
 def disk_hangs(node, dice):
     stall.hang(node, sidecar=dice.random() < 0.5, writes=dice.random() < 0.5,
                directory=dice.choice([stall.VOLUME, stall.WAL]))
-    return lambda: stall.mend(node)
+    return lambda: stall.end_stall(node)
 
 
 def frozen(node, _dice):

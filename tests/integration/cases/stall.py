@@ -81,7 +81,7 @@ def hung_fsync(context):
     primary, standby = up(context)
     stall.hang(primary)
     said = replaced(context, primary, standby, now())
-    stall.mend(primary)
+    stall.end_stall(primary)
     rejoined(context, primary)
     assert context.settle() is standby
     return said
@@ -98,7 +98,7 @@ def hung_volume(context):
         said.append(reported(primary, began))
         context.cluster.wait_leader(9 * TTL, other_than=primary)
         said.append(within("takeover", now() - began, 3 * TTL))
-        stall.mend(primary)
+        stall.end_stall(primary)
         rejoined(context, primary)
         first_commit(context, standby, began)
     context.settle()
@@ -183,7 +183,7 @@ def requests(context):
         began = now()
         request(a, b)
         said.append(within(request.__name__, first_commit(context, b, began), 1.5 * TTL))
-        stall.mend(a)
+        stall.end_stall(a)
         rejoined(context, a)
         a, b = b, a
     context.settle()
@@ -198,19 +198,20 @@ def both(context):
     stall.hang(standby)
     stays(primary, 2.5 * TTL)
     assert ALARM in primary.alarms() and ALARM in standby.alarms()
-    stall.mend(standby)
+    stall.end_stall(standby)
     stays(primary, TTL / 2)
     assert context.cluster.sync_standbys() == [standby.name]
-    stall.mend(primary)
+    stall.end_stall(primary)
     first_commit(context, primary, now())
     said = []
-    for fault, mend in ((stop_postmaster, lambda n: os.kill(n.postmaster(), signal.SIGCONT)), (stall.hang, stall.mend)):
+    for fault, undo in ((stop_postmaster, lambda n: os.kill(n.postmaster(), signal.SIGCONT)),
+                        (stall.hang, stall.end_stall)):
         rejoined(context, standby)
         fault(standby)
         said.append(reported(standby, now()))
         assert primary.rest("/switchover", "POST", {"leader": primary.name, "candidate": standby.name}, 60)[0] != 200
         assert ALARM not in primary.alarms()
-        mend(standby)
+        undo(standby)
     assert context.settle() is primary
     return ", ".join(said)
 
@@ -247,7 +248,7 @@ def slow(context):
     postmaster = primary.postmaster()
     holds("the primary serves", 3 * TTL, lambda: primary.rest("/primary", timeout=10)[0] == 200)
     assert threads[0].is_alive(), "the checkpoint was not a long one"
-    stall.mend(primary)
+    stall.end_stall(primary)
     for thread in threads:
         thread.join(60)
     for client in clients:
@@ -264,7 +265,7 @@ def without_successor(context):
     stays(a, 15)
     assert "paused" in a.alarms()[ALARM]
     b.ctl("failover", "--candidate", b.name, "--force")
-    stall.mend(a)
+    stall.end_stall(a)
     b.ctl("resume", "--wait")
     rejoined(context, a)
 
@@ -332,7 +333,7 @@ def probe_hangs(context):
     holds("the primary serves", 2 * TTL, lambda: primary.rest("/primary")[0] == 200)
     stall.hang(primary)
     said = within("takeover", first_commit(context, standby, now()), 3 * TTL)
-    stall.mend(primary)
+    stall.end_stall(primary)
     rejoined(context, primary)
     context.settle()
     return said
