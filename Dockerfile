@@ -88,6 +88,9 @@ RUN apt-get update \
 RUN apt-get update \
     && apt-get install -y pgbackrest pgbouncer \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
+RUN apt-get update \
+    && apt-get install -y python3-pytest-timeout \
+    && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 
 FROM base AS postgres
 RUN apt-get update \

@@ -9,6 +9,7 @@
 #   make unit         what answers in seconds; ALL=1: all of it
 #   make fuzz SECONDS=n [FUZZ=name]   every harness of tests/fuzz for so long (120)
 #   make sim SEEDS=n | mutations [QUICK=1] | lint | format | coverage | integration CASE=name | soak | cross | bench
+#   make results      the cluster and Kubernetes cases that have passed, failed or not run on this commit
 #   make images       the images that the chart runs; make push REGISTRY=host/folder
 #   make kube-check CASE=name | bench-kube | kube-up | kube-down   a real Kubernetes: tests/kube
 #
@@ -49,10 +50,18 @@ comma := ,
 
 # A variable that was given here is given in the dev container, too.
 HANDED_ON := BUILD SANITIZE COVERAGE WERROR SEEDS QUICK SECONDS FUZZ CASE V CC NODE_IMAGE LANES CHECKS ALL PG ETCD STAGES
-HANDED_ON += DEB_VERSION SOURCE_DATE_EPOCH
+HANDED_ON += DEB_VERSION SOURCE_DATE_EPOCH SHARD RERUN CASE_TIMEOUT
 HANDED_ON := $(foreach v,$(HANDED_ON),$(if $(filter command environment,$(origin $(v))),'$(v)=$($(v))'))
 
+# Checked here too, so that the error comes before any image is built.
+ifneq ($(SHARD),)
+ifeq ($(shell echo '$(SHARD)' | awk -F/ '/^[1-9][0-9]*\/[1-9][0-9]*$$/ && $$1 <= $$2 && $$2 <= 9999'),)
+$(error invalid SHARD=$(SHARD); use i/n with 1 <= i <= n <= 9999, such as SHARD=2/4)
+endif
+endif
+
 BUILD   ?= build
+PLAIN_BUILD := $(BUILD)
 PREFIX  ?= /usr/local
 SEEDS   ?= 5000
 SECONDS ?= 120
@@ -62,6 +71,7 @@ CCACHE  := $(shell command -v ccache)
 
 # What runs in the dev container. The PORTABLE targets also run without one.
 PORTABLE := check check-all check-kube unit fuzz sim mutations mutation-seeds lint format coverage integration demo manifests deb
+PORTABLE += results
 INNER := $(PORTABLE) soak cross bench bench-backups images node-image kube-check bench-kube \
 	kube-cluster-up kube-cluster-down dev-shell
 # What this machine does itself, or hands on under another name.
@@ -447,8 +457,15 @@ check check-all check-kube:
 # Without containers the members are processes, started from $(BUILD).
 NODES := $(if $(filter 1,$(PGVIGIL_NATIVE)),all,node-image)
 
-integration: $(NODES)
-	BUILD=$(BUILD) NODE_IMAGE=$(NODE_IMAGE) PG=$(PG) ETCD=$(ETCD) tests/integration/run $(CASE)
+# Shards that start together in one tree build one after the other.
+MAKE_IN_TURN = mkdir -p $(PLAIN_BUILD) && flock -o $(PLAIN_BUILD)/lock $(MAKE) --no-print-directory BUILD=$(PLAIN_BUILD)
+
+integration:
+	+@$(MAKE_IN_TURN) $(NODES)
+	BUILD=$(BUILD) NODE_IMAGE=$(NODE_IMAGE) PG=$(PG) ETCD=$(ETCD) tests/integration/run --resume $(CASE)
+
+results:
+	@BUILD=$(BUILD) tests/results
 
 soak: node-image
 	NODE_IMAGE=$(NODE_IMAGE) PG=$(PG) tests/integration/run --soak $(CASE)
@@ -487,8 +504,9 @@ images: all
 		'USER postgres\nEXPOSE 8008\nENTRYPOINT ["pgvigil-controller"]' $(CONTROLLER))
 
 # The Kubernetes of the tests; its programs are built on this machine, outside the dev container, where it has Go.
-kube-check: images
-	tests/kube/run $(CASE)
+kube-check:
+	+@$(MAKE_IN_TURN) images
+	BUILD=$(BUILD) tests/kube/run --resume $(CASE)
 bench-kube: images
 	tests/kube/bench
 manifests:

@@ -1,41 +1,46 @@
 #!/bin/bash
 # check.sh [check | check-kube | check-all]: runs the stages of that make target, or only those named in $STAGES.
 # Each stage writes to a log, of which the end is shown if it fails. The last line has the totals:
-# N passed, N failed, N skipped.
+# N passed, N failed, N skipped. With SHARD=i/n the stages flagged 'cases' run their part of the cases, and the others
+# run in shard 1.
 set -u
 cd "$(dirname "$0")/.." || exit 1
 target=${1:-check}
 selected=${STAGES:-}
+shard=${SHARD:-}
 # make exports the variables of its command line; the stages set their own.
-unset MAKEFLAGS MAKELEVEL MFLAGS SANITIZE WERROR CC STAGES ALL CASE
+unset MAKEFLAGS MAKELEVEL MFLAGS SANITIZE WERROR CC STAGES ALL CASE SHARD
 export BUILD=${BUILD:-build}
 
-logs=$BUILD/$target-logs
+logs=$BUILD/$target-logs${shard:+-${shard/\//-of-}}
 rm -rf "$logs"
 mkdir -p "$logs"
 jobs=-j$(nproc)
 export UNIT_TIMEOUT=300
 
 # Without containers, the cluster cases run on processes and need no image.
-nodes="make $jobs node-image"
-[ "${PGVIGIL_NATIVE:-}" != 1 ] || nodes="make $jobs all"
+# Shards that start together in one tree build one after the other.
+build="flock -o $BUILD/lock make $jobs"
+nodes="$build node-image"
+[ "${PGVIGIL_NATIVE:-}" != 1 ] || nodes="$build all"
 sanitized="SANITIZE=address,undefined"
 
 # name | flags | command. A stage counts by its last line 'N passed, N failed, N skipped'. It counts as one test if it
 # prints none or has the flag 'one'. The flag 'engine' marks a stage that needs a container engine.
 check=(
-	"build||make $jobs all"
+	"build||$build all"
 	"lint||make $jobs lint"
 	"unit-sanitized||make $jobs unit $sanitized"
+	"harness||tests/suite/run"
 	"simulation|one|make $jobs sim SEEDS=10000"
 	"guard||make $jobs guard && tests/integration/guard/run"
 	"plugin||tests/plugin/run"
 	"chart||tests/kube/build helm && tests/kube/render"
-	"demo||$nodes && tests/integration/run demo-short demo-processes"
-	"failover||$nodes && tests/integration/run --main"
+	"demo||$nodes && tests/integration/run --record demo-short demo-processes"
+	"failover|cases|$nodes && tests/integration/run --record --main"
 )
 # Never on a cluster that happens to be in KUBECONFIG.
-kubernetes="tests/kube/build && make $jobs images && env -u KUBECONFIG tests/kube/run"
+kubernetes="tests/kube/build && $build images && env -u KUBECONFIG tests/kube/run"
 rest=(
 	"unit||make $jobs unit"
 	"unit-sanitized-all||make $jobs unit ALL=1 $sanitized"
@@ -43,17 +48,17 @@ rest=(
 	"simulation-long|one|make $jobs $BUILD/pgvigil-sim && $BUILD/pgvigil-sim --first 10001 --seeds 60000"
 	"mutations||make $jobs mutations QUICK=1"
 	"images|engine|tests/images/run"
-	"package|engine|make $jobs deb && tests/integration/run debian-package"
-	"processes||make $jobs all && tests/integration/run --processes"
-	"integration|engine|$nodes && tests/integration/run"
-	"integration-sanitized|engine|export NODE_IMAGE=pgvigil/node:sanitized && $nodes $sanitized && tests/integration/run --sanitized"
-	"postgres-16|engine|make $jobs integration PG=16 NODE_IMAGE=pgvigil/node:pg16"
-	"postgres-18|engine|make $jobs integration PG=18 NODE_IMAGE=pgvigil/node:pg18"
-	"kubernetes|engine|$kubernetes"
+	"package|engine|make $jobs deb && tests/integration/run --record debian-package"
+	"processes|cases|$build all && tests/integration/run --resume --processes"
+	"integration|engine cases|$nodes && tests/integration/run --resume"
+	"integration-sanitized|engine cases|export NODE_IMAGE=pgvigil/node:sanitized && $nodes $sanitized && tests/integration/run --resume --sanitized"
+	"postgres-16|engine cases|make $jobs integration PG=16 NODE_IMAGE=pgvigil/node:pg16"
+	"postgres-18|engine cases|make $jobs integration PG=18 NODE_IMAGE=pgvigil/node:pg18"
+	"kubernetes|engine cases|$kubernetes --resume"
 )
 case $target in
 check) stages=("${check[@]}") ;;
-check-kube) stages=("kubernetes-short|engine|$kubernetes --short") ;;
+check-kube) stages=("kubernetes-short|engine cases|$kubernetes --record --short") ;;
 check-all) stages=("${check[@]}" "${rest[@]}") ;;
 *)
 	echo "unknown target $target; use check, check-kube or check-all" >&2
@@ -91,6 +96,7 @@ run_stage() {
 	fi
 	watch_log "$log" &
 	watcher=$!
+	[[ $flags != *cases* || -z $shard ]] || command="export SHARD=$shard; $command"
 	bash -c "$command" >"$log" 2>&1 </dev/null || rc=$?
 	{ kill "$watcher" && wait "$watcher"; } 2>/dev/null
 
@@ -119,12 +125,17 @@ run_stage() {
 	local line
 	line=$(printf '%-21s %5d s  %6d passed %4d failed %4d skipped  %s' "$name" $((SECONDS - begin)) "$p" "$f" "$s" "$word")
 	printf '   %s\n' "$line"
+	grep -E '^[0-9]+ (case|result)\(s\) ' "$log" | sed 's/^/   /'
 	table+=("$line")
 }
 
 for stage in "${stages[@]}"; do
 	IFS='|' read -r name flags command <<<"$stage"
 	[[ -z $selected || " $selected " = *" $name "* ]] || continue
+	if [[ -z $selected && $flags != *cases* && ${shard:-1/1} != 1/* ]]; then
+		echo "== $name runs in shard 1"
+		continue
+	fi
 	run_stage "$name" "$flags" "$command"
 done
 

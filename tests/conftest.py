@@ -2,8 +2,10 @@
 
 A suite is a test module with one test that takes the argument `case`. The module provides `cases` (its case
 registry), `select(option)`, which returns the cases to run in order, and `describe(case)`, which returns a case's name
-and markers. Tests and fixtures add text to a case's line with record_property("words", …) and ("note", …)."""
+and markers. Tests and fixtures add text to a case's line with record_property("words", …) and ("note", …).
+Ordinary tests below tests/ get the same output."""
 import collections
+import hashlib
 import os
 import signal
 import sys
@@ -12,13 +14,23 @@ from pathlib import Path
 
 import pytest
 
+from suite import journal
+from suite.resume import EARLIER, Recorder, Resumer, case_name
+from suite.shard import Shard
+from suite.timeouts import Timeouts
+
 ERROR = pytest.StashKey[BaseException]()
+SHARD = pytest.StashKey[Shard]()
+SOAK_TIMEOUT = 3 * 3600
 
 
 def pytest_addoption(parser):
     group = parser.getgroup("pgvigil")
     group.addoption("--case", action="append", default=[], dest="cases", metavar="NAME", help="run this case")
     group.addoption("--lanes", type=int, help="with -n auto: the number of clusters at a time")
+    group.addoption("--shard", default=os.environ.get("SHARD"), metavar="I/N", help="run this part of the cases")
+    parser.addini("teardown_timeout", "seconds for saving the logs of a case and removing its cluster", default="900")
+    parser.addini("timeout_grace", "seconds after which a timed-out case is interrupted again", default="30")
     for flag, text in (
         ("--list", "print the selected cases instead of running them"),
         ("--short", "run the cases marked short"),
@@ -26,16 +38,74 @@ def pytest_addoption(parser):
         ("--soak", "run the cases marked soak"),
         ("--sanitized", "run the cases marked sanitized, without time bounds"),
         ("--processes", "run the cases marked processes, without containers"),
+        ("--record", "record the results for this commit, from which the programs must have been built"),
+        ("--resume", "like --record, and do not repeat cases that have passed, unless they are named"),
         ("--keep", "leave the cluster of a failed case running"),
         ("--logs", "save the logs of passed cases too"),
     ):
         group.addoption(flag, action="store_true", help=text)
 
 
+def suite_name(config):
+    """The suite's directory, followed by whatever makes a result differ from that of a default run."""
+    path = Path(config.args[0].partition("::")[0]).resolve()
+    name = (path if path.is_dir() else path.parent).name
+    pg, etcd, sanitize = (os.environ.get(variable) for variable in ("PG", "ETCD", "SANITIZE"))
+    variants = (
+        pg and pg != "17" and f"pg{pg}",
+        etcd and etcd != "3.5" and f"etcd{etcd}",
+        (config.option.processes or os.environ.get("PGVIGIL_NATIVE") == "1") and "processes",
+        config.option.sanitized and "sanitized",
+        sanitize and sanitize.replace(",", "-"),
+        name == "kube" and os.environ.get("KUBECONFIG") and "external",
+    )
+    return "-".join([name, *filter(None, variants)])
+
+
+def junit_path(config):
+    """Runs with different selections write different files."""
+    option = config.option
+    parts = [suite_name(config), *(flag for flag in ("short", "main", "soak") if getattr(option, flag))]
+    if option.cases or option.keyword or option.markexpr:
+        parts.append(hashlib.sha256(repr((option.cases, option.keyword, option.markexpr)).encode()).hexdigest()[:8])
+    if SHARD in config.stash:
+        parts.append("shard-{}-of-{}".format(*config.stash[SHARD]))
+    return journal.build_directory() / "junit" / f"{'-'.join(parts)}.xml"
+
+
+def parse_timeout(text):
+    try:
+        if 0 < float(text) < 1e7:
+            return float(text)
+    except ValueError:
+        pass
+    raise pytest.UsageError(f"invalid CASE_TIMEOUT={text}; use a positive number of seconds")
+
+
+@pytest.hookimpl(tryfirst=True)  # before the plugins that read these options
 def pytest_configure(config):
-    if not hasattr(config, "workerinput"):
-        signal.signal(signal.SIGTERM, signal.default_int_handler)  # clean up as after Ctrl-C
-        config.pluginmanager.register(Results(config))
+    option = config.option
+    if not config.pluginmanager.hasplugin("timeout"):
+        raise pytest.UsageError("pytest-timeout is missing; run the tests with make, or install python3-pytest-timeout")
+    if option.shard:
+        config.stash[SHARD] = Shard.parse(option.shard)
+    if option.timeout is None and os.environ.get("CASE_TIMEOUT"):
+        option.timeout = parse_timeout(os.environ["CASE_TIMEOUT"])
+    config.pluginmanager.register(Timeouts(config))
+    if hasattr(config, "workerinput"):
+        config.pluginmanager.register(Resumer(config.workerinput.get("passed", {})))
+        return
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # clean up as after Ctrl-C
+    recorder = None
+    if not (option.list or option.collectonly or option.setuponly or option.setupplan or option.help):
+        if not option.xmlpath:
+            option.xmlpath = str(junit_path(config))
+            Path(option.xmlpath).unlink(missing_ok=True)  # a killed run must not leave an older run's file
+        if option.record or option.resume:
+            recorder = Recorder(config, suite_name(config))
+            config.pluginmanager.register(recorder)
+            config.pluginmanager.register(Resumer(recorder.passed))
+    config.pluginmanager.register(Results(config, recorder))
 
 
 def pytest_sessionstart(session):
@@ -47,19 +117,31 @@ def pytest_sessionstart(session):
 
 def pytest_generate_tests(metafunc):
     suite = metafunc.module
+    if not hasattr(suite, "describe") or "case" not in metafunc.fixturenames:
+        return
     if not Path(suite.cases.__file__).is_relative_to(Path(suite.__file__).parent):
         pytest.fail("the guard, cluster and Kubernetes suites cannot share a run; name one of them", pytrace=False)
     parameters = []
     for case in suite.select(metafunc.config.option):
         name, markers = suite.describe(case)
-        parameters.append(pytest.param(case, id=name, marks=[getattr(pytest.mark, marker) for marker in markers]))
+        marks = [getattr(pytest.mark, marker) for marker in markers]
+        if "soak" in markers and metafunc.config.option.timeout is None:
+            marks.append(pytest.mark.timeout(SOAK_TIMEOUT))
+        parameters.append(pytest.param(case, id=name, marks=marks))
     if not parameters:
         pytest.fail("no case is selected; --list shows the cases", pytrace=False)
     metafunc.parametrize("case", parameters)
 
 
-def name_of(nodeid):
-    return nodeid.partition("[")[2].removesuffix("]") or nodeid
+@pytest.hookimpl(hookwrapper=True)
+def pytest_collection_modifyitems(config, items):
+    yield  # -k and -m select first
+    if SHARD in config.stash:
+        if not items:  # unlike an empty shard; an exception would not get out of a worker
+            config.hook.pytest_collectreport(report=pytest.CollectReport(
+                "selection", "failed", "no case is selected; --list shows the cases", []))
+        mine = config.stash[SHARD].take(case_name(item.nodeid) for item in items)
+        items[:] = [item for item in items if case_name(item.nodeid) in mine]
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -69,7 +151,7 @@ def pytest_runtestloop(session):
     session.config.pluginmanager.unregister(name="terminalreporter")  # it would add an empty line
     for item in session.items:
         summary = (item.callspec.params["case"].__doc__ or "").strip().partition("\n")[0]
-        print(f"{name_of(item.nodeid):44} {summary}")
+        print(f"{case_name(item.nodeid):44} {summary}")
     return True
 
 
@@ -104,14 +186,15 @@ def failure(request):
 
 @pytest.fixture(scope="session")
 def build():
-    return Path(os.environ.get("BUILD") or "build")
+    return journal.build_directory()
 
 
 class Results:
     """Prints one line for each case, and the totals that tests/check.sh reads."""
 
-    def __init__(self, config):
+    def __init__(self, config, recorder):
         self.config = config
+        self.recorder = recorder
         self.running = collections.defaultdict(list)
         self.counts = collections.Counter()
         self.uncollected = set()
@@ -145,18 +228,31 @@ class Results:
         notes = [text for key, text in properties if key == "note"]
         seconds = sum(report.duration for report in reports if report.when == "call")
         self.counts[outcome] += 1
-        print(f"{outcome:4} {name_of(nodeid):44} {seconds:6.1f} s  " + "\n     ".join(words + notes), flush=True)
+        if any(key == EARLIER for key, _ in properties):
+            self.counts[EARLIER] += 1
+        elif self.recorder:
+            recorded = journal.FAILED if failures else journal.SKIPPED if skips else journal.PASSED
+            self.recorder.record(case_name(nodeid), recorded, seconds, "\n".join(words))
+        print(f"{outcome:4} {case_name(nodeid):44} {seconds:6.1f} s  " + "\n     ".join(words + notes), flush=True)
 
     def pytest_sessionfinish(self, session, exitstatus):
         for nodeid, reports in list(self.running.items()):  # interrupted before the end of their teardown
             if any(report.failed for report in reports):
                 self.finish(nodeid)
-        if exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED and not self.counts:
+        if exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED and not self.counts and SHARD in self.config.stash:
+            print("This shard is empty: there are more shards than selected cases.", file=sys.stderr, flush=True)
+            session.exitstatus = pytest.ExitCode.OK
+        elif exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED and not self.counts:
             print("ERROR no case is selected; --list shows the cases", file=sys.stderr, flush=True)
         if self.counts["FAIL"] and exitstatus in (pytest.ExitCode.OK, pytest.ExitCode.NO_TESTS_COLLECTED):
             session.exitstatus = pytest.ExitCode.TESTS_FAILED
 
     def pytest_unconfigure(self):
         if self.started and not (self.config.option.list or self.config.option.collectonly):
+            if self.counts[EARLIER]:
+                print(f"{self.counts[EARLIER]} case(s) had passed on {self.recorder.revision} and were not repeated; "
+                      "RERUN=1 repeats them.")
+            if self.recorder and self.recorder.unrecorded:
+                print(f"{self.recorder.unrecorded} result(s) were not recorded: the tree changed during the run.")
             print(f"{self.counts['ok']} passed, {self.counts['FAIL']} failed, {self.counts['skip']} skipped",
                   flush=True)

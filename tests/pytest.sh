@@ -11,7 +11,9 @@ for argument; do
 	shift
 	case $previous:$argument in
 	*:-h | *:--help) exec sed -n '2,$s/^# \{0,1\}//p' "$script" ;;
-	--lanes:* | --case:* | -k:* | -m:* | -n:* | *:-*) set -- "$@" "$argument" ;;
+	--lanes:* | --case:* | --shard:* | --timeout:* | --junitxml:* | --junit-xml:* | --maxfail:* | -[kmnop]:* | *:-*)
+		set -- "$@" "$argument"
+		;;
 	*) set -- "$@" "--case=$argument" ;;
 	esac
 	previous=$argument

@@ -28,7 +28,7 @@ fi
 if [ "$target" != demo ] && [ "$target" != deb ]; then
 	packages="$packages check clang-$clang clang-format-$clang clang-tidy-$clang libclang-rt-$clang-dev ccache
 		gdb shellcheck mypy python3-pip systemd haproxy patroni python3-etcd curl file openssl procps git tini
-		python3-pytest python3-pytest-xdist"
+		python3-pytest python3-pytest-xdist python3-pytest-timeout"
 	[ "$debian" = 12 ] || packages="$packages promtool"
 fi
 

@@ -1,15 +1,17 @@
 """Lanes: each pytest process that runs cluster cases gets its own cluster name, subnet and ports."""
 import contextlib
-import errno
 import os
+import re
 import shutil
-import socket
 
 import pytest
 
 from lab import released
 from lab.cluster import IMAGE, Cluster
+from lab.docker import docker
 from lab.processes import ProcessCluster
+from suite.journal import build_directory
+from suite.reservation import reserve
 
 LANE_COUNT = 200  # the benchmarks use higher numbers
 CLAIMED = pytest.StashKey[list]()
@@ -19,24 +21,63 @@ def uses_containers(config):
     return not config.option.processes and os.environ.get("PGVIGIL_NATIVE") != "1"
 
 
+def has_engine(config):
+    return uses_containers(config) and shutil.which("docker")
+
+
+def claims():
+    """Has an empty file, named after its cluster, for each lane whose run has not cleaned up yet."""
+    return build_directory() / "lanes"
+
+
+def remove_clusters(config, name, number):
+    """Removes the cluster of a lane, and those that a case made beside it (NAME-…), whatever state they are in."""
+    ProcessCluster(name, number).destroy()
+    if not has_engine(config):
+        return
+    labels = {label for listing in (("ps", "-a"), ("volume", "ls"), ("network", "ls"))
+              for label in docker(*listing, "--filter", "label=pgvigil", "--format", '{{.Label "pgvigil"}}').split()}
+    for label in sorted(labels, reverse=True):  # NAME last: the others may use its network
+        if label == name or label.startswith(f"{name}-"):
+            Cluster(label, number).destroy()
+
+
+def remove_abandoned_clusters(config):
+    """Those of runs that were killed. Nobody holds the reservation of their lanes."""
+    for claim in claims().glob("pgv*l*"):
+        number = int(claim.name.rpartition("l")[2])
+        if reservation := reserve(f"lane-{number}"):
+            with reservation:
+                remove_clusters(config, claim.name, number)
+                if not config.option.processes:  # otherwise its containers are left for a later run
+                    claim.unlink(missing_ok=True)
+
+
 def claim_lane(config):
-    """Returns (cluster name, lane). An abstract socket reserves the lane until this process exits; it is visible in
-    every dev container, since they share the host's network."""
+    """Returns (cluster name, lane), which is reserved until this process exits."""
+    if CLAIMED not in config.stash:
+        remove_abandoned_clusters(config)
+    # A cluster that was kept, or abandoned by a run in another tree, still occupies its subnet.
+    networks = docker("network", "ls", "--format", "{{.Name}}").split() if has_engine(config) else []
     for offset in range(LANE_COUNT):
         number = (os.getpid() * 2 + offset) % LANE_COUNT
-        reservation = socket.socket(socket.AF_UNIX)
-        try:
-            reservation.bind(f"\0pgvigil-lane-{number}")
-        except OSError as error:
-            reservation.close()
-            if error.errno != errno.EADDRINUSE:
-                raise
+        if any(re.fullmatch(rf"pgv\d+l{number}", network) for network in networks):
             continue
-        config.add_cleanup(reservation.close)
-        claimed = (f"pgv{os.getpid() % 10000}l{number}", number)
-        config.stash.setdefault(CLAIMED, []).append(claimed)
-        return claimed
+        if reservation := reserve(f"lane-{number}"):
+            config.add_cleanup(reservation.close)
+            name = f"pgv{os.getpid() % 10000}l{number}"
+            config.stash.setdefault(CLAIMED, []).append((name, number))
+            if not config.option.keep:
+                claims().mkdir(parents=True, exist_ok=True)
+                (claims() / name).touch()
+            return name, number
     raise pytest.UsageError(f"all {LANE_COUNT} lanes are in use; lower LANES or wait for other runs")
+
+
+@pytest.fixture
+def clear_lane(lane, pytestconfig):
+    """A function that removes everything from this process's lane."""
+    return lambda: remove_clusters(pytestconfig, *lane)
 
 
 @pytest.fixture(scope="session")
@@ -89,9 +130,7 @@ def pytest_collection_finish(session):
 def pytest_sessionfinish(session, exitstatus):
     """Removes what a worker left because it crashed, or because xdist killed it in its teardown after Ctrl-C."""
     config = session.config
-    if exitstatus == pytest.ExitCode.OK or config.option.keep:
-        return
-    for name, number in config.stash.get(CLAIMED, []):
-        ProcessCluster(name, number).destroy()
-        if uses_containers(config) and shutil.which("docker"):
-            Cluster(name, number).destroy()
+    for name, number in [] if config.option.keep else config.stash.get(CLAIMED, []):
+        if exitstatus != pytest.ExitCode.OK:
+            remove_clusters(config, name, number)
+        (claims() / name).unlink(missing_ok=True)

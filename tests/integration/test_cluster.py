@@ -69,8 +69,21 @@ def select(option):
             if case.soak == option.soak and not case.demo and (case.short or not option.short)]
 
 
+def close(context, clear_lane, interrupted):
+    """A case that failed or timed out may have made more than its context knows, or its own clean-up may fail."""
+    try:
+        context.close()
+    except BaseException:
+        interrupted = True
+        raise
+    finally:
+        if interrupted:
+            context.stop_writer()
+            clear_lane()
+
+
 @pytest.fixture
-def context(case, lane, build, failure, record_property, pytestconfig):
+def context(case, lane, clear_lane, build, failure, record_property, pytestconfig):
     option = pytestconfig.option
     cases.bounded = not option.sanitized
     cases.processes = option.processes or NATIVE
@@ -90,7 +103,7 @@ def context(case, lane, build, failure, record_property, pytestconfig):
             context.stop_writer()  # the next case may have the same addresses
             record_property("note", f"kept; remove it with DEMO_NAME={context.name} make demo-down")
         else:
-            context.close()
+            close(context, clear_lane, interrupted=error is not None)
 
 
 def test_cluster(case, context, record_property):

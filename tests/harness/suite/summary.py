@@ -1,0 +1,26 @@
+"""Summarizes the journal of a revision."""
+import collections
+
+from .journal import FAILED, NOT_RUN, OUTCOMES, PASSED, SKIPPED, Result
+
+
+def summarize(required: dict[str, list[str]], recorded: dict[str, dict[str, Result]]) -> tuple[list[str], bool]:
+    """The lines to print, and whether every required case has passed and no other one has failed."""
+    lines, table = [], []
+    totals: collections.Counter[str] = collections.Counter()
+    complete = True
+    for suite in [*required, *sorted(set(recorded) - set(required))]:
+        results = {case: Result() for case in required.get(suite, [])} | recorded.get(suite, {})
+        for case, result in sorted(results.items(), key=lambda item: (OUTCOMES.index(item[1].outcome), item[0])):
+            text = result.text.partition("\n")[0][:100]
+            if result.outcome == PASSED:
+                text = f"after {result.failures} failed run(s)" if result.failures else ""
+            lines.append(f"{result.outcome:10} {suite:22} {case:44} {text}".rstrip())
+            optional = case not in required.get(suite, []) and result.outcome in (SKIPPED, NOT_RUN)
+            complete &= result.outcome == PASSED or optional
+        counts = collections.Counter(result.outcome for result in results.values())
+        table.append(f"{suite:22} " + ", ".join(f"{counts[outcome]} {outcome}" for outcome in OUTCOMES))
+        totals += counts
+    missing = totals.total() - totals[PASSED] - totals[FAILED] - totals[SKIPPED]
+    last = f"{totals[PASSED]} passed, {totals[FAILED]} failed, {totals[SKIPPED]} skipped, {missing} not run"
+    return [*lines, "", *table, last], complete
