@@ -126,7 +126,7 @@ static void add_markers(json_t *body, const struct api_state *state)
         json_object_set_new(body, "cluster_unlocked", json_true());
     if (state->view != NULL && state->view->guard.watchdog_failed)
         json_object_set_new(body, "watchdog_failed", json_true());
-    if (state->view != NULL && replay_bars_promotion(state->view))
+    if (state->view != NULL && replay_bars_handover(state->view))
         json_object_set_new(body, "replay_stalled", json_true());
     if (state->failsafe_active)
         json_object_set_new(body, "failsafe_mode_is_active", json_true());

@@ -75,13 +75,17 @@ static enum replay_stall classify(struct replay_memory *memory, const struct vie
     return REPLAY_STALL_NONE;
 }
 
-/* The leader has WAL that this member lacks, or it answers and replay refuses its WAL. */
-static bool is_left_behind(const struct view *view)
+/* Replay rejects WAL that is here, or nothing keeps it from the upstream's. A standby that is only cut off from its
+ * sources has an intact prefix of the cluster's WAL, and maximum_lag_on_failover decides about it. */
+static bool is_left_behind(const struct replay_memory *memory, const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
-    return view_other_leads(view) &&
-           (pg->position < view->store.optime || pg->upstream_check == UPSTREAM_SERVES ||
-            pg->upstream_check == UPSTREAM_BEHIND);
+    if (!view_other_leads(view))
+        return false;
+    if (pg->upstream_check == UPSTREAM_BEHIND)
+        return true;
+    return pg->replay_wait != REPLAY_RESTORING &&
+           (memory->has_record || pg->upstream_check == UPSTREAM_SERVES);
 }
 
 static bool has_diverged(const struct view *view)
@@ -127,12 +131,18 @@ static void observe_running(struct replay_memory *memory, const struct view *vie
     }
     if (memory->stall == REPLAY_STALL_DIVERGED)
         return;
+    /* Once the upstream accepts it again, the WAL receiver needs time to reconnect. */
+    if (memory->stall == REPLAY_STALL_NO_WAL && pg->upstream_check == UPSTREAM_REFUSES &&
+        !memory->has_record)
+        restart_clock(memory, view);
     enum replay_stall stall = classify(memory, view, mono_diff(view->now, memory->since));
     if (stall == REPLAY_STALL_NONE)
         return;
     memory->stall = stall;
     memory->stalled_at = pg->replayed;
-    memory->left_behind |= stall == REPLAY_STALL_NO_WAL && is_left_behind(view);
+    if (stall != REPLAY_STALL_NO_WAL)
+        return;
+    memory->left_behind |= is_left_behind(memory, view);
 }
 
 void replay_observe(struct view *view)
@@ -165,10 +175,20 @@ bool replay_bars_promotion(const struct view *view)
            !sync_names(&view->store.sync, view->self);
 }
 
+bool replay_bars_handover(const struct view *view)
+{
+    return replay_bars_promotion(view) || (replay_is_broken(view) && view_leader_is_primary(view) &&
+                                           !sync_names(&view->store.sync, view->self));
+}
+
 void replay_show(const struct view *view, struct member *member)
 {
     enum replay_stall stall = view->memory.replay.stall;
     if (stall == REPLAY_STALL_NONE || member->role != MEMBER_ROLE_REPLICA)
+        return;
+    /* A failover compares the candidates' true positions. */
+    if (stall == REPLAY_STALL_NO_WAL && !view->memory.replay.left_behind &&
+        !view_leader_is_primary(view))
         return;
     if (stall == REPLAY_STALL_DIVERGED || member->replay_lsn >= view->store.optime)
         member->replay_lsn = LSN_NONE;
@@ -193,7 +213,8 @@ static void alarm_no_wal(struct alarms *alarms, const struct view *view, const c
                     "replay has stopped at %s, and %s has less WAL than that on the same timeline. "
                     "Save what you need from this member, then run \"pgvigilctl reinit %s\"",
                     at, upstream, view->self);
-    else if (pg->upstream_check == UPSTREAM_SERVES)
+    else if (pg->upstream_check == UPSTREAM_SERVES &&
+             (view->memory.replay.left_behind || remote_self_leads(view)))
         alarm_raise(alarms, ALARM_REPLAY_STALLED,
                     "replay has stopped at %s although %s accepts this standby: the WAL there is "
                     "missing, damaged or differs from the upstream's (see the server log). Run "

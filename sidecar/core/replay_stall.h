@@ -13,6 +13,8 @@ bool replay_streams(const struct view *view);
 bool replay_is_broken(const struct view *view);
 /* This member is no failover candidate because of that. */
 bool replay_bars_promotion(const struct view *view);
+/* Nor is it a switchover's candidate, even if it is only cut off: the primary's last WAL would not reach it. */
+bool replay_bars_handover(const struct view *view);
 
 /* Withdraws the positions that would make a stalled standby look up to date. */
 void replay_show(const struct view *view, struct member *member);

@@ -57,17 +57,32 @@ static bool is_behind(const struct view *view, const char *name)
            sender->flush + (lsn_t)view->policy.max_lag_on_failover < view->pg.position;
 }
 
+enum { CONNECT_MS = 8000 };
+
 /* A standby needs a moment to stream after a promotion, and a cascading candidate connects to the leader
  * only when it sees the request (core/cascade.h). */
 static bool awaits_candidate(const struct view *view, const struct peer *peer)
 {
-    enum { CONNECT_MS = 8000 };
     if (peer == NULL || peer->member.state != MEMBER_RUNNING || peer->member.tags.nostream ||
         sync_in_force(&view->store.sync))
         return false;
     const struct walsender *sender = view_walsender(view, peer->member.name);
     return (sender == NULL || !sender->streaming || sender->flush == LSN_NONE) &&
            view->store.failover.age_ms < CONNECT_MS;
+}
+
+/* A standby's member key shows that it streams a moment after it does. */
+static bool awaits_any_candidate(const struct view *view)
+{
+    if (sync_in_force(&view->store.sync) || view->store.failover.age_ms >= CONNECT_MS)
+        return false;
+    for (size_t i = 0; i < view->store.n_peers; i++) {
+        const struct member *member = &view->store.peers[i].member;
+        if (member->state == MEMBER_RUNNING && !member->streaming && !member->tags.nostream &&
+            !member->tags.nofailover)
+            return true;
+    }
+    return false;
 }
 
 static const char *switchover_hindrance(const struct view *view, const struct peer *peer)
@@ -97,7 +112,8 @@ bool rule_switchover(const struct view *view, struct decision *decision)
     if (request->candidate[0] == '\0') {
         const struct peer *successor = view_ready_successor(view);
         if (successor == NULL)
-            return say(decision, ACT_CLEAR_FAILOVER,
+            return !awaits_any_candidate(view) &&
+                   say(decision, ACT_CLEAR_FAILOVER,
                        "switchover is not possible: no standby is ready");
         text_into(decision->peer, successor->member.name);
     } else if (awaits_candidate(view, view_peer(view, request->candidate))) {

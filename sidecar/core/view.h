@@ -119,7 +119,7 @@ enum replay_stall {
 struct replay_memory {
     enum replay_stall stall;
     lsn_t stalled_at;
-    bool left_behind; /* REPLAY_STALL_NO_WAL, and the cluster has gone on without this member */
+    bool left_behind; /* REPLAY_STALL_NO_WAL, although WAL is available to replay */
     lsn_t seen;       /* the replay position, */
     struct mono since;
     bool has_record; /* and a complete record follows it */

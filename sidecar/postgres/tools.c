@@ -364,8 +364,10 @@ static void on_run_done(void *arg, enum err_code code, int wait_status)
                 "not started: a command can have at most %d words, and %d kB with its environment; "
                 "use fewer or shorter options, or a script",
                 LIMIT_ARGV, LIMIT_FRAME >> 10);
+    else if (code == ERR_TIMEOUT)
+        err_set(&err, code, "did not finish in time");
     else if (code != ERR_OK)
-        err_set(&err, code, "guard: %s", err_code_name(code));
+        err_set(&err, code, "the guard could not run it to the end (%s)", err_code_name(code));
     if (call != NULL && !again)
         report(call, code, &err, wait_status, &run->output);
     text_done(&run->output);
@@ -434,14 +436,14 @@ static const char *last_words(const char *output, char *buffer, size_t size)
 enum err_code tool_verdict(const struct tool_result *result, const char *program, struct err *err)
 {
     char words[384];
+    last_words(result->output, words, sizeof(words));
     if (result->code != ERR_OK)
-        return err_set(err, result->code, "%s: %s: %s", program, result->err->text,
-                       last_words(result->output, words, sizeof(words)));
+        return err_set(err, result->code, "%s: %s%s%s", program, result->err->text,
+                       words[0] != '\0' ? ": " : "", words);
     if (result->exit_code == 0)
         return ERR_OK;
     if (result->exit_code == 127)
         return err_set(err, ERR_INVALID, "%s: not found (postgresql.bin_dir)", program);
-    last_words(result->output, words, sizeof(words));
     return err_set(err, ERR_SYSTEM, "%s: %s (exit status %d)", program,
                    words[0] != '\0' ? words : "no output", result->exit_code);
 }

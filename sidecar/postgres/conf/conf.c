@@ -86,12 +86,20 @@ static void add_options(struct text *conninfo, enum session_level level, int ver
 }
 
 /* The WAL receiver truncates a longer primary_conninfo. */
+static void add_if_room(struct text *conninfo, const char *keywords)
+{
+    if (conninfo->len + 1 + strlen(keywords) <= PRIMARY_CONNINFO_MAX)
+        text_addf(conninfo, " %s", keywords);
+}
+
+/* The WAL receiver ignores connect_timeout, and recovery does not read the archive while it connects. The kernel
+ * would try for two minutes, with pauses of up to one. */
 static void add_streaming_options(struct text *conninfo)
 {
     auto_text struct text options = text_new(SESSION_SETTINGS_MAX);
     add_options(&options, SESSION_STREAMING, 0);
-    if (conninfo->len + 1 + options.len <= PRIMARY_CONNINFO_MAX)
-        text_addf(conninfo, " %s", text_str(&options));
+    add_if_room(conninfo, text_str(&options));
+    add_if_room(conninfo, "tcp_user_timeout='20000'");
 }
 
 static bool has_hostaddr(const char *hostaddr)

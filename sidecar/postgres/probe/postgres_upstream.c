@@ -166,6 +166,9 @@ static void on_identified(void *arg, const struct tool_result *result)
     bool connected = tool_verdict(result, "psql", &err) == ERR_OK;
     bool behind = connected && is_behind(postgres, result->output);
     bool ran = result->code == ERR_OK || result->code == ERR_TIMEOUT;
+    if (result->code == ERR_TIMEOUT)
+        err_set(&err, ERR_TIMEOUT, "%s port %d does not respond within %d s",
+                postgres->role.upstream_host, postgres->role.upstream_port, ASK_MS / 1000);
     postgres->upstream.tool = tool_call_free(postgres->upstream.tool);
     if (behind)
         set_check(postgres, UPSTREAM_BEHIND, "");

@@ -1,4 +1,5 @@
 """A promotion gives up no WAL that can still be had (I2). The remote is a plain server in the witness's container."""
+import json
 import signal
 from types import SimpleNamespace
 
@@ -138,11 +139,9 @@ def stream_backlog(context):
     assert_complete(context, leader)
 
 
-@case("failover-asynchronous-archive")
-def asynchronous_archive(context):
-    """Without synchronous replication, a failover waits for a stuck archive with commits that the standby lacks."""
+def up_with_archive(context, maximum_lag):
     parameters = {"archive_mode": "on", "archive_command": ARCHIVE, "restore_command": RESTORE}
-    cluster = context.make(shared=True, ttl=5, dcs={"synchronous_mode": False, "maximum_lag_on_failover": 1 << 30,
+    cluster = context.make(shared=True, ttl=5, dcs={"synchronous_mode": False, "maximum_lag_on_failover": maximum_lag,
                                                     "postgresql": {"parameters": parameters}})
     cluster.start()
     primary = cluster.wait_leader(120)
@@ -150,11 +149,40 @@ def asynchronous_archive(context):
     wait_for("a standby", lambda: standby.rest("/patroni")[1]["replication_state"] == "streaming", 120, 0.3)
     wait_for("three etcd voters", lambda: len(cluster.voters_started()) == len(cluster.voters), 120, 0.3)
     context.load()
+    return primary, standby
+
+
+def wait_cut_off(standby):
+    wait_for("the stall", lambda: "cannot stream from" in standby.alarms().get("replay-stalled", ""), 120, 0.3)
+
+
+@case("failover-asynchronous-archive")
+def asynchronous_archive(context):
+    """Without synchronous replication, a failover waits for a stuck archive with commits that the standby lacks."""
+    primary, standby = up_with_archive(context, 1 << 30)
     touch(standby, "hang")
     standby.cut_ports([primary], [5432])
     wait_for("a restart without restore_command", lambda: standby.sql("show restore_command") == [("",)], 90, 0.3)
+    wait_cut_off(standby)
     archive_backlog(context, primary, 2)
     primary.kill()
     wait_blocked(standby)
     standby.exec("rm", "/shared/hang")
     assert_complete(context, wait_primary([standby]))
+
+
+@case("failover-asynchronous-cut-off")
+def asynchronous_cut_off(context):
+    """A standby is cut off and too far behind when the primary dies. It catches up from the archive, and takes over."""
+    primary, standby = up_with_archive(context, 1 << 20)
+    touch(standby, "fail")
+    standby.cut_ports([primary], [5432])
+    wait_cut_off(standby)
+    archive_backlog(context, primary, 2)
+    end = primary.sql("select pg_current_wal_flush_lsn() - '0/0'")[0][0]
+    wait_for("the published position", lambda: json.loads(context.cluster.key("status"))["optime"] >= end, 30, 0.3)
+    primary.kill()
+    wait_for("the refusal", lambda: "maximum_lag" in standby.rest("/patroni")[1]["pgvigil"]["reason"], 60, 0.3)
+    standby.exec("rm", "/shared/fail")
+    wait_for("the promotion", lambda: answers(standby, "/primary"), 60, 0.2)
+    assert_complete(context, standby)

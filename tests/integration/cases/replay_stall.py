@@ -1,4 +1,4 @@
-"""A standby whose replay cannot progress is not ready, shows its lag, is no candidate and names the cause."""
+"""A standby whose replay cannot progress is not ready, shows its lag and names the cause."""
 import signal
 
 from lab.cluster import BIN, DATA, wait_for
@@ -40,7 +40,7 @@ def replay_stalled(context):
     cluster, primary, standby = up_asynchronous(context)
     primary.sql("alter role replicator nologin")
     primary.sql("select pg_terminate_backend(pid) from pg_stat_replication")
-    stalls(cluster, standby, "not permitted to log in")
+    stalls(cluster, standby, "not permitted to log in", candidate=True)
     request = {"leader": primary.name, "candidate": standby.name}
     assert primary.rest("/switchover", "POST", request, timeout=30)[0] == 412
     primary.sql("alter role replicator login")

@@ -37,6 +37,14 @@ static void starve(void)
     view.pg.replay_wait = REPLAY_AWAITS_WAL;
 }
 
+static void cut_off(void)
+{
+    starve();
+    view.pg.upstream_check = UPSTREAM_REFUSES;
+    text_copy(view.pg.upstream_fault, LIMIT_REASON, "no response");
+    pass(30, true);
+}
+
 static const char *alarm_text(void)
 {
     static struct alarms alarms;
@@ -92,12 +100,12 @@ START_TEST(a_stall_outlasts_the_leader_and_ends_with_progress)
 {
     starve();
     view.store.optime += 1000;
-    view.pg.upstream_check = UPSTREAM_REFUSES;
-    text_copy(view.pg.upstream_fault, LIMIT_REASON, "password authentication failed");
+    view.pg.upstream_check = UPSTREAM_SERVES;
     pass(12, true);
-    ALARM_SAYS("password authentication failed");
+    ALARM_SAYS("missing, damaged or differs");
     ck_assert(!shown().streaming && replay_is_broken(&view));
     view.store.leader_exists = false;
+    view.pg.upstream_check = UPSTREAM_REFUSES;
     pass(100, false);
     ck_assert(!fit());
     view_ask_failover(&view, "", "a");
@@ -241,6 +249,83 @@ START_TEST(a_start_that_cannot_stream_is_reported)
 }
 END_TEST
 
+START_TEST(a_cut_off_standby_is_a_candidate_within_the_lag_limit)
+{
+    view.store.optime += 1000;
+    cut_off();
+    ALARM_SAYS("cannot stream from b: no response");
+    ck_assert(!shown().streaming && replay_is_broken(&view) && replay_bars_handover(&view));
+    view.store.leader_exists = view.store.holder.exists = false;
+    view.store.leader[0] = '\0';
+    view.store.n_peers = 0;
+    pass(5, false);
+    ck_assert(!replay_bars_handover(&view));
+    DECIDES(&view, "race", ACT_TAKE);
+    view.store.optime += (lsn_t)view.policy.max_lag_on_failover;
+    ck_assert(DECIDES(&view, "race", ACT_WAIT).refuses);
+}
+END_TEST
+
+START_TEST(a_cut_off_standby_shows_its_position_once_the_primary_is_down)
+{
+    cut_off();
+    ck_assert(shown().receive_lsn == LSN_NONE);
+    view_edit_peer(&view, "b")->member.state = MEMBER_START_FAILED;
+    ck_assert_uint_eq(shown().receive_lsn, VIEW_LSN);
+}
+END_TEST
+
+START_TEST(a_standby_gets_time_to_reconnect)
+{
+    cut_off();
+    view.pg.upstream_check = UPSTREAM_SERVES;
+    pass(9, true);
+    ck_assert(fit());
+    ALARM_SAYS("streaming delivers no WAL");
+    pass(4, true);
+    ck_assert(!fit());
+}
+END_TEST
+
+START_TEST(a_hung_restore_command_is_no_broken_replay)
+{
+    starve();
+    view.store.optime += 1000;
+    view.pg.upstream_check = UPSTREAM_SERVES;
+    view.pg.replay_wait = REPLAY_RESTORING;
+    pass(30, true);
+    ALARM_SAYS("restore_command delivers no WAL");
+    ck_assert(fit());
+}
+END_TEST
+
+START_TEST(a_cut_off_standby_that_rejects_its_own_wal_is_no_candidate)
+{
+    view.store.optime = view.pg.position += 40;
+    cut_off();
+    ck_assert(!fit());
+}
+END_TEST
+
+START_TEST(a_running_primary_does_not_hand_over_to_a_cut_off_standby)
+{
+    view_of_leader(&view);
+    view.store.sync = (struct sync_state){ .exists = false };
+    view.policy.sync_on = false;
+    view.pg.ssn = view.pg.ssn_disk = SSN_EMPTY;
+    view_edit_peer(&view, "b")->member.streaming = true;
+    ck_assert_ptr_nonnull(view_ready_successor(&view));
+    view_edit_peer(&view, "b")->member.streaming = false;
+    ck_assert_ptr_null(view_ready_successor(&view));
+    view_ask_failover(&view, "a", "");
+    ck_assert_int_ne(decide(&view).action, ACT_CLEAR_FAILOVER);
+    view.store.failover.age_ms = 8000;
+    DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
+    view.pg.state = PG_DOWN;
+    ck_assert_ptr_nonnull(view_ready_successor(&view));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/replay_stall");
@@ -259,6 +344,12 @@ int main(void)
     tcase_add_test(tests, divergence_ends_for_a_standby_leader_that_streams);
     tcase_add_test(tests, wal_past_the_fork_does_not_count_in_an_asynchronous_race);
     tcase_add_test(tests, a_start_that_cannot_stream_is_reported);
+    tcase_add_test(tests, a_cut_off_standby_is_a_candidate_within_the_lag_limit);
+    tcase_add_test(tests, a_cut_off_standby_shows_its_position_once_the_primary_is_down);
+    tcase_add_test(tests, a_standby_gets_time_to_reconnect);
+    tcase_add_test(tests, a_hung_restore_command_is_no_broken_replay);
+    tcase_add_test(tests, a_cut_off_standby_that_rejects_its_own_wal_is_no_candidate);
+    tcase_add_test(tests, a_running_primary_does_not_hand_over_to_a_cut_off_standby);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -184,6 +184,7 @@ START_TEST(successor_without_sync)
     view_of_leader(&view);
     view.store.sync = (struct sync_state){ .exists = false };
     struct peer *b = view_edit_peer(&view, "b"), *c = view_add_peer(&view, "c");
+    b->member.streaming = c->member.streaming = true;
     c->member.receive_lsn = VIEW_LSN + 100;
     ck_assert_ptr_eq(view_ready_successor(&view), c);
     c->member.receive_lsn = VIEW_LSN - 100;
