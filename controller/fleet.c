@@ -176,6 +176,8 @@ static struct roll_view roll_view(struct fleet *fleet, const struct cluster_view
     memcpy(view.revision, fleet->revision, sizeof(view.revision));
     memcpy(view.stamp, fleet->stamp, sizeof(view.stamp));
     memcpy(view.witness_stamp, fleet->witness_stamp, sizeof(view.witness_stamp));
+    if (fleet->voters != NULL)
+        view.voters = voters_seen(fleet->voters, view.now);
     mono_keep_since(&fleet->healthy_since, view.set_known && roll_is_healthy(&view), view.now);
     mono_keep_since(&fleet->barren_since, roll_is_barren(&view), view.now);
     view.healthy_since = fleet->healthy_since;
@@ -344,9 +346,23 @@ static bool remove_scaled_in(struct fleet *fleet, const struct cluster_view *clu
 
 /* ---- life ------------------------------------------------------------------------------------- */
 
+/* Only an outdated pod is ever deleted for having no vote. */
+static void poll_voters(struct fleet *fleet)
+{
+    const struct pods *pods = fleet->spec.pods;
+    bool outdated = false;
+    for (size_t i = 0; i < pods->n; i++)
+        outdated |= pods->pod[i].component == COMPONENT_DATA &&
+                    strcmp(pods->pod[i].revision, fleet->revision) != 0;
+    if (outdated && fleet->set_known && fleet->witness_exists && fleet->voters != NULL)
+        voters_poll(fleet->voters, loop_now(fleet->spec.loop));
+}
+
 void fleet_step(struct fleet *fleet, const struct cluster_view *cluster, const struct tls_gate *tls)
 {
     const struct options *options = fleet->spec.options;
+    if (options->manages_roll)
+        poll_voters(fleet);
     if (fleet->call != NULL || source_armed(fleet->pause) ||
         (options->manages_roll && tls->refusal == NULL && begin_anew(fleet, cluster)))
         return;
@@ -383,6 +399,8 @@ void fleet_set_store(struct fleet *fleet, const struct store *store)
 {
     fleet->write = etcd_call_free(fleet->write);
     fleet->store = store;
+    voters_free(fleet->voters);
+    fleet->voters = store != NULL ? voters_new(store_etcd(store)) : NULL;
 }
 
 void fleet_set_active(struct fleet *fleet, bool active)
@@ -395,6 +413,7 @@ struct fleet *fleet_free(struct fleet *fleet)
     if (fleet == NULL)
         return NULL;
     member_alarms_free(fleet->alarms);
+    voters_free(fleet->voters);
     http_call_free(fleet->look);
     http_call_free(fleet->call);
     etcd_call_free(fleet->write);

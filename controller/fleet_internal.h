@@ -3,6 +3,7 @@
 #include "controller/core/roll.h"
 #include "controller/fleet.h"
 #include "controller/member_alarms.h"
+#include "controller/store/voters.h"
 
 enum fleet_object { FLEET_SET, FLEET_WITNESS, FLEET_NODES, FLEET_OBJECTS };
 
@@ -26,6 +27,7 @@ struct fleet {
     char witness_stamp[LIMIT_LABEL];
     size_t pod; /* whose node is being read */
     struct member_alarms *alarms;
+    struct voters *voters; /* NULL while there is no store */
 
     /* What is being done. */
     struct source *pause; /* until its effect can be seen */

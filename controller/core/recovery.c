@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "controller/core/labels.h"
+#include "controller/core/quorum.h"
 
 const struct member *recovery_settings_target(const struct cluster_view *cluster, unsigned failures)
 {
@@ -75,6 +76,9 @@ static bool needs_replacement(const struct roll_view *view, const struct pod *po
     if (is_bootstrapping(view))
         return roll_is_outdated(view, pod) || pod->created_ms < view->settings_modified.ms;
     if (!roll_is_outdated(view, pod))
+        return false;
+    if (!quorum_can_spare(view, pod) &&
+        !mono_is_so_for(view->stuck_since, view->now, RECOVERY_QUORUM_WAIT_MS))
         return false;
     if (!pod->runs)
         return true;

@@ -3,7 +3,11 @@
  * fails. The ordinary rollout (roll.h) needs a healthy cluster and would wait indefinitely. Pure. */
 #include "controller/core/roll.h"
 
-enum { RECOVERY_WAIT_MS = 30000 }; /* before each pod replacement */
+enum {
+    RECOVERY_WAIT_MS = 30000, /* before each pod replacement */
+    RECOVERY_QUORUM_WAIT_MS =
+        300000, /* before one that may cost etcd its quorum, which has brought no primary */
+};
 
 /* The member to send PATCH /config to: the leader if there is one, and the next member after each
  * failure. NULL: no member is registered. */

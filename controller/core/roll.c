@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "controller/core/labels.h"
+#include "controller/core/quorum.h"
 
 int roll_ordinal(const char *set, const char *pod)
 {
@@ -31,12 +32,6 @@ static bool is_broken(const struct roll_view *view, const struct pod *pod)
     return roll_is_outdated(view, pod) && !pod->ready && !leads(view, pod);
 }
 
-/* The first two data pods have a vote, as the witness has (design part 1); with external etcd nobody. */
-static bool votes(const struct roll_view *view, const struct pod *pod)
-{
-    return view->witness_exists && roll_ordinal(view->set, pod->name) < 2;
-}
-
 bool roll_is_healthy(const struct roll_view *view)
 {
     int data = 0, witnesses = 0, broken = 0, broken_voters = 0;
@@ -49,7 +44,7 @@ bool roll_is_healthy(const struct roll_view *view)
             continue;
         data += well;
         broken += is_broken(view, pod);
-        broken_voters += is_broken(view, pod) && votes(view, pod);
+        broken_voters += is_broken(view, pod) && quorum_includes(view, pod);
     }
     return data + broken >= view->replicas && broken_voters < 2 &&
            (witnesses > 0 || !view->witness_exists);
@@ -144,7 +139,7 @@ static bool any_outdated(const struct roll_view *view)
     return false;
 }
 
-bool roll_witness_stays(const struct roll_view *view)
+static bool is_witness_terminating(const struct roll_view *view)
 {
     for (size_t i = 0; i < view->pods->n; i++) {
         const struct pod *pod = &view->pods->pod[i];
@@ -154,13 +149,31 @@ bool roll_witness_stays(const struct roll_view *view)
     return false;
 }
 
+/* The witness learns of a vote from the pod's sidecar, so it also waits for a voter whose sidecar is down. */
+static bool keeps_witness(const struct roll_view *view, const struct pod *pod)
+{
+    bool sidecar_down = cluster_member(view->cluster, pod->name) == NULL &&
+                        labels_primary(view->cluster, view->pods) != NULL;
+    return quorum_includes(view, pod) && is_witness_terminating(view) &&
+           (quorum_lacks(view, pod) || sidecar_down) && quorum_holds_without(view, pod);
+}
+
+bool roll_witness_stays(const struct roll_view *view)
+{
+    for (size_t i = 0; i < view->pods->n; i++)
+        if (is_broken(view, &view->pods->pod[i]) && keeps_witness(view, &view->pods->pod[i]))
+            return true;
+    return false;
+}
+
 /* A broken pod without a vote: the others' votes and copies are as many without it. */
 static const struct pod *first_voteless(const struct roll_view *view)
 {
     bool stays = mono_is_so_for(view->staying_since, view->now, ROLL_HEALTHY_MS);
     for (size_t i = 0; i < view->pods->n; i++) {
         const struct pod *pod = &view->pods->pod[i];
-        if (is_broken(view, pod) && (!pod->runs || (stays && votes(view, pod))))
+        bool idle = !pod->runs && (!quorum_includes(view, pod) || quorum_lacks(view, pod));
+        if (is_broken(view, pod) && (idle || (stays && keeps_witness(view, pod))))
             return pod;
     }
     return NULL;

@@ -26,6 +26,7 @@ struct roll_view {
     bool witness_exists;        /* false with external etcd */
     bool witness_complete;      /* rolled out and available, as of its newest generation */
     char witness_stamp[LIMIT_LABEL];
+    struct voters_view voters;
     struct mono healthy_since; /* see roll_is_healthy; 0: it is not */
     struct mono barren_since;  /* see roll_is_barren; 0: it is not */
     struct mono broken_since;  /* see roll_has_broken; 0: it has none */
@@ -62,7 +63,7 @@ struct roll_decision {
 bool roll_is_healthy(const struct roll_view *view);
 /* A pod of an old revision of which nothing runs yet (no node, no image) is deleted whatever else is missing:
  * that takes no vote and no copy away, and may be what the rest waits for. So is a broken one for whose sake the
- * old witness stays: it has no vote, else that one would have gone. */
+ * old witness stays. In both cases etcd must confirm that no needed vote is lost (core/quorum.h). */
 struct roll_decision roll_decide(const struct roll_view *view);
 
 /* A data pod of an old revision that is not terminating. */
@@ -71,7 +72,8 @@ bool roll_is_outdated(const struct roll_view *view, const struct pod *pod);
 /* A pod of an old revision is not ready and does not lead. */
 bool roll_has_broken(const struct roll_view *view);
 
-/* A witness that was deleted runs on: it is told to, while the quorum has no vote to spare. */
+/* A deleted witness still votes, as does one data pod, and the other is broken and reports no vote. The witness
+ * waits for that one. */
 bool roll_witness_stays(const struct roll_view *view);
 
 /* No data pod is or ever was ready, has a role or leads: nothing has come of the installation, and no

@@ -71,6 +71,12 @@ struct cluster_view {
     struct member members[LIMIT_MEMBERS];
 };
 
+/* What the managed etcd members have said about themselves in the last seconds. */
+struct voters_view {
+    bool known;          /* each was asked, and has responded or timed out */
+    struct names voting; /* no learners, and they see a raft leader */
+};
+
 /* The member of that name; NULL: none. */
 const struct member *cluster_member(const struct cluster_view *cluster, const char *name);
 /* The pod of that name; NULL: none. */

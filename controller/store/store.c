@@ -237,6 +237,11 @@ struct store *store_new(const struct store_spec *spec)
     return store;
 }
 
+struct etcd *store_etcd(const struct store *store)
+{
+    return store->spec.etcd;
+}
+
 struct store *store_free(struct store *store)
 {
     if (store == NULL)

@@ -20,6 +20,7 @@ struct store_spec {
 
 struct store *store_new(const struct store_spec *spec);
 struct store *store_free(struct store *store);
+struct etcd *store_etcd(const struct store *store);
 
 /* Everything of the view; `known` is false before the first whole read, and while nothing
  * linearizable was heard for a second. */

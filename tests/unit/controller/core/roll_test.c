@@ -31,6 +31,16 @@ static void add_member(const char *name, enum member_role role)
     (void)text_copy(member->name, sizeof(member->name), name);
 }
 
+/* The etcd members that are seen to vote, such as "0w". */
+static void voting(const char *members)
+{
+    view.voters = (struct voters_view){ .known = true };
+    for (; *members != '\0'; members++)
+        names_add(&view.voters.voting, *members == 'w'   ? "db-witness"
+                                       : *members == '0' ? "db-0"
+                                                         : "db-1");
+}
+
 /* db-0 leads, db-1 is its sync standby; the templates are new, the pods are not. */
 static void setup(void)
 {
@@ -59,6 +69,7 @@ static void setup(void)
         .healthy_since = { 90000 },
         .settings_current = true,
     };
+    voting("01w");
 }
 
 static const char *decided(void)
@@ -254,6 +265,7 @@ START_TEST(a_pod_that_never_ran)
     pods.pod[1].ready = pods.pod[1].runs = false;
     view.witness_complete = false;
     view.healthy_since = (struct mono){ 0 };
+    voting("0w");
     ck_assert_str_eq(decided(), "delete db-1");
     cluster.paused = true;
     ck_assert_str_eq(decided(), "wait the cluster is paused");
@@ -414,6 +426,7 @@ END_TEST
 START_TEST(rollback_without_etcd)
 {
     cluster.known = false;
+    voting("");
     (void)text_copy(pods.pod[0].revision, LIMIT_LABEL, "new");
     pods.pod[1].ready = pods.pod[1].was_ready = false;
     ck_assert_str_eq(replaced(), "none"); /* only the controller is cut off */
@@ -485,6 +498,80 @@ START_TEST(ordinals)
 }
 END_TEST
 
+START_TEST(an_unready_voter_stays_while_the_witness_terminates)
+{
+    static const char *const unsafe[] = { "01w", "01", "1w", "0", "w", "" };
+    pods.pod[2].deleting = true;
+    view.witness_complete = false;
+    view.staying_since = (struct mono){ 90000 };
+    pods.pod[1].ready = false;
+    for (size_t i = 0; i < sizeof(unsafe) / sizeof(unsafe[0]); i++) {
+        voting(unsafe[i]);
+        ck_assert_msg(roll_decide(&view).move == ROLL_WAIT, "voting: %s", unsafe[i]);
+        ck_assert(!roll_witness_stays(&view));
+    }
+    voting("0w");
+    view.voters.known = false;
+    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    view.voters.known = pods.pod[0].deleting = true;
+    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    pods.pod[0].deleting = false;
+    ck_assert_str_eq(decided(), "delete db-1");
+    cluster.n_members = 1; /* its etcd runs on without the sidecar */
+    voting("01w");
+    ck_assert_str_eq(decided(), "delete db-1");
+    voting("01");
+    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+}
+END_TEST
+
+START_TEST(a_primary_that_lost_its_lease_keeps_its_vote)
+{
+    pods.pod[2].deleting = true;
+    view.witness_complete = false;
+    view.staying_since = (struct mono){ 90000 };
+    cluster.leader[0] = '\0';
+    cluster.configured = true;
+    pods.pod[0].ready = pods.pod[1].ready = false;
+    voting(_i == 0 ? "01" : "01w");
+    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    ck_assert_str_eq(replaced(), "none");
+}
+END_TEST
+
+START_TEST(a_stale_pod_status_is_no_evidence)
+{
+    view.witness_complete = pods.pod[1].ready = pods.pod[1].runs = false;
+    voting("01");
+    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    view.voters = (struct voters_view){ .known = false };
+    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    view.witness_exists = false;
+    ck_assert_str_eq(decided(), "delete db-1");
+}
+END_TEST
+
+START_TEST(recovery_takes_no_second_vote)
+{
+    cluster.leader[0] = '\0';
+    cluster.configured = true;
+    pods.pod[0].ready = pods.pod[1].ready = false;
+    voting("0w");
+    ck_assert_str_eq(replaced(), "db-1");
+    voting("01");
+    ck_assert_str_eq(replaced(), "none");
+    view.now = mono_add(view.now, 5 * 60000); /* the quorum has not brought a primary */
+    ck_assert_str_eq(replaced(), "db-0");
+    setup();
+    cluster.known = pods.pod[0].ready = pods.pod[1].ready = false;
+    voting("");
+    pods.pod[2].deleting = true;
+    ck_assert_str_eq(replaced(), "none");
+    pods.pod[2].overstayed_ms = 1;
+    ck_assert_str_eq(replaced(), "db-0");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("roll");
@@ -508,6 +595,10 @@ int main(void)
     tcase_add_test(tcase, rollback_without_etcd);
     tcase_add_test(tcase, corrected_bootstrap);
     tcase_add_test(tcase, settings_reach_any_member);
+    tcase_add_test(tcase, an_unready_voter_stays_while_the_witness_terminates);
+    tcase_add_loop_test(tcase, a_primary_that_lost_its_lease_keeps_its_vote, 0, 2);
+    tcase_add_test(tcase, a_stale_pod_status_is_no_evidence);
+    tcase_add_test(tcase, recovery_takes_no_second_vote);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

@@ -1,0 +1,65 @@
+#include "controller/core/quorum.h"
+
+#include <stdio.h>
+
+bool quorum_includes(const struct roll_view *view, const struct pod *pod)
+{
+    return view->witness_exists && pod->component == COMPONENT_DATA &&
+           roll_ordinal(view->set, pod->name) < 2;
+}
+
+bool quorum_lacks(const struct roll_view *view, const struct pod *pod)
+{
+    return view->voters.known && !names_has(&view->voters.voting, pod->name);
+}
+
+static bool is_seen_voting(const struct roll_view *view, const char *suffix)
+{
+    char name[LIMIT_KUBE_NAME];
+    (void)snprintf(name, sizeof(name), "%s-%s", view->set, suffix);
+    return view->voters.known && names_has(&view->voters.voting, name);
+}
+
+/* A pod that has outlasted its grace period is on a lost node, and nothing comes of waiting for it. */
+static bool is_leaving(const struct pod *pod)
+{
+    return pod->deleting && !pod->ended && pod->overstayed_ms == 0;
+}
+
+static bool is_other_data_voter_leaving(const struct roll_view *view, const struct pod *pod)
+{
+    for (size_t i = 0; i < view->pods->n; i++) {
+        const struct pod *other = &view->pods->pod[i];
+        if (other != pod && quorum_includes(view, other) && is_leaving(other))
+            return true;
+    }
+    return false;
+}
+
+static bool is_witness_leaving(const struct roll_view *view)
+{
+    for (size_t i = 0; i < view->pods->n; i++)
+        if (view->pods->pod[i].component == COMPONENT_WITNESS && is_leaving(&view->pods->pod[i]))
+            return true;
+    return false;
+}
+
+bool quorum_holds_without(const struct roll_view *view, const struct pod *pod)
+{
+    const char *other = roll_ordinal(view->set, pod->name) == 0 ? "1" : "0";
+    return is_seen_voting(view, other) && is_seen_voting(view, "witness") &&
+           !is_other_data_voter_leaving(view, pod);
+}
+
+bool quorum_can_spare(const struct roll_view *view, const struct pod *pod)
+{
+    if (!quorum_includes(view, pod))
+        return true;
+    if (!pod->runs && quorum_lacks(view, pod))
+        return true;
+    /* A terminating witness stays only for as long as its vote is needed. */
+    if (quorum_holds_without(view, pod))
+        return !is_witness_leaving(view) || quorum_lacks(view, pod);
+    bool has_none = view->voters.known && view->voters.voting.n == 0 && !view->cluster->known;
+    return has_none && !is_witness_leaving(view) && !is_other_data_voter_leaving(view, pod);
+}

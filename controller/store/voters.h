@@ -1,0 +1,15 @@
+#pragma once
+/* Asks each managed etcd member whether it votes. A pod that is not ready may still have a vote, and a terminating
+ * one may have lost it. */
+#include "controller/core/view.h"
+
+struct etcd;
+struct voters;
+
+/* `etcd` is borrowed. The first label of an endpoint's host name is its member's name. */
+struct voters *voters_new(struct etcd *etcd);
+struct voters *voters_free(struct voters *voters);
+
+/* Sends the requests that are due. */
+void voters_poll(struct voters *voters, struct mono now);
+struct voters_view voters_seen(const struct voters *voters, struct mono now);
