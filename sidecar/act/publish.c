@@ -13,6 +13,7 @@
 #include "cluster/status.h"
 #include "sidecar/act/events.h"
 #include "sidecar/act/store_txn.h"
+#include "sidecar/core/write_doubt.h"
 #include "json/json.h"
 
 enum {
@@ -42,10 +43,9 @@ struct notice {
     bool under_lease;
     bool leader_only;
     struct mono not_before;
-    struct store_txn *txn; /* NULL: none under way */
-    int64_t lease;         /* that the write under way names */
-    bool in_doubt;         /* FAILSAFE: a write that compared this revision had no answer: */
-    int64_t compared;
+    struct store_txn *txn;    /* NULL: none under way */
+    int64_t lease;            /* that the write under way names */
+    struct write_doubt doubt; /* FAILSAFE only */
 };
 
 struct publish {
@@ -83,10 +83,9 @@ static int64_t revision_of(const struct notice *notice)
     return exists ? key.mod_revision : 0;
 }
 
-/* A write that had no answer may still come, until the key has another revision than it compared. */
 static bool in_doubt(const struct notice *notice)
 {
-    return notice->in_doubt && revision_of(notice) == notice->compared;
+    return write_doubt_remains(&notice->doubt, revision_of(notice));
 }
 
 /* What is in doubt is written once more, were it the same: the new revision bars the late write. */
@@ -113,7 +112,7 @@ static void on_notice(void *arg, enum err_code code, const struct err *err, int6
     struct notice *notice = arg;
     (void)revision;
     if (code == ERR_OK)
-        notice->in_doubt = false;
+        write_doubt_applied(&notice->doubt);
     if (code != ERR_OK) {
         log_debug("publish: could not write %s: %s", notice->name, err->text);
         if (code == ERR_NOT_FOUND)
@@ -153,10 +152,9 @@ static void write_notice(struct notice *notice)
     notice->txn = store_txn_new(spec->loop, spec->etcd, spec->cluster);
     if (notice->topic == TOPIC_FAILSAFE) {
         struct txn txn;
-        notice->compared = revision_of(notice);
-        notice->in_doubt = true;
+        write_doubt_sent(&notice->doubt, revision_of(notice));
         txn_init(&txn, cluster_self(spec->cluster));
-        txn_name_failsafe(&txn, lease, notice->compared);
+        txn_name_failsafe(&txn, lease, notice->doubt.compared);
         store_txn_add(notice->txn, &txn, notice->value);
     } else {
         if (notice->leader_only)

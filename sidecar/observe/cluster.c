@@ -11,6 +11,8 @@
 #include "cluster/keys.h"
 #include "etcd/feed.h"
 #include "etcd/lease.h"
+#include "sidecar/core/failover_timing.h"
+#include "sidecar/core/holder_expiry.h"
 #include "sidecar/observe/cluster_view.h"
 #include "json/json.h"
 
@@ -32,23 +34,16 @@ struct cluster {
     bool full; /* said in the log */
 
     /* What the keys alone do not say. */
-    int64_t leader_lost_revision;
     int64_t sync_absent_revision; /* where /sync does not exist: when that was seen */
-    int64_t failover_revision;    /* the request that was first seen at: */
-    struct mono
-        failover_seen_at; /* … MONO_NEVER: it was there before us, nobody knows since when */
-    bool read_once;       /* the keys of this store */
+    struct failover_timing failover;
 
     /* Does the lease of the unmarked holder record still live (L7)? */
     struct etcd_call *question;
     struct source *question_timer; /* the next question, or the end of a holding that may last */
     struct mono asked_at;
     int64_t asked_lease;
-    int64_t asked_revision;   /* of the record that names it */
-    int64_t gone_lease;       /* known to be gone; 0: none */
-    int64_t renewed_revision; /* of the last trace of a renewal, which was seen at: */
-    struct mono renewed_at;
-    int64_t renewed_ttl_ms;
+    int64_t asked_revision; /* of the record that names it */
+    struct holder_expiry expiry;
 };
 
 /* --- what was heard --- */
@@ -81,24 +76,6 @@ void cluster_resync(struct cluster *cluster)
 
 /* --- what changes mean --- */
 
-/* The revision at which the leader key vanished, or, where nobody saw it, one that is not earlier:
- * a wish counts as written after the loss only if it surely was (design part 4). */
-static int64_t vanished_at(struct cluster *cluster)
-{
-    int64_t revision = etcd_table_revision(&cluster->state->table, KEY_LEADER);
-    if (revision == 0 && cluster->words.view.holder.released)
-        revision = cluster->words.view.holder.mod_revision;
-    return revision != 0 ? revision : cluster->state->revision;
-}
-
-static void note_leader(struct cluster *cluster)
-{
-    if (cluster->words.view.leader_exists)
-        cluster->leader_lost_revision = 0;
-    else if (cluster->leader_lost_revision == 0 && cluster->state->loaded)
-        cluster->leader_lost_revision = vanished_at(cluster);
-}
-
 static void note_sync(struct cluster *cluster)
 {
     int64_t buried = etcd_table_revision(&cluster->state->table, KEY_SYNC);
@@ -110,28 +87,25 @@ static void note_sync(struct cluster *cluster)
 
 static void note_failover(struct cluster *cluster)
 {
-    int64_t revision = cluster->words.view.failover.mod_revision;
-    if (revision != cluster->failover_revision)
-        cluster->failover_seen_at = cluster->read_once ? clock_mono() : MONO_NEVER;
-    cluster->failover_revision = revision;
-    cluster->read_once = cluster->state->loaded;
+    const struct key_progress progress = {
+        .loaded = cluster->state->loaded,
+        .revision = cluster->state->revision,
+        .leader_deleted_revision = etcd_table_revision(&cluster->state->table, KEY_LEADER),
+    };
+    failover_timing_see(&cluster->failover, &cluster->words.view, progress, clock_mono());
 }
 
-/* A trace of a renewal (pgvigil/renewed). What is older than we are counts as new: nobody knows. */
 static void note_renewed(struct cluster *cluster)
 {
-    int64_t revision = etcd_table_revision(&cluster->state->table, KEY_RENEWED);
-    if (revision == 0 || revision == cluster->renewed_revision)
-        return;
-    cluster->renewed_revision = revision;
-    cluster->renewed_at = clock_mono();
     const char *value = cluster_value(cluster, KEY_RENEWED);
     auto_json json_t *json = NULL;
     int64_t ttl_s = 0;
     if (value != NULL && json_parse(value, strlen(value), KEY_RENEWED, &json, NULL) == ERR_OK)
         (void)json_get_int((struct json_reader){ .object = json, .name = KEY_RENEWED }, "ttl",
                            &ttl_s, NULL);
-    cluster->renewed_ttl_ms = ttl_s * 1000;
+    holder_expiry_see_renewal(&cluster->expiry,
+                              etcd_table_revision(&cluster->state->table, KEY_RENEWED),
+                              ttl_s * 1000, clock_mono());
 }
 
 static void note_full(struct cluster *cluster)
@@ -148,7 +122,6 @@ static void on_change(void *arg)
 {
     struct cluster *cluster = arg;
     cluster_view_read(etcd_feed_table(cluster->feed), cluster->self, &cluster->words);
-    note_leader(cluster);
     note_sync(cluster);
     note_failover(cluster);
     note_renewed(cluster);
@@ -161,10 +134,8 @@ static void on_forgotten(void *arg)
 {
     struct cluster *cluster = arg;
     log_error("etcd: cluster ID changed or revision decreased; discarding cached cluster state");
-    cluster->read_once = false;
-    cluster->gone_lease = 0;
-    cluster->renewed_revision = 0;
-    cluster->leader_lost_revision = 0;
+    failover_timing_forget(&cluster->failover);
+    holder_expiry_forget(&cluster->expiry);
     cluster->sync_absent_revision = 0;
 }
 
@@ -174,13 +145,15 @@ static void on_question(void *arg, const struct etcd_lease_result *result)
 {
     struct cluster *cluster = arg;
     cluster->question = etcd_call_free(cluster->question);
-    bool gone = result->outcome.code == ERR_OK && result->ttl_s < 0;
-    /* A member of an older term may never have heard of this lease. The grant lies before the
-     * record, so that who has applied the record knows the lease if it lives. */
-    bool knows = result->outcome.header.raft_term >= cluster->state->term &&
-                 result->outcome.header.revision >= cluster->asked_revision;
-    if (gone && knows) {
-        cluster->gone_lease = cluster->asked_lease;
+    const struct holder_lease_reply reply = {
+        .lease_id = cluster->asked_lease,
+        .record_revision = cluster->asked_revision,
+        .known_term = cluster->state->term,
+        .ttl_s = result->ttl_s,
+        .revision = result->outcome.header.revision,
+        .term = result->outcome.header.raft_term,
+    };
+    if (result->outcome.code == ERR_OK && holder_expiry_see_lease(&cluster->expiry, &reply)) {
         log_info("etcd: lease %llx of the previous leader no longer exists; the leader key can "
                  "be acquired once its last renewal has expired",
                  (unsigned long long)cluster->asked_lease);
@@ -193,7 +166,7 @@ static void on_question(void *arg, const struct etcd_lease_result *result)
 static void ask_for_holder(struct cluster *cluster, struct mono now)
 {
     const struct store_view *view = &cluster->words.view;
-    if (view->holder.lease_id == cluster->gone_lease || cluster->question != NULL)
+    if (cluster->question != NULL)
         return;
     bool same = cluster->asked_lease == view->holder.lease_id;
     if (same && mono_diff(now, cluster->asked_at) < QUESTION_MS)
@@ -206,28 +179,16 @@ static void ask_for_holder(struct cluster *cluster, struct mono now)
                                                 on_question, cluster);
 }
 
-/* A lease can end before its time (act/keeper_renewal.c): what was renewed under it may last until
- * ttl after its last trace. */
-static bool holding_may_last(struct cluster *cluster, struct mono now)
+static bool holder_is_gone(struct cluster *cluster, const struct store_view *view, struct mono now)
 {
-    int64_t ttl_ms = cluster->renewed_ttl_ms > cluster->spec.ttl_ms ? cluster->renewed_ttl_ms
-                                                                    : cluster->spec.ttl_ms;
-    struct mono until = mono_add(cluster->renewed_at, ttl_ms);
-    if (cluster->renewed_revision == 0 || !mono_before(now, until))
-        return false;
-    source_arm_at(cluster->question_timer, until);
-    return true;
-}
-
-static bool holder_is_gone(struct cluster *cluster, struct mono now)
-{
-    const struct store_view *view = &cluster->words.view;
-    if (!cluster->state->loaded || view->leader_exists || !view->holder.exists ||
-        view->holder.released)
-        return false;
-    ask_for_holder(cluster, now);
-    return cluster->gone_lease != 0 && view->holder.lease_id == cluster->gone_lease &&
-           !holding_may_last(cluster, now);
+    if (holder_expiry_needs_query(&cluster->expiry, view))
+        ask_for_holder(cluster, now);
+    struct mono gone_at = holder_expiry_time(&cluster->expiry, view, cluster->spec.ttl_ms);
+    if (!mono_before(now, gone_at))
+        return true;
+    if (gone_at.ms != MONO_NEVER.ms)
+        source_arm_at(cluster->question_timer, gone_at);
+    return false;
 }
 
 /* --- the view --- */
@@ -241,8 +202,7 @@ struct store_identity cluster_identity(const struct cluster *cluster)
     };
 }
 
-static void fill_failover(const struct cluster *cluster, struct mono now,
-                          struct failover_request *request)
+static void fill_schedule(const struct cluster *cluster, struct failover_request *request)
 {
     if (!request->exists)
         return;
@@ -251,12 +211,6 @@ static void fill_failover(const struct cluster *cluster, struct mono now,
     request->scheduled = failover->scheduled;
     request->due = late_ms >= 0 && late_ms < SCHEDULE_WINDOW_MS;
     request->stale = late_ms >= SCHEDULE_WINDOW_MS;
-    /* An old order to accept a loss must not count as a new one for who has just been started. */
-    bool known = cluster->failover_seen_at.ms != MONO_NEVER.ms;
-    request->age_ms = known ? mono_diff(now, cluster->failover_seen_at) : INT64_MAX;
-    request->after_leader_loss = !cluster->words.view.leader_exists &&
-                                 cluster->leader_lost_revision != 0 &&
-                                 request->mod_revision > cluster->leader_lost_revision;
 }
 
 void cluster_fill(struct cluster *cluster, struct mono now, struct store_view *ret_view)
@@ -267,11 +221,12 @@ void cluster_fill(struct cluster *cluster, struct mono now, struct store_view *r
                           mono_diff(now, cluster->state->heard) <= cluster->spec.ttl_ms / 2;
     ret_view->same_cluster = ret_view->loaded; /* until record_judge says otherwise */
     ret_view->age_ms = mono_diff(now, cluster->state->word_at);
-    ret_view->renewed_ttl_ms = cluster->renewed_ttl_ms;
+    ret_view->renewed_ttl_ms = cluster->expiry.renewed_ttl_ms;
     if (cluster_value(cluster, KEY_RENEWED) != NULL)
-        ret_view->renewed_mod_revision = cluster->renewed_revision;
-    fill_failover(cluster, now, &ret_view->failover);
-    ret_view->holder.lease_gone = holder_is_gone(cluster, now);
+        ret_view->renewed_mod_revision = cluster->expiry.renewed_revision;
+    fill_schedule(cluster, &ret_view->failover);
+    failover_timing_fill(&cluster->failover, ret_view, now);
+    ret_view->holder.lease_gone = holder_is_gone(cluster, ret_view, now);
 }
 
 /* --- single keys --- */
@@ -351,7 +306,7 @@ static void on_question_timer(void *arg)
     source_trigger(cluster->changed); /* the next cluster_fill asks again */
 }
 
-/* A leader's renewals leave a trace every ttl/4 (act/keeper_renewal.c), which may take a second
+/* A leader's renewals write their record every ttl/4 (core/keeper.c), which may take a second
  * sequence: a watch that tells nothing for longer is behind, or there is no leader. */
 static int64_t silence_ms(int64_t ttl_ms)
 {

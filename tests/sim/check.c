@@ -155,6 +155,18 @@ void check_sync(struct sim *sim)
     }
 }
 
+/* S7: a position that the members of /sync lack would keep all of them from being promoted. */
+void check_published(struct sim *sim)
+{
+    const struct kv *kv = store_now(sim);
+    int i =
+        sim->restored ? NODE_NONE : lacking_in_sync(sim, kv->confirmed.branch, kv->confirmed.lsn);
+    if (i != NODE_NONE)
+        check_broken(sim, "S7", "%llu is published as confirmed, but %s in /sync has only %llu",
+                     (unsigned long long)kv->confirmed.lsn, node_name(i),
+                     (unsigned long long)sim->pg[i].flush);
+}
+
 static void check_lost(struct sim *sim, int node)
 {
     /* A volume that was set back to after the confirmed position: what came later is lost with it. */

@@ -14,15 +14,14 @@ static void on_written(struct sim *sim, int i, enum err_code code,
     const struct lease *lease = &sim->node[i].keeper.lease;
     if (code != ERR_OK)
         return;
-    sim->node[i].requests.failsafe_in_doubt = false;
+    write_doubt_applied(&sim->node[i].requests.failsafe_write);
     if (lease->inherited || mono_before(applied->now, lease->promised_until))
         fault_moment(sim, i, AFTER_NAMING);
 }
 
 bool failsafe_committed(const struct node *node)
 {
-    return !node->requests.failsafe_in_doubt ||
-           node->cache.failsafe.mod != node->requests.failsafe_compared;
+    return !write_doubt_remains(&node->requests.failsafe_write, node->cache.failsafe.mod);
 }
 
 static void publish_members(struct sim *sim, int i)
@@ -37,8 +36,7 @@ static void publish_members(struct sim *sim, int i)
     struct txn txn;
     txn_init(&txn, node_name(i));
     txn_name_failsafe(&txn, &node->keeper.lease, node->cache.failsafe.mod);
-    node->requests.failsafe_compared = node->cache.failsafe.mod;
-    node->requests.failsafe_in_doubt = true;
+    write_doubt_sent(&node->requests.failsafe_write, node->cache.failsafe.mod);
     struct request request = { .purpose = FOR_FAILSAFE,
                                .txn = &txn,
                                .given = { .failsafe = set_of(&names) } };

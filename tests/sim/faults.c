@@ -221,6 +221,8 @@ const struct fault_kind fault_kinds[] = {
     { "all of /sync dead, a failover to another asked for", 3, 15000, 40000, fault_sync_lost,
       fault_sync_back },
     { "failover asked for while nobody leads", 4, 0, 0, fault_failover, NULL },
+    { "leader dead, a failover asked for at once", 2, 10000, 40000, fault_early_failover,
+      fault_node_back },
     { "nofailover set on a node", 2, 2000, 40000, fault_tagged, fault_untagged },
     { "leader key deleted by hand", 3, 0, 0, fault_key_deleted, NULL },
     { "cluster paused", 3, 2000, 25000, fault_pause, fault_resume },

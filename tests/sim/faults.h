@@ -75,6 +75,6 @@ fault_begin_fn fault_checkpointer_busy, fault_disk_lost, fault_disk_bad, fault_s
 fault_begin_fn fault_failover, fault_key_deleted, fault_pause, fault_orders, fault_reinit_in_growth;
 fault_end_fn fault_sync_back, fault_untagged, fault_sync_on, fault_failsafe_on, fault_ttl_back;
 fault_end_fn fault_store_accepted;
-fault_begin_fn fault_demoted;
+fault_begin_fn fault_demoted, fault_early_failover;
 fault_end_fn fault_promoted;
 fault_end_fn fault_disk_fast, fault_resume, fault_disk_mended;

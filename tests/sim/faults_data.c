@@ -269,6 +269,27 @@ bool fault_failover(struct sim *sim, struct fault *fault)
     return true;
 }
 
+/* arg: the candidate. */
+static void on_early_failover(struct sim *sim, const struct event *event)
+{
+    if (store_now(sim)->leader.exists && !fault_lifted(sim))
+        operator_failover(sim, NODE_NONE, (int)event->arg[0]);
+}
+
+/* The operator does not wait for the lease to expire. Such a request accepts no loss. */
+bool fault_early_failover(struct sim *sim, struct fault *fault)
+{
+    const struct kv *kv = store_now(sim);
+    if (!kv->leader.exists || !kv->config.exists)
+        return false;
+    fault->target = kv->leader.owner;
+    struct event event = { .fn = on_early_failover,
+                           .host = HOST_NONE,
+                           .arg = { rng_range(&sim->rng, 0, sim->n - 1) } };
+    sim_at(sim, MS(rng_range(&sim->rng, 0, sim->ttl_ms)), &event);
+    return fault_node_killed(sim, fault);
+}
+
 void fault_cut_standby(struct sim *sim, int node, int by)
 {
     for (int i = 0; i < sim->n; i++) {

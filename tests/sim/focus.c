@@ -30,6 +30,8 @@ static const struct focus focuses[] = {
     { .name = "stalls",
       .faults = { "postmaster stopped or disk hung", "switchover asked for",
                   "node partitioned from other Postgres only", "synchronous settings changed" } },
+    { .name = "early-failover", .faults = { "leader dead, a failover asked for at once" } },
+    { .name = "hung-disks", .faults = { "postmaster stopped or disk hung" } },
     { .name = "ttl-changes", .faults = { "ttl changed for a while" } },
     /* Nobody but the guard can end Postgres in time, and it was told of the longer lease. */
     { .name = "ttl-changes-unattended",

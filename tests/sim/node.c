@@ -131,6 +131,8 @@ static void on_cycle(struct sim *sim, const struct event *event)
     if (strcmp(decision->rule, "demote-before-expiry") == 0)
         check_demoted(sim, i);
     publish(sim, i);
+    if (view_is_primary(&node->view) && view_self_leads(&node->view))
+        confirmed_note_boundary(&node->boundaries, node->seen.flush);
     node_send(sim, i, &(struct machine_event){ .kind = MACHINE_PLAN });
     node_send(sim, i, &(struct machine_event){ .kind = MACHINE_ACT });
     if (!node->alive)
@@ -181,8 +183,6 @@ void node_boot(struct sim *sim, int i)
     node->alive = true;
     node->heard_us = -1;
     node->watch = NODE_NONE;
-    for (int p = 0; p < DATA_MAX; p++)
-        node->walsender_gone[p] = MONO_NEVER;
     node->last_action = ACT_MAX;
     node->guard_seen.tree_alive = true; /* nothing is gone before the guard was heard */
     node->cycle_us = sim->now_us;

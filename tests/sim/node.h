@@ -5,6 +5,10 @@
 #include <stdint.h>
 
 #include "guard/cookie.h"
+#include "sidecar/core/confirmed.h"
+#include "sidecar/core/failover_timing.h"
+#include "sidecar/core/follower.h"
+#include "sidecar/core/holder_expiry.h"
 #include "sidecar/core/machine.h"
 #include "sidecar/core/sync.h"
 #include "tests/sim/pg.h"
@@ -50,14 +54,12 @@ struct node {
     lsn_t wal_whole;
     int64_t end_sought_of_us; /* the stop after which the end of WAL was sought */
     lsn_t ends_by, continues_at;
-    bool watches_shutdown; /* since a STOP_FAST with until_inert */
-    int64_t failover_seen_us;
-    bool failover_after_loss;
-    int64_t renewed; /* the last trace of a renewal, seen at: */
-    int64_t renewed_seen_us;
-    bool holder_gone; /* of cache.holder.lease */
+    bool watches_shutdown;  /* since a STOP_FAST with until_inert */
+    int64_t leader_deleted; /* the revision at which etcd reported the key as absent; 0: none */
+    struct failover_timing failover;
+    struct holder_expiry expiry;
     bool holder_asking;
-    int64_t holder_asked_us;
+    int64_t holder_asked_us, holder_asked_rev;
     int64_t sync_absent_rev; /* at which /sync was first missed; 0: it exists */
 
     struct keeper keeper;
@@ -70,11 +72,12 @@ struct node {
     struct pg seen; /* Postgres as last probed */
     int64_t seen_us;
     struct mono moving_at; /* the last probe that did not find commits stalled */
-    struct mono progress_at[DATA_MAX];
-    lsn_t progress_lsn[DATA_MAX];
-    struct mono walsender_gone[DATA_MAX];
+    struct mono seen_at;
+    struct follower followers[LIMIT_MEMBERS];
+    struct wal_boundaries boundaries;
 
-    bool wants_out; /* nosync was asked for by a plan */
+    bool wants_out;        /* nosync was asked for by a plan */
+    bool bypasses_archive; /* at the next start */
     bool pending_reload;
     int slots_known;
     struct kv_member published, publishing_now;

@@ -10,6 +10,8 @@ struct node;
 /* Fills the view; returns its MACHINE_OBSERVED. */
 struct machine_event observe_fill(struct sim *sim, int node);
 void observe_store(struct sim *sim, int node, int64_t rev);
+/* A read at `rev` found no leader key. The other keys stay as the watch last brought them. */
+void observe_no_leader(struct sim *sim, int node, int64_t rev);
 void observe_heard(struct sim *sim, int node, int64_t sent_us, int64_t rev);
 void observe_resync(struct sim *sim, int node);
 void observe_poll(struct sim *sim, int node);

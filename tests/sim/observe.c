@@ -36,26 +36,46 @@ static void put_timeline(const struct sim *sim, struct timeline *to, int branch)
 
 /* ---- the store ------------------------------------------------------------------------ */
 
-static void note_vanished(struct sim *sim, int i, const struct kv *before, const struct kv *after)
+static struct lease_holder holder_of(const struct kv *kv)
 {
-    struct node *node = &sim->node[i];
-    if (after->failover.exists && after->failover.mod != before->failover.mod) {
-        node->failover_seen_us = sim->now_us;
-        node->failover_after_loss = !after->leader.exists && !before->leader.exists;
-    }
-    if (after->holder.lease != before->holder.lease)
-        node->holder_gone = false;
-    if (after->renewed != 0 && after->renewed != node->renewed) {
-        node->renewed = after->renewed;
-        node->renewed_seen_us = sim->now_us;
-    }
-    if (after->sync.exists)
-        node->sync_absent_rev = 0;
-    else if (node->sync_absent_rev == 0)
-        node->sync_absent_rev = after->rev;
+    struct lease_holder holder = { .exists = kv->holder.exists,
+                                   .lease_id = kv->holder.lease,
+                                   .released = kv->holder.released,
+                                   .lifted = kv->holder.lifted,
+                                   .mod_revision = kv->holder.mod };
+    put_name(holder.name, kv->holder.exists ? kv->holder.owner : NODE_NONE);
+    return holder;
 }
 
-void observe_store(struct sim *sim, int i, int64_t rev)
+/* As on_change in observe/cluster.c. */
+static void keys_changed(struct sim *sim, int i)
+{
+    struct node *node = &sim->node[i];
+    const struct kv *kv = &node->cache;
+    const struct key_progress progress = { node->loaded, kv->rev, node->leader_deleted };
+    struct store_view keys;
+    keys.leader_exists = kv->leader.exists;
+    keys.holder = holder_of(kv);
+    keys.failover.mod_revision = kv->failover.mod;
+    failover_timing_see(&node->failover, &keys, progress, node_clock(sim, i));
+    holder_expiry_see_renewal(&node->expiry, kv->renewed, kv->renewed_ttl_ms, node_clock(sim, i));
+    if (kv->sync.exists)
+        node->sync_absent_rev = 0;
+    else if (node->sync_absent_rev == 0)
+        node->sync_absent_rev = kv->rev;
+    node->cache_dirty = true;
+}
+
+static void forget_store(struct node *node)
+{
+    failover_timing_forget(&node->failover);
+    holder_expiry_forget(&node->expiry);
+    node->sync_absent_rev = node->leader_deleted = 0;
+    node->cache_void = false;
+}
+
+/* `watched`: as events, which include the revision of a deletion. */
+static void see_revision(struct sim *sim, int i, int64_t rev, bool watched)
 {
     struct node *node = &sim->node[i];
     const struct kv *kv = store_at(sim, rev);
@@ -63,16 +83,31 @@ void observe_store(struct sim *sim, int i, int64_t rev)
         return;
     if (rev > node->cache.rev || node->cache_void) {
         if (node->cache_void)
-            node->sync_absent_rev = 0;
-        node->cache_void = false;
+            forget_store(node);
+        else if (kv->leader.deleted > node->cache.rev)
+            node->leader_deleted = watched ? kv->leader.deleted : 0;
         node->cache_of = sim->store.cluster_id;
         node->heard_rev = rev;
-        note_vanished(sim, i, &node->cache, kv);
         node->cache = *kv;
-        node->cache_dirty = true;
+        keys_changed(sim, i);
     }
     node->word_us = sim->now_us;
     node_wake(sim, i);
+}
+
+void observe_store(struct sim *sim, int i, int64_t rev)
+{
+    see_revision(sim, i, rev, true);
+}
+
+void observe_no_leader(struct sim *sim, int i, int64_t rev)
+{
+    struct node *node = &sim->node[i];
+    if (rev <= node->cache.rev || node->cache_void)
+        return;
+    node->cache.leader.exists = false;
+    node->leader_deleted = rev;
+    keys_changed(sim, i);
 }
 
 static void on_resynced(struct sim *sim, int i, int64_t ctx, const struct reply *reply)
@@ -85,8 +120,9 @@ static void on_resynced(struct sim *sim, int i, int64_t ctx, const struct reply 
         return;
     }
     observe_heard(sim, i, node->resync_sent_us, reply->rev);
-    observe_store(sim, i, reply->rev);
+    see_revision(sim, i, reply->rev, false);
     node->loaded = true;
+    keys_changed(sim, i);
     node->resync = false;
     node->watch = reply->member;
     node_wake(sim, i);
@@ -127,10 +163,16 @@ static void on_ttl(struct sim *sim, int i, int64_t ctx, const struct reply *repl
     struct node *node = &sim->node[i];
     node->holder_asked_us = sim->now_us;
     node->holder_asking = false;
-    /* A deposed leader may not have heard of the lease yet. */
-    if (reply->code == ERR_OK && reply->ttl_s < 0 && node->cache.holder.lease == ctx &&
-        reply->rev >= node->cache.rev)
-        node->holder_gone = true;
+    struct holder_lease_reply answer = { .lease_id = ctx,
+                                         .record_revision = node->holder_asked_rev,
+                                         .ttl_s = reply->ttl_s,
+                                         .revision = reply->rev,
+                                         .term = reply->term };
+    for (int m = 0; m < ETCD_MEMBERS; m++)
+        if (node->requests.known_term[m] > answer.known_term)
+            answer.known_term = node->requests.known_term[m];
+    if (reply->code == ERR_OK)
+        (void)holder_expiry_see_lease(&node->expiry, &answer);
     node_wake(sim, i);
 }
 
@@ -138,10 +180,11 @@ static void ask_holder(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
     const struct kv *kv = &node->cache;
-    if (!kv->holder.exists || kv->holder.released || kv->leader.exists || node->holder_gone ||
-        node->holder_asking || sim->now_us - node->holder_asked_us < MS(100))
+    if (!holder_expiry_needs_query(&node->expiry, &node->view.store) || node->holder_asking ||
+        sim->now_us - node->holder_asked_us < MS(100))
         return;
     node->holder_asking = true;
+    node->holder_asked_rev = kv->holder.mod;
     struct request request = { .kind = REQ_TTL,
                                .node = i,
                                .member = (int)rng_range(&sim->rng, 0, ETCD_MEMBERS - 1),
@@ -194,12 +237,7 @@ static void fill_keys(struct sim *sim, int i)
     store->leader_lease = kv->leader.exists ? kv->leader.lease : 0;
     store->leader_create_revision = kv->leader.exists ? kv->leader.create : 0;
     store->leader_mod_revision = kv->leader.exists ? kv->leader.mod : 0;
-    store->holder = (struct lease_holder){ .exists = kv->holder.exists,
-                                           .lease_id = kv->holder.lease,
-                                           .released = kv->holder.released,
-                                           .lifted = kv->holder.lifted,
-                                           .mod_revision = kv->holder.mod };
-    put_name(store->holder.name, kv->holder.exists ? kv->holder.owner : NODE_NONE);
+    store->holder = holder_of(kv);
     store->self_paused = kv->member[i].exists && kv->member[i].pause;
     store->renewed_ttl_ms = kv->renewed_ttl_ms;
     store->renewed_mod_revision = kv->renewed;
@@ -221,7 +259,6 @@ static void fill_keys(struct sim *sim, int i)
     put_name(store->failover.leader, kv->failover.exists ? kv->failover.leader : NODE_NONE);
     put_name(store->failover.candidate, kv->failover.exists ? kv->failover.candidate : NODE_NONE);
     store->failover.mod_revision = kv->failover.exists ? kv->failover.mod : 0;
-    store->failover.after_leader_loss = node->failover_after_loss;
     store->optime = kv->optime;
     store->confirmed_exists = kv->confirmed.exists;
     put_timeline(sim, &store->confirmed, kv->confirmed.exists ? kv->confirmed.branch : -1);
@@ -230,15 +267,6 @@ static void fill_keys(struct sim *sim, int i)
     for (int p = 0; p < sim->n; p++)
         if (p != i && peer_known(kv, p))
             fill_peer(sim, i, p, &store->peers[store->n_peers++]);
-}
-
-/* A lease can end before its time: what was renewed under it may last until ttl after its last trace. */
-static bool holding_may_last(const struct sim *sim, const struct node *node)
-{
-    int64_t ttl_ms = node->view.policy.ttl_ms > node->cache.renewed_ttl_ms
-                         ? node->view.policy.ttl_ms
-                         : node->cache.renewed_ttl_ms;
-    return node->renewed != 0 && sim->now_us - node->renewed_seen_us < MS(ttl_ms);
 }
 
 static void fill_survey(const struct sim *sim, int i, struct store_view *store)
@@ -283,8 +311,9 @@ static void fill_store(struct sim *sim, int i)
         node->heard_us >= 0 && sim->now_us - node->heard_us <= MS(node->view.policy.ttl_ms / 2);
     store->loaded = node->loaded && !node->resync;
     store->age_ms = (sim->now_us - node->word_us) / 1000;
-    store->holder.lease_gone = node->holder_gone && !holding_may_last(sim, node);
-    store->failover.age_ms = (sim->now_us - node->failover_seen_us) / 1000;
+    store->holder.lease_gone = !mono_before(
+        node->view.now, holder_expiry_time(&node->expiry, store, node->view.policy.ttl_ms));
+    failover_timing_fill(&node->failover, store, node->view.now);
     for (size_t k = 0; k < store->n_peers; k++) {
         struct peer *peer = &store->peers[k];
         const struct poll *poll = &node->poll[node_index(peer->member.name)];
@@ -296,8 +325,6 @@ static void fill_store(struct sim *sim, int i)
         peer->position = poll->position;
         peer->vote = poll->vote;
         put_timeline(sim, &peer->timeline, peer->answered ? poll->branch : -1);
-        peer->walsender_gone = node->walsender_gone[node_index(peer->member.name)];
-        peer->progress_at = node->progress_at[node_index(peer->member.name)];
     }
     fill_history(sim, &node->cache, store);
     store->failsafe_committed = failsafe_committed(node);
@@ -315,12 +342,7 @@ static void fill_senders(struct sim *sim, int i, struct pg_view *view)
     view->n_walsenders = 0;
     for (int s = 0; s < sim->n; s++) {
         const struct sender *sender = &pg->sender[s];
-        bool seen = sender->connected && pg->state == PG_UP;
-        if (seen || !pg_writable(pg))
-            node->walsender_gone[s] = MONO_NEVER;
-        else if (node->walsender_gone[s].ms == INT64_MAX)
-            node->walsender_gone[s] = node->view.now;
-        if (!seen)
+        if (!sender->connected || pg->state != PG_UP)
             continue;
         struct walsender *row = &view->walsenders[view->n_walsenders++];
         put_name(row->name, s);
@@ -330,19 +352,12 @@ static void fill_senders(struct sim *sim, int i, struct pg_view *view)
         row->sync_priority = repl_priority(sender, s);
         row->sync = chosen >> s & 1;
         row->flush = row->replay = sender->flush;
+        /* On some connections the standby has also flushed a part of the next record. */
+        if (sender->conn % 3 == 0 && sender->flush != LSN_NONE && sender->flush < pg->flush)
+            row->flush += RECORD / 2;
         /* Replay lags in every fourth second. Commits that wait for replay are not modelled. */
         if (sim->now_us / SECONDS(1) % 4 == 0 && pg->n_waiters == 0 && sender->flush != LSN_NONE)
             row->replay = RECORD;
-    }
-}
-
-static void note_progress(struct node *node)
-{
-    for (int s = 0; s < DATA_MAX; s++) {
-        lsn_t flush = node->seen.sender[s].flush;
-        if (node->seen.n_waiters == 0 || flush > node->progress_lsn[s] || flush >= node->seen.flush)
-            node->progress_at[s] = node->view.now;
-        node->progress_lsn[s] = flush;
     }
 }
 
@@ -370,6 +385,7 @@ static void probe(struct sim *sim, int i)
     node->view.pg.stalled_ms = mono_diff(node->view.now, node->moving_at);
     node->seen = *pg;
     node->seen_us = sim->now_us;
+    node->seen_at = node->view.now;
     if (sim->guard[i].blind)
         see_the_volume(&node->seen);
 }
@@ -447,7 +463,9 @@ static void fill_pg(struct sim *sim, int i)
     view->final_position = final_position(sim, i);
     view->waiters = (unsigned)pg->n_waiters;
     fill_senders(sim, i, view);
-    note_progress(node);
+    if (node->seen_us == sim->now_us)
+        followers_see(node->followers, view, node->seen_at);
+    followers_fill(node->followers, view, node->seen_at, &node->view);
     view->checkpointed = pg->checkpointed;
     view->pending_reload = node->pending_reload;
     view->slots_differ = node->slots_known != sim->n && up && !pg->in_recovery;

@@ -19,11 +19,16 @@ void check_leader_lived(struct sim *sim, int node);
 void check_promoting(struct sim *sim, int node);
 bool check_acked(struct sim *sim, int node, lsn_t lsn); /* false: it is not counted */
 void check_sync(struct sim *sim);                       /* /sync or somebody's WAL has changed */
+void check_published(struct sim *sim);                  /* pgvigil/confirmed was written */
 void check_thawed(struct sim *sim, int host);
 void check_tick(struct sim *sim);
 void check_demoted(struct sim *sim, int node); /* since its lease runs out */
 void check_stopped(struct sim *sim, int node); /* the grace of its stop is over */
 void check_forgive(struct sim *sim, int node); /* a person accepted what this node lacks */
+
+/* evidence.c: I2. Each is called when the action takes effect. */
+void evidence_note_failover(struct sim *sim, const struct request *request);
+void evidence_for_take(struct sim *sim, const struct request *request);
 
 /* guard.c */
 void guard_offer(struct sim *sim, int node, struct mono at, struct guard_cookie cookie);

@@ -219,7 +219,8 @@ void pg_promote(struct sim *sim, int node)
     pg->promoting = true;
     pg_disconnect(sim, node);
     int64_t takes = rng_tail(&sim->rng, MS(30), MS(500));
-    if (takes % 50 == 0) { /* restore_command hangs until the server is restarted */
+    if (takes % 50 == 0 &&
+        !pg->without_archive) { /* restore_command hangs until the server is restarted */
         pg->restore_hung_us = sim->now_us;
         return;
     }
@@ -286,6 +287,8 @@ void pg_start(struct sim *sim, int node, bool as_primary)
     pg->checkpointed = false;
     pg->blockers_ended = false;
     pg->restore_hung_us = 0;
+    pg->without_archive = sim->node[node].bypasses_archive;
+    sim->node[node].bypasses_archive = false;
     pg->hung = rng_chance(&sim->rng, 20);
     pg->ssn = pg->ssn_disk;
     pg->flag = pg->ssn.kind != SSN_EMPTY;

@@ -65,6 +65,7 @@ struct pg {
     bool promoting;
     bool blockers_ended;
     int64_t restore_hung_us; /* since when restore_command blocks the promotion; 0: it does not */
+    bool without_archive;    /* it was started without restore_command */
     bool checkpointed;
     unsigned start_failures;
     int64_t since_us;

@@ -26,18 +26,15 @@ static void send_next(struct sim *sim, int i, struct attempt *attempt)
     store_send(sim, &request);
 }
 
-/* The reply tells the leader key. As in the product's table, a key that is gone shows at once, while the
- * other keys stay as the watch last brought them. */
-static void read_key(struct node *node, const struct kv *kv, struct lease_renewal *renewal)
+/* The reply tells the leader key. */
+static void read_key(struct sim *sim, int i, const struct kv *kv, struct lease_renewal *renewal)
 {
     renewal->key_exists = kv->leader.exists;
     renewal->key_lease = kv->leader.lease;
     renewal->key_create_revision = kv->leader.create;
     renewal->key_mod_revision = kv->leader.mod;
-    if (!kv->leader.exists && kv->rev > node->cache.rev && !node->cache_void) {
-        node->cache.leader.exists = false;
-        node->cache_dirty = true;
-    }
+    if (!kv->leader.exists)
+        observe_no_leader(sim, i, kv->rev);
 }
 
 static void finish(struct sim *sim, int i, struct attempt *attempt, const struct reply *reply)
@@ -52,7 +49,7 @@ static void finish(struct sim *sim, int i, struct attempt *attempt, const struct
     node->requests.known_term[attempt->member] = kv != NULL ? reply->term : 0;
     if (kv != NULL) {
         observe_heard(sim, i, attempt->began_us, reply->rev);
-        read_key(node, kv, &result.renewal);
+        read_key(sim, i, kv, &result.renewal);
     }
     attempt->id = 0;
     attempt->done(sim, i, &result);
@@ -82,14 +79,9 @@ static void on_reply(struct sim *sim, int i, int64_t ctx, const struct reply *re
 static void add_confirmed(const struct node *node, struct attempt *attempt)
 {
     const struct view *view = &node->view;
-    if (node->keeper.skips_confirmed || !view_is_primary(view) || view->pg.state != PG_UP ||
-        !view_self_leads(view) || node->seen.state != PG_UP || node->seen.in_recovery)
-        return;
-    lsn_t lsn = sync_confirmed(view);
     const struct kv *kv = &node->cache;
-    bool told = kv->confirmed.exists && kv->confirmed.branch == node->seen.branch &&
-                lsn <= kv->confirmed.lsn;
-    if (lsn == LSN_NONE || told)
+    lsn_t lsn = node->keeper.skips_confirmed ? LSN_NONE : confirmed_next(&node->boundaries, view);
+    if (lsn == LSN_NONE)
         return;
     txn_confirm(&attempt->txn, view->store.sync.mod_revision,
                 kv->confirmed.exists ? kv->confirmed.mod : 0);

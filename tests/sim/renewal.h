@@ -7,6 +7,7 @@
 #include "sidecar/core/failsafe_rounds.h"
 #include "sidecar/core/store_step.h"
 #include "sidecar/core/txn_result.h"
+#include "sidecar/core/write_doubt.h"
 #include "tests/sim/store_request.h"
 
 /* `applied` is meaningful with ERR_OK. */
@@ -51,8 +52,7 @@ struct requests {
     int next_member, replied_member;
     uint64_t known_term[ETCD_MEMBERS];
 
-    bool failsafe_in_doubt; /* a write of /failsafe that compared this revision: */
-    int64_t failsafe_compared;
+    struct write_doubt failsafe_write;
     bool may_ask; /* there is a way round the lease: asking these */
     node_set others;
     int64_t round; /* id */

@@ -136,14 +136,18 @@ static void on_wal(struct sim *sim, const struct event *event)
     struct pg *pg = &sim->pg[standby];
     if (!standby_receives(pg) || !pg->connected || pg->conn != (uint32_t)event->arg[1])
         return;
+    struct event answer = *event;
+    answer.fn = on_answer;
+    if (pg->stalled_us != 0 && pg->disk_hangs) { /* it stays connected, and gets no further */
+        sim_at(sim, MS(500), &answer);
+        return;
+    }
     lsn_t flush = (lsn_t)event->arg[2];
     if (flush > pg->flush)
         pg->flush = flush;
     if (pg->lost && pg->flush >= sim->pg[event->arg[0]].flush)
         pg->lost = false; /* set back, and has caught up again */
     pg_standby_consistent(sim, standby);
-    struct event answer = *event;
-    answer.fn = on_answer;
     on_answer(sim, &answer);
 }
 
@@ -223,6 +227,7 @@ static void connect_standby(struct sim *sim, int standby)
         return;
     }
     pg->refused_us = 0;
+    pg->without_archive = false;
     pg->branch = up->branch;
     pg->conn++;
     pg->connected = true;

@@ -176,6 +176,7 @@ static void reset(struct sim *sim)
     sim->quiet = false;
     sim->healed_us = 0;
     sim->last_leader = NODE_NONE;
+    sim->evidence = (struct evidence){ 0 };
     sim->forgiven_mod = 0;
     sim->loss_forgiven = false;
     sim->broken = NULL;

@@ -58,6 +58,11 @@ struct counters {
     uint64_t forgiven, leader_changes, promotions, acked, events, cycles;
 };
 
+/* What operators have asked for (evidence.c). */
+struct evidence {
+    int64_t failover_rev[DATA_MAX]; /* of the last request for a failover to this node */
+};
+
 struct sim {
     uint64_t seed;
     struct rng rng;
@@ -103,6 +108,7 @@ struct sim {
     bool loss_forgiven;
     int64_t forgiven_mod; /* of `confirmed`, which a person gave up */
     int last_leader;
+    struct evidence evidence;
     const char *broken; /* the invariant, NULL: none */
     char broken_why[256];
     struct counters counters;

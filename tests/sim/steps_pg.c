@@ -352,6 +352,13 @@ static enum outcome end_blockers(struct sim *sim, int i, const struct step *step
     return DONE;
 }
 
+static enum outcome bypass_archive(struct sim *sim, int i, const struct step *step)
+{
+    (void)step;
+    sim->node[i].bypasses_archive = true;
+    return DONE;
+}
+
 static enum outcome promote(struct sim *sim, int i, const struct step *step)
 {
     struct pg *pg = &sim->pg[i];
@@ -493,6 +500,7 @@ static const struct {
     [STEP_TRIM_WAL] = { trim_wal, 5, 100 },
     [STEP_RECOVER] = { recover, 100, 2000 },
     [STEP_SEAL_WAL] = { nothing, 1, 20 },
+    [STEP_BYPASS_ARCHIVE] = { bypass_archive, 0, 1 },
     [STEP_FOLLOW] = { follow, 2, 20 },
     [STEP_END_BLOCKERS] = { end_blockers, 1, 10 },
     [STEP_PROMOTE] = { promote, 1, 5 },

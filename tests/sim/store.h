@@ -51,6 +51,7 @@ struct kv {
         bool exists;
         int owner;
         int64_t lease, create, mod;
+        int64_t deleted; /* the revision of its last deletion */
         bool loss_accepted;
     } leader;
     struct {

@@ -174,10 +174,17 @@ static void put(struct kv *kv, const struct request *request, const struct txn_w
     }
 }
 
+static void delete_leader(struct kv *kv)
+{
+    if (kv->leader.exists)
+        kv->leader.deleted = kv->rev;
+    kv->leader.exists = false;
+}
+
 static void delete_key(struct kv *kv, enum txn_key key)
 {
     if (key == TXN_LEADER)
-        kv->leader.exists = false;
+        delete_leader(kv);
     else if (key == TXN_SYNC)
         kv->sync.exists = false;
     else if (key == TXN_CONFIRMED)
@@ -211,10 +218,16 @@ static void check_write(struct sim *sim, const struct request *request,
     if (write->deletes)
         return;
     if (write->key == TXN_LEADER) {
-        if (request->purpose == FOR_STEP(STEP_TAKE_KEY))
+        if (request->purpose == FOR_STEP(STEP_TAKE_KEY)) {
+            evidence_for_take(sim, request);
             check_taken(sim, request);
+        }
         check_key(sim);
     }
+    if (write->key == TXN_CONFIRMED)
+        check_published(sim);
+    if (write->key == TXN_FAILOVER)
+        evidence_note_failover(sim, request);
     if (write->key == TXN_SYNC) {
         if (store_now(sim)->leader.loss_accepted && request->purpose == FOR_STEP(STEP_WRITE_SYNC))
             check_forgive(sim, request->node);
@@ -269,7 +282,7 @@ void store_revoke(struct sim *sim, int64_t id)
     struct kv *kv = next(sim);
     lease->gone_rev = kv->rev;
     if (kv->leader.exists && kv->leader.lease == id)
-        kv->leader.exists = false;
+        delete_leader(kv);
     if (kv->initialize.exists && kv->initialize.lease == id)
         kv->initialize.exists = false;
     for (int i = 0; i < DATA_MAX; i++)

@@ -1,4 +1,3 @@
-/* S7: the published position is a record boundary that every synchronous standby has flushed. */
 #include "sidecar/act/confirmed_key.h"
 
 #include "base/clean.h"
@@ -6,98 +5,25 @@
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 
-static struct confirmed_key *key;
-static struct view view;
-
-static void setup(void)
+START_TEST(the_value_names_the_timeline_and_the_position)
 {
-    key = confirmed_key_new();
-    view_of_leader(&view);
-    view.store.confirmed_exists = false;
-}
-
-static void teardown(void)
-{
-    key = confirmed_key_free(key);
-}
-
-/* What would be published once the standby has flushed this far; LSN_NONE: nothing. */
-static lsn_t published(lsn_t flushed)
-{
+    static struct view view;
     auto_text struct text value = text_new(LIMIT_FILE);
+    struct confirmed_key *key = confirmed_key_new();
     struct timeline timeline;
     int64_t revision = -1;
     lsn_t lsn = LSN_NONE;
-    view_edit_walsender(&view, "b")->flush = flushed;
-    if (!confirmed_key_value(key, &view, &value, &revision))
-        return LSN_NONE;
+    view_of_leader(&view);
+    view.store.confirmed_exists = false;
+    ck_assert(!confirmed_key_value(key, &view, &value, &revision));
+    confirmed_key_note_boundary(key, 100);
+    ck_assert(confirmed_key_value(key, &view, &value, &revision));
     ck_assert_int_eq(confirmed_from_json(text_str(&value), value.len, &timeline, &lsn, NULL),
                      ERR_OK);
     ck_assert(timeline_equal(&timeline, &view.pg.timeline));
+    ck_assert_uint_eq(lsn, 100);
     ck_assert_int_eq(revision, view.store.sync.mod_revision);
-    return lsn;
-}
-
-START_TEST(a_position_inside_a_record_is_rounded_down)
-{
-    confirmed_key_note_boundary(key, 100);
-    confirmed_key_note_boundary(key, LSN_NONE);
-    confirmed_key_note_boundary(key, 200);
-    ck_assert_uint_eq(published(99), LSN_NONE);
-    ck_assert_uint_eq(published(199), 100);
-    ck_assert_uint_eq(published(200), 200);
-}
-END_TEST
-
-START_TEST(only_new_boundaries_displace_old_ones)
-{
-    confirmed_key_note_boundary(key, 100);
-    for (int cycle = 0; cycle < 100; cycle++)
-        confirmed_key_note_boundary(key, 200);
-    ck_assert_uint_eq(published(150), 100);
-    for (lsn_t lsn = 300; lsn <= 10000; lsn += 100)
-        confirmed_key_note_boundary(key, lsn);
-    ck_assert_uint_eq(published(150), LSN_NONE);
-    ck_assert_uint_eq(published(9950), 9900);
-}
-END_TEST
-
-START_TEST(boundaries_of_a_rewound_history_are_forgotten)
-{
-    confirmed_key_note_boundary(key, 100);
-    confirmed_key_note_boundary(key, 300);
-    confirmed_key_note_boundary(key, 200);
-    ck_assert_uint_eq(published(150), LSN_NONE);
-    ck_assert_uint_eq(published(350), 200);
-}
-END_TEST
-
-START_TEST(the_position_only_advances_within_a_timeline)
-{
-    confirmed_key_note_boundary(key, 100);
-    confirmed_key_note_boundary(key, 200);
-    view.store.confirmed_exists = true;
-    view.store.confirmed = view.pg.timeline;
-    view.store.confirmed_lsn = 100;
-    ck_assert_uint_eq(published(100), LSN_NONE);
-    ck_assert_uint_eq(published(200), 200);
-    view.store.confirmed.tli++;
-    ck_assert_uint_eq(published(100), 100);
-}
-END_TEST
-
-START_TEST(only_the_running_leader_publishes)
-{
-    confirmed_key_note_boundary(key, 100);
-    view.pg.in_recovery = true;
-    ck_assert_uint_eq(published(100), LSN_NONE);
-    view.pg.in_recovery = false;
-    view.pg.state = PG_STARTING;
-    ck_assert_uint_eq(published(100), LSN_NONE);
-    view.pg.state = PG_UP;
-    ck_assert_uint_eq(published(100), 100);
-    view.lease.owns_key = false;
-    ck_assert_uint_eq(published(100), LSN_NONE);
+    confirmed_key_free(key);
 }
 END_TEST
 
@@ -105,13 +31,7 @@ int main(void)
 {
     Suite *suite = suite_create("act/confirmed_key");
     TCase *tests = tcase_create("confirmed_key");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_set_timeout(tests, 30);
-    tcase_add_test(tests, a_position_inside_a_record_is_rounded_down);
-    tcase_add_test(tests, only_new_boundaries_displace_old_ones);
-    tcase_add_test(tests, boundaries_of_a_rewound_history_are_forgotten);
-    tcase_add_test(tests, the_position_only_advances_within_a_timeline);
-    tcase_add_test(tests, only_the_running_leader_publishes);
+    tcase_add_test(tests, the_value_names_the_timeline_and_the_position);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -1,12 +1,12 @@
 /* What the primary judges each member by (S5). */
-#include "sidecar/postgres/probe/follower.h"
+#include "sidecar/core/follower.h"
 
 #include <check.h>
 #include <stdlib.h>
 
 #include "base/text.h"
-#include "sidecar/postgres/probe/upstream.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
 
 enum { FLUSHED = 0x3000000 };
 
@@ -72,28 +72,64 @@ START_TEST(test_reconnects)
 }
 END_TEST
 
-/* Who restores from an archive is not told, between two segments, to give up its data. */
-START_TEST(test_wal_that_may_come)
+START_TEST(a_flushed_commit_that_waits_needs_replay)
 {
-    struct upstream upstream = { .next = 1 << 24 };
-    ck_assert(!upstream_must_ask_again(&upstream, false));
-    upstream.gone = upstream.next;
-    ck_assert(upstream_must_ask_again(&upstream, false));
-    ck_assert(!upstream_must_ask_again(&upstream, true));
-    upstream.wal_missing = true;
-    ck_assert(!upstream_must_ask_again(&upstream, false));
+    struct walsender *sender = &primary.walsenders[1];
+    sender->sync = true;
+    sender->replay = FLUSHED - 200;
+    primary.waiting_for = FLUSHED;
+    see(FLUSHED - 100, 1500);
+    ck_assert_uint_eq(follower.replay_goal, LSN_NONE);
+    see(FLUSHED, 2000);
+    ck_assert_int_eq(follower.progress_at.ms, 1500);
+    ck_assert_uint_eq(follower.replay_goal, FLUSHED);
+    sender->replay++;
+    see(FLUSHED, 3000);
+    ck_assert_int_eq(follower.progress_at.ms, 3000);
+    sender->replay = FLUSHED;
+    see(FLUSHED, 4000);
+    see(FLUSHED, 5000);
+    ck_assert_int_eq(follower.progress_at.ms, 5000);
+}
+END_TEST
+
+START_TEST(time_without_an_answer_of_the_primary_does_not_count)
+{
+    static struct view view;
+    struct follower followers[LIMIT_MEMBERS] = { 0 };
+    view_of_leader(&view);
+    view.pg.waiters = 1;
+    view.pg.n_walsenders = 0;
+    struct mono first = view.now, second = mono_add(first, 300);
+    followers_fill(followers, &view.pg, first, &view);
+    followers_see(followers, &view.pg, second);
+    view.now = mono_add(second, 5000);
+    followers_fill(followers, &view.pg, second, &view);
+    ck_assert_int_eq(mono_diff(view.now, view.store.peers[0].progress_at), 300);
+    ck_assert_int_eq(mono_diff(view.now, view.store.peers[0].walsender_gone), 300);
+
+    /* A server that was down or a standby in between starts again. */
+    view.pg.state = PG_DOWN;
+    followers_fill(followers, &view.pg, second, &view);
+    view.pg.state = PG_UP;
+    view.pg.in_recovery = true;
+    followers_fill(followers, &view.pg, second, &view);
+    view.pg.in_recovery = false;
+    followers_fill(followers, &view.pg, view.now, &view);
+    ck_assert_int_eq(view.store.peers[0].progress_at.ms, view.now.ms);
 }
 END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("follower");
-    TCase *tcase = tcase_create("follower");
-    tcase_add_checked_fixture(tcase, setup, NULL);
-    tcase_add_test(tcase, test_progress);
-    tcase_add_test(tcase, test_has_all);
-    tcase_add_test(tcase, test_reconnects);
-    tcase_add_test(tcase, test_wal_that_may_come);
-    suite_add_tcase(suite, tcase);
+    Suite *suite = suite_create("core/follower");
+    TCase *tests = tcase_create("follower");
+    tcase_add_checked_fixture(tests, setup, NULL);
+    tcase_add_test(tests, test_progress);
+    tcase_add_test(tests, test_has_all);
+    tcase_add_test(tests, test_reconnects);
+    tcase_add_test(tests, a_flushed_commit_that_waits_needs_replay);
+    tcase_add_test(tests, time_without_an_answer_of_the_primary_does_not_count);
+    suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

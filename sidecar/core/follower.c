@@ -1,5 +1,6 @@
-#include "sidecar/postgres/probe/follower.h"
+#include "sidecar/core/follower.h"
 
+#include <string.h>
 #include <strings.h>
 
 #include "base/text.h"
@@ -44,4 +45,33 @@ void follower_see(struct follower *follower, const struct pg_view *primary, stru
         follower->replayed = sender->replay;
     if (sender->flush > follower->furthest)
         follower->furthest = sender->flush;
+}
+
+void followers_see(struct follower followers[LIMIT_MEMBERS], const struct pg_view *primary,
+                   struct mono at)
+{
+    for (size_t i = 0; i < LIMIT_MEMBERS; i++)
+        if (followers[i].name[0] != '\0')
+            follower_see(&followers[i], primary, at);
+}
+
+/* The time in which the primary itself did not answer is no evidence against its standbys. */
+void followers_fill(struct follower followers[LIMIT_MEMBERS], const struct pg_view *primary,
+                    struct mono at, struct view *view)
+{
+    size_t n = view->pg.state == PG_UP && !view->pg.in_recovery ? view->store.n_peers : 0;
+    for (size_t i = n; i < LIMIT_MEMBERS; i++)
+        followers[i].name[0] = '\0';
+    for (size_t i = 0; i < n; i++) {
+        struct follower *follower = &followers[i];
+        struct peer *peer = &view->store.peers[i];
+        int64_t unseen_ms = mono_diff(view->now, at);
+        if (strcmp(follower->name, peer->member.name) != 0) {
+            follower_init(follower, peer->member.name, view->now);
+            follower_see(follower, primary, at);
+        }
+        peer->walsender_gone = mono_add(follower->walsender_gone, unseen_ms);
+        peer->progress_at = mono_add(follower->progress_at, unseen_ms);
+        peer->replay_owed = follower->replayed < follower->replay_goal;
+    }
 }

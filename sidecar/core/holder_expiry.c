@@ -1,0 +1,51 @@
+#include "sidecar/core/holder_expiry.h"
+
+void holder_expiry_see_renewal(struct holder_expiry *expiry, int64_t revision, int64_t ttl_ms,
+                               struct mono now)
+{
+    if (revision == 0 || revision == expiry->renewed_revision)
+        return;
+    expiry->renewed_revision = revision;
+    expiry->renewed_at = now;
+    expiry->renewed_ttl_ms = ttl_ms;
+}
+
+/* An etcd member of an older term may never have heard of the lease. The grant precedes the holder record,
+ * so a member that has applied the record knows the lease if it exists. */
+bool holder_expiry_see_lease(struct holder_expiry *expiry, const struct holder_lease_reply *reply)
+{
+    bool current = reply->term >= reply->known_term && reply->revision >= reply->record_revision;
+    if (reply->ttl_s >= 0 || !current)
+        return false;
+    expiry->gone_lease = reply->lease_id;
+    return true;
+}
+
+void holder_expiry_forget(struct holder_expiry *expiry)
+{
+    expiry->gone_lease = 0;
+    expiry->renewed_revision = 0;
+}
+
+static bool key_was_lost(const struct store_view *store)
+{
+    return store->loaded && !store->leader_exists && store->holder.exists &&
+           !store->holder.released;
+}
+
+bool holder_expiry_needs_query(const struct holder_expiry *expiry, const struct store_view *store)
+{
+    return key_was_lost(store) && store->holder.lease_id != expiry->gone_lease;
+}
+
+struct mono holder_expiry_time(const struct holder_expiry *expiry, const struct store_view *store,
+                               int64_t ttl_ms)
+{
+    if (!key_was_lost(store) || expiry->gone_lease == 0 ||
+        store->holder.lease_id != expiry->gone_lease)
+        return MONO_NEVER;
+    if (expiry->renewed_revision == 0)
+        return (struct mono){ 0 };
+    return mono_add(expiry->renewed_at,
+                    expiry->renewed_ttl_ms > ttl_ms ? expiry->renewed_ttl_ms : ttl_ms);
+}
