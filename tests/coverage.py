@@ -13,7 +13,8 @@ import sys
 
 # All of the pure part. Elsewhere what is reached, less what chance may take: raise a floor when you can. Much of what
 # is low here is what integration tests run.
-FLOORS = {"sidecar/core": 100, "lib/cluster": 100, "backup/core": 90, "backup": 15, "pooler/core": 100, "pooler": 10,
+FLOORS = {"sidecar/core": 100, "sidecar/postgres/slots/rules": 100,
+          "lib/cluster": 100, "backup/core": 90, "backup": 15, "pooler/core": 100, "pooler": 10,
           "controller": 69, "controller/core": 93, "controller/kube": 73, "controller/pki": 70, "lib/status": 76,
           "controller/store": 62, "ctl": 17, "lib/base": 59, "lib/etcd": 81, "lib/http": 89, "lib/json": 91, "lib/loop": 78,
           "lib/settings": 89, "sidecar": 22, "sidecar/act": 74, "sidecar/api": 72, "sidecar/etcd_member": 79,

@@ -2,8 +2,8 @@
 /* Carries out slot tasks beside the plans, so that none of them delays a takeover. Physical and logical slots
  * have a lane each, because creating or advancing a logical slot can take minutes. A task that fails is
  * retried with a growing delay, and raises ALARM_SLOT_FAILING if its slot is permanent. */
+#include "sidecar/postgres/slots/rules/slot_rules.h"
 #include "sidecar/postgres/slots/slot_files.h"
-#include "sidecar/postgres/slots/slot_rules.h"
 
 struct postgres;
 struct slot_runner;

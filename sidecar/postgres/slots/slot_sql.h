@@ -2,7 +2,7 @@
 /* The statements for slot tasks. Each checks its own precondition, because it was planned from a probe that
  * may be a second old. Slot names need no quoting: PostgreSQL allows only [a-z0-9_]. */
 #include "base/text.h"
-#include "sidecar/postgres/slots/slot_rules.h"
+#include "sidecar/postgres/slots/rules/slot_rules.h"
 
 /* Appends the statement for a batch: one task, or several ADVANCE or WAKE tasks. ADOPT's only disconnects the
  * consumer; slot_sql_adopt follows if it returns a row. */

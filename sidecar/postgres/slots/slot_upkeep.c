@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/list.h"
 #include "base/mem.h"
 #include "sidecar/postgres/context.h"
 #include "sidecar/postgres/datadir/files.h"
+#include "sidecar/postgres/slots/rules/slot_tracking.h"
 #include "sidecar/postgres/slots/slot_runner.h"
 
 /* From the start of PostgreSQL, a new logical slot waits this long for members that are being cloned. */
@@ -79,75 +79,15 @@ void slot_upkeep_set_acknowledged(struct slot_upkeep *upkeep, const struct statu
     upkeep->acknowledged = positions;
 }
 
-static bool is_newly_seen(const struct slot_scene *scene, const struct pg_slot_fact *slot)
-{
-    return slot_role_of(scene) == SLOT_ROLE_LEADER &&
-           status_slot_position(scene->seen, slot->name) == LSN_NONE;
-}
-
-/* A slot is managed from the time when it exists as declared until it is gone or ignored. */
-static void track_slot(struct slot_upkeep *upkeep, const struct slot_scene *scene,
-                       const struct pg_slot_fact *slot)
-{
-    const struct slot_spec *spec = slot_declared(scene, slot->name);
-    if (spec != NULL && scene->use_slots && slot_matches(spec, slot)) {
-        slots_mark(upkeep->managed, slot->name);
-        if (is_newly_seen(scene, slot))
-            status_add_slot(&upkeep->seen, slot->name, scene->view->pg.position);
-    } else if (spec == NULL && scene->config_known &&
-               slots_is_members(scene->managed, slot->name) &&
-               (slot_fact_is_ignored(scene, slot) ||
-                slots_is_members(scene->members, slot->name))) {
-        slots_forget(upkeep->managed, slot->name);
-    }
-}
-
-/* A declaration that was left out still keeps a member's slot from expiring. */
-static void pin_member_slots(struct slot_upkeep *upkeep, const struct slot_scene *scene)
-{
-    const json_t *entries = upkeep->pg->parts.settings->slots;
-    struct slot_member member;
-    for (size_t i = 0; slots_member_at(scene->members, i, scene->view->now, scene->ttl_s, &member);
-         i++) {
-        const struct pg_slot_fact *slot = slots_find(scene->facts, member.name);
-        bool left_out = json_object_get(entries, member.name) != NULL &&
-                        named_find(scene->specs->item, scene->specs->n, member.name) == NULL;
-        if (slot != NULL && (left_out || slot_declared(scene, member.name) != NULL ||
-                             slot_fact_is_ignored(scene, slot)))
-            slots_pin(upkeep->pg->slots, member.name);
-    }
-}
-
-/* A name matters only while it is declared or in /status. */
-static void prune_seen(struct slot_upkeep *upkeep, const struct slot_scene *scene)
-{
-    struct status *seen = &upkeep->seen;
-    size_t kept = 0;
-    for (size_t i = 0; i < seen->n_slots; i++)
-        if (slot_declared(scene, seen->slots[i].name) != NULL ||
-            status_slot_position(scene->status, seen->slots[i].name) != LSN_NONE)
-            seen->slots[kept++] = seen->slots[i];
-    seen->n_slots = kept;
-}
-
 static void track_slots(struct slot_upkeep *upkeep, const struct slot_scene *scene)
 {
+    const struct slot_records records = { upkeep->pg->slots, upkeep->managed, &upkeep->seen };
     enum slot_role role = slot_role_of(scene);
-    if (scene->view->pg.in_recovery)
-        upkeep->seen.n_slots = 0;
-    if (role == SLOT_ROLE_NONE)
-        return;
-    for (size_t i = 0; i < scene->facts->n_slots; i++)
-        track_slot(upkeep, scene, &scene->facts->slots[i]);
-    pin_member_slots(upkeep, scene);
-    prune_seen(upkeep, scene);
-    slots_forget_absent(upkeep->managed, scene->facts);
-    slots_save(upkeep->managed);
-    if (role == SLOT_ROLE_STANDBY) {
-        slots_see_retained(upkeep->pg->slots, scene->view, scene->status);
-        slots_adopt_all(upkeep->pg->slots, scene->facts);
-        slots_save(upkeep->pg->slots);
-    }
+    slot_tracking_update(&records, scene);
+    if (role != SLOT_ROLE_NONE)
+        slots_save(records.managed);
+    if (role == SLOT_ROLE_STANDBY)
+        slots_save(records.members);
 }
 
 static void update_parameters(struct postgres *postgres, const struct slot_scene *scene)
@@ -170,6 +110,7 @@ void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
         .facts = &probe_state(postgres->probe)->facts,
         .queryable = probe_state(postgres->probe)->queryable,
         .specs = &upkeep->specs,
+        .entries = settings->slots,
         .ignored = settings->ignore_slots,
         .status = &upkeep->status,
         .seen = &upkeep->seen,

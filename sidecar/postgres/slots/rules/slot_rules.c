@@ -1,4 +1,4 @@
-#include "sidecar/postgres/slots/slot_rules.h"
+#include "sidecar/postgres/slots/rules/slot_rules.h"
 
 #include <string.h>
 
@@ -392,7 +392,7 @@ static void plan_undeclared(struct planning *planning, const struct pg_slot_fact
     if (managed) {
         if (may_drop_undeclared(scene))
             drop(planning, slot, "it is no longer declared");
-    } else if (slot->stale && scene->facts->streaming && !planning->leads) {
+    } else if (scene->facts->streaming && !planning->leads) {
         /* Before it streams, this member may become primary again, and nobody else has the slot. */
         drop(planning, slot,
              "it is left from this member's time as primary, and blocks slot "

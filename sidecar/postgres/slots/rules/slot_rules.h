@@ -9,6 +9,7 @@ struct slot_scene {
     const struct view *view;
     const struct pg_facts *facts;
     const struct slot_specs *specs;
+    const json_t *entries;             /* the setting `slots`, including what `specs` leaves out */
     const json_t *ignored;             /* ignore_slots */
     const struct status *status;       /* the leader's positions, or its predecessor's */
     const struct status *seen;         /* logical slots that this primary has had */

@@ -1,4 +1,4 @@
-#include "sidecar/postgres/slots/slot_rules.h"
+#include "sidecar/postgres/slots/rules/slot_rules.h"
 
 #include <check.h>
 #include <stdio.h>

@@ -1,0 +1,246 @@
+#include "sidecar/postgres/slots/rules/slot_owners.h"
+
+#include <string.h>
+
+#include "base/list.h"
+#include "base/text.h"
+#include "cluster/member.h"
+
+/* ---- members ---- */
+
+/* Names from etcd and from the file end up in SQL. */
+static bool is_slot_name(const char *name)
+{
+    return name[0] != '\0' && name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_")] == '\0';
+}
+
+static struct owner *find(const struct slots *slots, const char *name)
+{
+    return named_find(slots->owners, slots->n, name);
+}
+
+/* The owner of that name, added if necessary. */
+static struct owner *owner_named(struct slots *slots, const char *name, struct mono now)
+{
+    struct owner *owner = find(slots, name);
+    if (owner != NULL)
+        return owner;
+    owner = named_add(slots->owners, slots->n, slots->room, name);
+    owner->known_at = now;
+    return owner;
+}
+
+static void remove_owner(struct slots *slots, struct owner *owner)
+{
+    size_t after = (size_t)(&slots->owners[--slots->n] - owner);
+    memmove(owner, owner + 1, after * sizeof(*owner));
+}
+
+static bool is_expected(const struct owner *owner, struct mono now, int64_t ttl_s)
+{
+    return !owner->gone && mono_diff(now, owner->known_at) <= ttl_s * 1000;
+}
+
+static void see(struct slots *slots, const char *member, struct mono now)
+{
+    char name[LIMIT_NAME];
+    member_slot_name(member, name);
+    struct owner *owner = owner_named(slots, name, now);
+    owner->known_at = now;
+    owner->there = owner->seen = true;
+    owner->gone = false;
+}
+
+static void see_no_need(struct slots *slots, const char *member)
+{
+    char name[LIMIT_NAME];
+    member_slot_name(member, name);
+    struct owner *owner = find(slots, name);
+    if (owner != NULL)
+        owner->gone = true;
+}
+
+/* After a power cut a successor may never have seen the key of who led until then; /sync still names it.
+ * (With a slash: a /sync that cannot be read.) */
+static bool led_before(const struct view *view)
+{
+    const char *leader = view->store.sync.leader;
+    return sync_in_force(&view->store.sync) && strcmp(leader, view->self) != 0 &&
+           strchr(leader, '/') == NULL;
+}
+
+/* The view is full of members with keys, so one that it lacks may be present. */
+static bool may_lack_members(const struct store_view *store)
+{
+    return store->n_peers == LIMIT_MEMBERS && store->peers[LIMIT_MEMBERS - 1].has_key;
+}
+
+/* member_slots_ttl does not run in pause, or while absence is not known. */
+static void begin_look(struct slots *slots, const struct view *view, int64_t ttl_s)
+{
+    for (size_t i = 0; i < slots->n; i++) {
+        struct owner *owner = &slots->owners[i];
+        owner->there = owner->pinned = false;
+        if ((view->policy.pause && is_expected(owner, view->now, ttl_s)) ||
+            (may_lack_members(&view->store) && owner->made && !owner->gone))
+            owner->known_at = view->now;
+    }
+}
+
+void slots_see_members(struct slots *slots, const struct view *view, int64_t ttl_s)
+{
+    const struct store_view *store = &view->store;
+    slots->now = view->now;
+    begin_look(slots, view, ttl_s);
+    if (led_before(view))
+        see(slots, store->sync.leader, view->now);
+    for (size_t i = 0; i < store->n_peers; i++) {
+        const struct member *member = &store->peers[i].member;
+        if (store->peers[i].has_key && member->tags.nostream)
+            see_no_need(slots, member->name);
+        else if (store->peers[i].has_key)
+            see(slots, member->name, view->now);
+    }
+    for (size_t i = slots->n; i-- > 0;)
+        if (!slots->owners[i].made && !is_expected(&slots->owners[i], view->now, ttl_s))
+            remove_owner(slots, &slots->owners[i]);
+}
+
+void slots_see_retained(struct slots *slots, const struct view *view, const struct status *status)
+{
+    char own[LIMIT_NAME];
+    member_slot_name(view->self, own);
+    for (size_t i = 0; i < status->n_retain; i++) {
+        const char *name = status->retain[i];
+        if (is_slot_name(name) && strcmp(name, own) != 0)
+            owner_named(slots, name, view->now)->seen = true;
+    }
+}
+
+void slots_pin(struct slots *slots, const char *name)
+{
+    struct owner *owner = find(slots, name);
+    if (owner != NULL)
+        owner->pinned = true;
+}
+
+bool slots_member_at(const struct slots *slots, size_t index, struct mono now, int64_t ttl_s,
+                     struct slot_member *ret_member)
+{
+    if (!slots->read || index >= slots->n)
+        return false;
+    const struct owner *owner = &slots->owners[index];
+    memcpy(ret_member->name, owner->name, sizeof(ret_member->name));
+    ret_member->made = owner->made;
+    ret_member->expected = is_expected(owner, now, ttl_s);
+    return true;
+}
+
+/* ---- ownership ---- */
+
+void slot_owners_claim(struct slots *slots, const char *name, struct mono now)
+{
+    if (is_slot_name(name))
+        owner_named(slots, name, now)->made = true;
+}
+
+bool slots_is_members(const struct slots *slots, const char *name)
+{
+    const struct owner *owner = find(slots, name);
+    return owner != NULL && owner->made;
+}
+
+void slots_mark(struct slots *slots, const char *name)
+{
+    slots->unsaved |= !slots_is_members(slots, name);
+    slot_owners_claim(slots, name, slots->now);
+}
+
+void slots_forget(struct slots *slots, const char *name)
+{
+    struct owner *owner = find(slots, name);
+    if (owner == NULL)
+        return;
+    slots->unsaved |= owner->made;
+    owner->made = false;
+    if (!owner->seen)
+        remove_owner(slots, owner);
+}
+
+bool slots_drop_soon(struct slots *slots, const char *name)
+{
+    struct owner *owner = find(slots, name);
+    if (owner != NULL)
+        owner->gone = true;
+    return owner != NULL && owner->made;
+}
+
+/* ---- what to do ---- */
+
+const struct pg_slot_fact *slots_find(const struct pg_facts *facts, const char *name)
+{
+    return named_find(facts->slots, facts->n_slots, name);
+}
+
+void slots_adopt(struct slots *slots, const struct pg_facts *facts)
+{
+    for (size_t i = 0; i < slots->n; i++) {
+        const struct pg_slot_fact *slot = slots_find(facts, slots->owners[i].name);
+        if (slots->owners[i].there && slot != NULL && slot->physical && slot->active)
+            slots->owners[i].made = true;
+    }
+}
+
+void slots_forget_absent(struct slots *slots, const struct pg_facts *facts)
+{
+    for (size_t i = slots->n; i-- > 0;)
+        if (slots_find(facts, slots->owners[i].name) == NULL)
+            slots_forget(slots, slots->owners[i].name);
+}
+
+void slots_adopt_all(struct slots *slots, const struct pg_facts *facts)
+{
+    slots_forget_absent(slots, facts);
+    for (size_t i = 0; i < slots->n; i++) {
+        const struct pg_slot_fact *slot = slots_find(facts, slots->owners[i].name);
+        if (slots->owners[i].seen && slot != NULL && slot->physical)
+            slots_mark(slots, slot->name);
+    }
+}
+
+static void add_create(struct slot_plan *plan, const char *name)
+{
+    if (plan->n_create < LIMIT_MEMBERS)
+        text_copy(plan->create[plan->n_create++], LIMIT_NAME, name);
+}
+
+static void add_drop(struct slot_plan *plan, const struct pg_slot_fact *slot)
+{
+    if (!slot->active && plan->n_drop < LIMIT_MEMBERS)
+        text_copy(plan->drop[plan->n_drop++], LIMIT_NAME, slot->name);
+}
+
+static void add_drop_of_member(struct slot_plan *plan, const struct pg_slot_fact *slot)
+{
+    if (slot->physical)
+        add_drop(plan, slot);
+}
+
+/* A lost slot keeps no WAL and nobody can stream with it: it goes, and the next round makes it anew. Not while
+ * its member is away: what that one needs is gone, and a new slot would fill the disk once more. */
+void slots_plan(const struct slots *slots, struct mono now, const struct pg_facts *facts,
+                int64_t ttl_s, struct slot_plan *ret_plan)
+{
+    struct slot_plan plan = { .n_create = 0 };
+    for (size_t i = 0; slots->read && i < slots->n; i++) {
+        const struct owner *owner = &slots->owners[i];
+        const struct pg_slot_fact *slot = slots_find(facts, owner->name);
+        bool expected = is_expected(owner, now, ttl_s);
+        if (slot == NULL && expected && owner->seen)
+            add_create(&plan, owner->name);
+        else if (slot != NULL && owner->made &&
+                 ((!expected && !owner->pinned) || (slot->lost && owner->there)))
+            add_drop_of_member(&plan, slot);
+    }
+    *ret_plan = plan;
+}

@@ -1,0 +1,13 @@
+#pragma once
+/* Which existing slots pgvigil manages, and so may drop, and which member slots do not expire. */
+#include "sidecar/postgres/slots/rules/slot_rules.h"
+
+/* The parts of a scene that tracking changes. */
+struct slot_records {
+    struct slots *members;
+    struct slots *managed;
+    struct status *seen;
+};
+
+/* In every cycle, after slots_see_members and before slot_rules_plan. */
+void slot_tracking_update(const struct slot_records *records, const struct slot_scene *scene);
