@@ -4,10 +4,10 @@ import signal
 import types
 
 from lab.cluster import BIN, DATA, wait_for
+from lab.dns import NameServer, name_of
 from lab.docker import CommandFailed, docker, host_path
 
 from . import case
-from .dns import NameServer, name_of
 from .fixtures import scratch, wait_renewals
 from .sidecar import SIDECAR
 

@@ -1,19 +1,15 @@
 """External etcd (`etcd3:`), and an etcd whose database is full (E5)."""
-import io
 import os
 import re
 import signal
-import subprocess
-import tarfile
 import tempfile
 
 from lab.cluster import wait_for
 from lab.docker import CommandFailed, docker, run
+from lab.tls import CERTS, put_files
 
 from . import case, now, unharmed, within
 from .fixtures import wait_renewals
-
-CERTS = "/etc/pgvigil/etcd"
 
 
 def make_certs(ip):
@@ -34,21 +30,6 @@ def make_certs(ip):
             with open(os.path.join(folder, name), "rb") as f:
                 files[name] = f.read()
         return files
-
-
-def put_files(container, files):
-    """Writes {name: bytes} into /etc/pgvigil/etcd of a container, which may be stopped."""
-    packed = io.BytesIO()
-    with tarfile.open(fileobj=packed, mode="w") as tar:
-        folder = tarfile.TarInfo("etcd")
-        folder.type, folder.mode, folder.uid, folder.gid = tarfile.DIRTYPE, 0o700, 999, 999
-        tar.addfile(folder)
-        for name, content in files.items():
-            entry = tarfile.TarInfo(f"etcd/{name}")
-            entry.size, entry.mode, entry.uid, entry.gid = len(content), 0o600, 999, 999
-            tar.addfile(entry, io.BytesIO(content))
-    subprocess.run(["docker", "cp", "-", f"{container}:/etc/pgvigil/"], input=packed.getvalue(),
-                   check=True, capture_output=True, timeout=60)
 
 
 class ExternalEtcd:

@@ -5,8 +5,8 @@ import re
 import shutil
 import tempfile
 
+from lab import tls
 from lab.cluster import wait_for
-from lab.docker import run
 
 
 def scratch(context):
@@ -29,19 +29,6 @@ def wait_renewals(primary, count):
     wait_for(f"{count} lease renewals on {primary}", renewed, count * primary.cluster.ttl, 0.2)
 
 
-class Authority:
+class Authority(tls.Authority):
     def __init__(self, context):
-        self.folder = scratch(context)
-        self.ca = self.folder / "ca.pem"
-        self._make("ca", self.folder.name)
-
-    def _make(self, name, subject, *more):
-        run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2",
-            "-subj", f"/CN={subject}", "-keyout", f"{self.folder}/{name}.key", "-out", f"{self.folder}/{name}.pem",
-            *more)
-
-    def issue(self, names):
-        """{file name: PEM} of the CA and of a certificate with this subjectAltName."""
-        self._make("server", "member", "-CA", str(self.ca), "-CAkey", f"{self.folder}/ca.key",
-                   "-addext", f"subjectAltName={names}", "-addext", "basicConstraints=CA:FALSE")
-        return {name: (self.folder / name).read_bytes() for name in ("ca.pem", "server.pem", "server.key")}
+        super().__init__(scratch(context))

@@ -5,13 +5,10 @@ import signal
 
 from lab.cluster import wait_for
 from lab.docker import CommandFailed
+from lab.tls import AS_MEMBER, FILES, put_files
 
 from . import case
-from .external import CERTS, put_files
 from .fixtures import Authority
-
-FILES = {"cert": f"{CERTS}/server.pem", "key": f"{CERTS}/server.key", "ca": f"{CERTS}/ca.pem"}
-AS_MEMBER = (f"--cacert={FILES['ca']}", f"--cert={FILES['cert']}", f"--key={FILES['key']}")
 
 
 def etcdctl(node, target, scheme, *argv):

@@ -11,15 +11,15 @@ from lab import backup, released
 from lab.cluster import BIN, DATA, IMAGE, wait_for
 from lab.docker import docker
 from lab.pooler import APP, APP_PASSWORD, Clients, accept_poolers, new_pooler
+from lab.tls import FILES, POOLER_TLS, put_files
 
 from . import case
 from .archive import roles, write_segments
-from .external import put_files
 from .fixtures import Authority
 from .pitr import Program, rows_of
 from .roles import FILE, PASSWORD_FILE, extensions, groups, logs_in, query, use_file, write
 from .slots import CDC, LOGICAL, check_stream, consume, patch, slots_of, wait_slot, wait_synchronized
-from .tls_online import FILES, assert_secure, use_tls_in_test, wait_ready
+from .tls_online import assert_secure, use_tls_in_test, wait_ready
 
 RELEASE = released.V0_2_0
 # Each new primary sets the pooler's password again, with another salt.
@@ -32,14 +32,6 @@ DECLARED = {
         {"name": "shop", "password_file": PASSWORD_FILE, "in_roles": ["pg_monitor"]},
     ],
     "databases": [{"name": "shop", "owner": "shop", "extensions": ["citext"]}],
-}
-POOLER_TLS = {
-    "client_tls_sslmode": "require",
-    "client_tls_cert_file": FILES["cert"],
-    "client_tls_key_file": FILES["key"],
-    "client_tls_ca_file": FILES["ca"],
-    "server_tls_sslmode": "verify-ca",
-    "server_tls_ca_file": FILES["ca"],
 }
 
 
