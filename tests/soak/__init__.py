@@ -1,0 +1,1 @@
+"""The randomised system test; see docs/testing.md."""

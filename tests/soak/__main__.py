@@ -1,0 +1,110 @@
+"""Runs pgvigil under a random configuration, workload and schedule of faults. See docs/testing.md."""
+import argparse
+import dataclasses
+import itertools
+import random
+import shutil
+import signal
+import sys
+import time
+import traceback
+from pathlib import Path
+
+from lab import lanes, released
+from lab.cluster import IMAGE
+
+from .configuration import draw_configuration
+from .deployment import LATEST_RELEASE
+from .history import Finding
+from .schedule import draw_schedule, draw_upgrade
+from .trial import Trial
+
+ROUNDS = 8
+SHORT_SEED, SHORT_ROUNDS = 1, 3
+
+
+def positive(text: str) -> int:
+    if not text.isdecimal() or int(text) < 1:
+        raise argparse.ArgumentTypeError(f"{text!r} is not a whole number above 0")
+    return int(text)
+
+
+def parse_options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="tests/soak/run", description=__doc__, epilog=(
+        "With --list or the name of a long cluster case, this is tests/integration/run --soak."))
+    parser.add_argument("--seed", type=positive, help="the first seed (default: a random one)")
+    parser.add_argument("--seeds", type=positive, help="run so many consecutive seeds (default: 1 with --seed)")
+    parser.add_argument("--minutes", type=positive, help="start seeds for so long (default: 60 without --seed)")
+    parser.add_argument("--rounds", type=positive, default=ROUNDS, help=f"rounds for each seed (default: {ROUNDS})")
+    parser.add_argument("--short", action="store_true", help="one fixed, short seed, as in CI")
+    parser.add_argument("--against", choices=[LATEST_RELEASE.name, LATEST_RELEASE.tag],
+                        help="test this release instead of the working tree")
+    parser.add_argument("--print", action="store_true", help="print each seed's schedule instead of running it")
+    parser.add_argument("--keep", action="store_true", help="stop at the first failure and leave its cluster running")
+    options = parser.parse_args()
+    if options.short:
+        options.seed, options.rounds = options.seed or SHORT_SEED, SHORT_ROUNDS
+    if not (options.seeds or options.minutes):
+        options.seeds, options.minutes = (1, None) if options.seed else (None, 60)
+    if options.print:
+        options.seeds = options.seeds or 1
+    options.seed = options.seed or random.randrange(1, 10**6)
+    return options
+
+
+def run_seed(seed: int, options: argparse.Namespace, lane: lanes.Lane) -> bool:
+    configuration = draw_configuration(seed)
+    if options.against:
+        configuration = dataclasses.replace(configuration, upgrade=False)
+    rounds = draw_schedule(seed, configuration, options.rounds)
+    if configuration.upgrade:
+        machines = [f"n{n + 1}" for n in range(configuration.members)] + ["w"] + ["p1"] * configuration.pooler
+        rounds = draw_upgrade(seed, machines) + rounds
+    schedule = "\n".join([f"seed {seed}: {configuration}", *(
+        f"  round {number:2}  {step}" for number, steps in enumerate(rounds, 1) for step in steps)])
+    print(schedule if options.print else schedule.splitlines()[0], flush=True)
+    if options.print:
+        return True
+
+    name = f"seed-{seed}" + (f"-against-{LATEST_RELEASE.name}" if options.against else "")
+    logs = Path("build/soak") / name
+    shutil.rmtree(logs, ignore_errors=True)
+    logs.mkdir(parents=True)
+    (logs / "schedule.txt").write_text(schedule + "\n")
+    image = released.node_image(IMAGE, LATEST_RELEASE) if options.against or configuration.upgrade else IMAGE
+    began, failure, trial = time.monotonic(), "", Trial(seed, configuration, lane, image, logs)
+    try:
+        summary = trial.run(rounds)
+    except Finding as finding:
+        failure = str(finding)
+    except Exception:  # noqa: BLE001 (the test could not go on, which fails this seed only)
+        failure = traceback.format_exc()
+    finally:
+        trial.close(keep=bool(failure) and options.keep)
+    if not failure:
+        print(f"ok   {name:30} {time.monotonic() - began:6.1f} s  {summary}", flush=True)
+        return True
+    again = f"make soak SEED={seed}" + (f" AGAINST={options.against}" if options.against else "") + (
+        f' CASE="--rounds {options.rounds}"' if options.rounds != ROUNDS else "")
+    (logs / "failure.txt").write_text(failure + "\n")
+    print(f"FAIL {name:30} {time.monotonic() - began:6.1f} s  {failure}\n{schedule}\n"
+          f"The logs are in {logs}. To run this seed again: {again}", flush=True)
+    return False
+
+
+def main() -> int:
+    options = parse_options()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the cluster is removed
+    lane, results = lanes.claim(), []
+    deadline = time.monotonic() + 60 * options.minutes if options.minutes else float("inf")
+    for seed in itertools.islice(itertools.count(options.seed), options.seeds):
+        if time.monotonic() > deadline or (options.keep and False in results):
+            break
+        results.append(run_seed(seed, options, lane))
+    if not options.print:
+        print(f"{results.count(True)} passed, {results.count(False)} failed, 0 skipped")
+    return int(False in results)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,80 @@
+"""The cluster and the workload that a seed draws."""
+import dataclasses
+import random
+from typing import Any
+
+LONG_DELAY_S = 3600
+
+
+@dataclasses.dataclass(frozen=True)
+class Configuration:
+    mode: str  # off, on, strict or quorum
+    members: int  # with data; there is always a witness as well
+    ttl: int
+    failsafe: bool
+    archive: str  # none, command or backups
+    logical_slot: bool
+    pooler: bool
+    tls: bool
+    dns: bool  # the members address each other by name
+    rewind: bool
+    reclone: str  # none, auto or remove
+    delay_s: int  # recovery_min_apply_delay of the last member
+    cascade: bool  # the last member streams from n2
+    resizable_disks: bool
+    checkpoint_timeout_s: int
+    wal_mb_per_s: float
+    upgrade: bool  # the cluster begins on the latest release
+
+    def __str__(self) -> str:
+        return " ".join(f"{name}={value}" for name, value in dataclasses.asdict(self).items())
+
+    def dynamic_settings(self) -> dict[str, Any]:
+        parameters: dict[str, Any] = {"checkpoint_timeout": f"{self.checkpoint_timeout_s}s",
+                                      "max_prepared_transactions": 10}
+        postgresql = {"use_pg_rewind": self.rewind, "auto_reclone": self.reclone == "auto", "parameters": parameters,
+                      "remove_data_directory_on_rewind_failure": self.reclone == "remove",
+                      "remove_data_directory_on_diverged_timelines": self.reclone == "remove"}
+        if self.logical_slot:
+            parameters["wal_level"] = "logical"
+        if self.archive == "command":
+            parameters.update(archive_mode="on", archive_command=ARCHIVE_COMMAND)
+            postgresql["recovery_conf"] = {"restore_command": RESTORE_COMMAND}
+        return {"ttl": self.ttl, "failsafe_mode": self.failsafe, **mode_settings(self.mode), "postgresql": postgresql}
+
+
+# The example of docs/archiving.md.
+ARCHIVE_COMMAND = ("cmp -s %p /shared/wal/%f || { test ! -f /shared/wal/%f && cp %p /shared/wal/%f.part "
+                   "&& mv /shared/wal/%f.part /shared/wal/%f; }")
+RESTORE_COMMAND = "cp /shared/wal/%f %p"
+MODES = ("off", "on", "strict", "quorum")
+
+
+def mode_settings(mode: str) -> dict[str, Any]:
+    return {"synchronous_mode": "quorum" if mode == "quorum" else mode != "off",
+            "synchronous_mode_strict": mode == "strict"}
+
+
+def draw_configuration(seed: int) -> Configuration:
+    dice = random.Random(f"configuration {seed}")
+    members = dice.choice([2, 2, 2, 3, 3, 3, 4])
+    last = dice.choice(["plain", "delayed", "delayed", "cascading"]) if members > 2 else "plain"
+    return Configuration(
+        mode=dice.choice(MODES),
+        members=members,
+        ttl=dice.choice([5, 10]),
+        failsafe=dice.random() < 0.25,
+        archive=dice.choice(["none", "none", "command", "backups"]),
+        logical_slot=dice.random() < 0.4,
+        pooler=dice.random() < 0.3,
+        tls=dice.random() < 0.3,
+        dns=dice.random() < 0.3,
+        rewind=dice.random() < 0.85,
+        reclone=dice.choice(["none", "auto", "auto", "remove"]),
+        delay_s=dice.choice([10, 30, LONG_DELAY_S]) if last == "delayed" else 0,
+        cascade=last == "cascading",
+        resizable_disks=dice.random() < 0.3,
+        checkpoint_timeout_s=dice.choice([30, 30, 60, 300]),
+        wal_mb_per_s=dice.choice([0.5, 2, 4]),
+        upgrade=dice.random() < 0.15,
+    )

@@ -1,0 +1,219 @@
+"""The containers of one seed: members, pooler, name server, and a spare machine for restores."""
+import contextlib
+import json
+import re
+import shutil
+import tempfile
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+from lab import backup, lanes, released, stall, tls
+from lab.cluster import DATA, IMAGE, PASSWORDS, Cluster, Node, wait_for
+from lab.dns import NameServer, name_of
+from lab.docker import CommandFailed, docker, host_path, pid_of, run
+from lab.pooler import Pooler, accept_poolers
+
+from .configuration import LONG_DELAY_S, Configuration
+from .history import Round
+
+VOLUME = f"{DATA}/pg"
+PGDATA = f"{VOLUME}/data"
+SOCKETS = "/run/postgresql"
+DISK_KB = 8 * 1024 * 1024
+ROLES = {"postgres": "superuser", "replicator": "replication", "rewinder": "rewind"}
+REPOSITORY = {"repo1-path": "/shared/repository"}
+LATEST_RELEASE = released.V0_2_0
+
+
+class Site:
+    def __init__(self, configuration: Configuration, lane: lanes.Lane, image: str, logs: Path) -> None:
+        self.configuration, self.logs, self.began = configuration, logs, time.monotonic()
+        self.cluster = Cluster(lane.name, lane.number, data=configuration.members, edit=self._edit, image=image)
+        self.data: list[Node] = self.cluster.data
+        self.nodes: list[Node] = self.cluster.nodes
+        self.pooler = Pooler(self.cluster) if configuration.pooler else None
+        self.spare = Node(self.cluster, "spare", 30, False)
+        self.delayed = self.data[-1] if configuration.delay_s else None
+        self.cascading = self.data[-1] if configuration.cascade else None
+        self.scratch = Path(tempfile.mkdtemp(prefix="soak-", dir="build")).absolute()
+        self.authority = tls.Authority(self.scratch)
+        self.name_server: NameServer | None = None
+
+        # What the operator has asked for so far.
+        self.mode = configuration.mode
+        self.work_mem = "4MB"
+        self.delay_s = configuration.delay_s
+        self.passwords = dict(PASSWORDS)
+        self.corrections: list[Callable[[], object]] = []  # undo the mistakes that are still in place
+
+        self.round = Round(self.began, {self.mode})
+        self.held: set[str] = set()  # the resources of the steps that are under way
+        self.thaws: list[tuple[str, float]] = []
+
+    def log(self, text: str) -> None:
+        line = f"{time.strftime('%H:%M:%S', time.gmtime())} {time.monotonic() - self.began:6.1f}  {text}"
+        print(f"     {line}", flush=True)
+        with open(self.logs / "events.log", "a") as file:
+            print(line, file=file)
+
+    # --- configuration ---
+
+    def host_of(self, node: Node) -> str:
+        return name_of(node) if self.configuration.dns else str(node.ip)
+
+    def _edit(self, node: Node, config: dict[str, Any]) -> None:
+        wanted = self.configuration
+        config["bootstrap"]["dcs"] = wanted.dynamic_settings()
+        config["restapi"]["connect_address"] = f"{self.host_of(node)}:8008"
+        for member, voter in zip(config["pgvigil"]["etcd"]["members"], self.cluster.voters, strict=True):
+            host = self.host_of(voter)
+            member.update(peer_url=f"http://{host}:2380", client_url=f"http://{host}:2379",
+                          api_url=f"http://{host}:8008")
+        if wanted.tls:
+            config["pgvigil"]["tls"] = {"mode": "require", **tls.FILES}
+        if node.witness:
+            return
+        postgresql = config["postgresql"]
+        postgresql.update(connect_address=f"{self.host_of(node)}:5432", parameters={"unix_socket_directories": SOCKETS})
+        postgresql["authentication"] = {key: {"username": role, "password_file": f"{tls.CERTS}/{role}.password"}
+                                        for role, key in ROLES.items()}
+        if wanted.pooler:
+            accept_poolers(node, config)
+        if wanted.archive == "backups":
+            config["backup"] = {"enabled": True, "config_path": backup.CONFIG_PATH}
+        if node is self.cascading:
+            config["tags"] = {"replicatefrom": "n2"}
+        if node is self.delayed:
+            config["tags"] = {"nofailover": True, "nosync": True}
+            postgresql["recovery_conf"] = {"recovery_min_apply_delay": f"{self.delay_s}s"}
+
+    def write_passwords(self, node: Node) -> None:
+        tls.put_files(node.container, {f"{role}.password": text.encode() for role, text in self.passwords.items()})
+
+    def follows_soon(self, node: Node) -> bool:
+        return node is not self.delayed or self.delay_s < LONG_DELAY_S
+
+    # --- life ---
+
+    def make(self) -> None:
+        cluster = self.cluster
+        self.label = ("--label", f"pgvigil={cluster.name}")
+        cluster.destroy()
+        docker("network", "create", *self.label, "--subnet", f"{cluster.subnet}.0/24", cluster.network)
+        docker("volume", "create", *self.label, f"{cluster.name}-shared")
+        self.options = ["-v", f"{cluster.name}-shared:/shared"]
+        self._make_spare()
+        if self.configuration.dns:
+            resolv = self.scratch / "resolv.conf"
+            resolv.write_text(f"nameserver {cluster.subnet}.1\n")
+            resolv.chmod(0o644)
+            self.options += ["-v", f"{host_path(resolv)}:/etc/resolv.conf:ro"]
+            self.name_server = NameServer(cluster)
+        for node in self.machines():
+            self.create(node)
+
+    def _make_spare(self) -> None:
+        """It also keeps the resizable disks mounted, which are in memory, so that they outlive their nodes."""
+        disks = []
+        for node in self.data if self.configuration.resizable_disks else ():
+            docker("volume", "create", *self.label, "--opt", "type=tmpfs", "--opt", "device=tmpfs",
+                   "--opt", f"o=size={DISK_KB}k,uid=999,gid=999,mode=0700", f"{node.volume}-pg")
+            disks += ["-v", f"{node.volume}-pg:/disks/{node.name}"]
+        docker("run", "-d", "--init", "--name", self.spare.container, "--network", self.cluster.network, "--ip",
+               self.spare.ip, *self.label, *self.options, *disks, "--entrypoint", "sleep", self.cluster.image,
+               "infinity")
+        self.spare.exec("install", "-d", "-o", "postgres", "/shared", "/shared/wal", user="root")
+        backup.configure(self.spare, REPOSITORY)
+
+    def machines(self) -> list[Node]:
+        return [*self.nodes, self.pooler] if self.pooler else self.nodes
+
+    def create(self, node: Node) -> None:
+        disk = self.configuration.resizable_disks and node in self.data
+        self.cluster.docker_options = [*self.options, *(["-v", f"{node.volume}-pg:{VOLUME}"] if disk else [])]
+        node.create()
+        tls.put_files(node.container, self.authority.issue(f"DNS:{name_of(node)},IP:{node.ip}"))
+        if node in self.data:
+            self.write_passwords(node)
+            backup.configure(node, REPOSITORY)
+            stall.install([node])
+        if isinstance(node, Pooler):
+            node.configure({**node.default_config(),
+                            "members": [f"http://{self.host_of(member)}:8008" for member in self.data],
+                            "pgbouncer": {"settings": tls.POOLER_TLS if self.configuration.tls else {}}})
+
+    def start(self, node: Node) -> None:
+        node.start()
+        if self.configuration.archive == "backups" and node in self.data:
+            backup.start(node)
+
+    def replace(self, node: Node, *, empty: bool = False, upgrade: bool = False) -> None:
+        """A new container for a stopped node. `empty`: without its volumes."""
+        self.save_log(node)
+        node.remove(volume=empty)
+        if empty and self.configuration.resizable_disks and node in self.data:
+            self.spare.exec("find", f"/disks/{node.name}", "-mindepth", "1", "-delete")
+        if upgrade:
+            self.cluster.image = IMAGE
+        self.create(node)
+        self.start(node)
+
+    def save_log(self, node: Node) -> None:
+        with open(self.logs / f"{node.name}.log", "a") as file:
+            file.write(node.logs())
+        docker("cp", f"{node.container}:/tmp/backup.log", f"{self.logs}/{node.name}-backup.log", check=False)
+
+    def destroy(self) -> None:
+        if self.name_server:
+            self.name_server.close()
+        self.cluster.destroy()
+        shutil.rmtree(self.scratch)
+
+    # --- what an operator can do ---
+
+    def console(self) -> Node:
+        """A member that runs; if possible one without a fault, and the witness."""
+        running = docker("ps", "--filter", "status=running", "--filter", f"label=pgvigil={self.cluster.name}",
+                         "--format", "{{.Names}}").split()
+        faulty = {resource.partition(" ")[0] for resource in list(self.held)}
+        for node in sorted(reversed(self.nodes), key=lambda node: node.name in faulty):
+            if node.container in running:
+                return node
+        raise CommandFailed("no member runs")
+
+    def ctl(self, *argv: str, timeout: float = 60) -> str:
+        return str(self.console().ctl(*argv, timeout=timeout))
+
+    def etcdctl(self, *argv: str, stdin: str | None = None) -> str:
+        scheme, options = ("https", tls.AS_MEMBER) if self.configuration.tls else ("http", ())
+        endpoints = ",".join(f"{scheme}://{node.ip}:2379" for node in self.cluster.voters)
+        return str(self.console().exec("etcdctl", f"--endpoints={endpoints}", *options, *argv, stdin=stdin, timeout=20))
+
+    def key(self, name: str) -> dict[str, Any]:
+        return dict(json.loads(self.etcdctl("get", "--print-value-only", f"/service/demo/{name}") or "{}"))
+
+    def alarms(self) -> dict[tuple[str, str], str]:
+        """{(member, code): message} of the members that respond."""
+        found = {}
+        for node in self.nodes:
+            with contextlib.suppress(OSError, KeyError, TypeError):
+                found.update({(node.name, code): message for code, message in node.alarms().items()})
+        return found
+
+    # --- disks ---
+
+    def data_identity(self, node: Node) -> str:
+        """Changes when the data directory is replaced, but not when it is rewound."""
+        return str(node.exec("stat", "-c", "%i %w", f"{PGDATA}/base"))
+
+    def resize_disk(self, node: Node, free_kb: int | None) -> None:
+        """Leaves so much free space; None restores the full size."""
+        def remount() -> bool:
+            used = int(re.findall(r"\d+", self.spare.exec("df", "--output=used", "-k", f"/disks/{node.name}"))[0])
+            size = DISK_KB if free_kb is None else used + free_kb
+            run("nsenter", "-t", str(pid_of(self.spare.container)), "-m", "mount", "--options-mode=ignore", "-o",
+                f"remount,size={size}k", f"/disks/{node.name}")
+            return True
+        wait_for(f"resizing the disk of {node}", remount, 20)  # it fails if the disk has just grown past that size

@@ -1,0 +1,151 @@
+"""Check 2: waits until the cluster is whole, and meanwhile does what its alarms tell an operator to do."""
+import json
+import re
+import shlex
+import time
+
+import psycopg2
+
+from lab.cluster import Node
+from lab.docker import CommandFailed
+
+from .actions import attempt
+from .consumer import SLOT, Consumer
+from .deployment import Site
+from .history import Ack, Event, Finding
+from .session import Session, query
+from .workload import Workload
+
+BOUND_S = 120  # from the end of the faults, or from the last remedy
+PATIENCE_S = 20  # for which an alarm must stand before the operator acts on it
+MAXIMUM_REMEDIES = 6
+CONFIGURATION_ALARMS = {"config-rejected", "config-invalid", "setting-ignored", "hba-rejected", "start-failed"}
+# Commands that give up commits are not among these: with every member back, nothing has to be given up.
+COMMAND = re.compile(r'"pgvigilctl ((?:reinit|restart|reload) [^"]+)"')
+
+
+class NotWhole(Exception):
+    pass
+
+
+def require(condition: object, otherwise: str) -> None:
+    if not condition:
+        raise NotWhole(otherwise)
+
+
+class Healing:
+    def __init__(self, site: Site, workload: Workload, consumer: Consumer | None) -> None:
+        self.site, self.workload, self.consumer = site, workload, consumer
+        self.marker: Ack | None = None  # a commit from after the faults
+        self.alarms_since: dict[tuple[str, str], float] = {}
+        self.remedies: list[str] = []
+        self.deadline = time.monotonic() + BOUND_S
+
+    def wait(self) -> tuple[Node, Ack]:
+        """Returns the primary, and a commit that every member that can be promoted has."""
+        while True:
+            try:
+                return self._whole()
+            except (NotWhole, CommandFailed) as error:
+                missing = str(error)
+            except psycopg2.Error as error:
+                missing = str(error).strip()
+            alarms = self.site.alarms()
+            self._follow(alarms)
+            if time.monotonic() > self.deadline:
+                raise Finding(2, f"the cluster is not whole after {BOUND_S} s: {missing}. Alarms: {alarms or 'none'}. "
+                                 f"Remedies tried: {self.remedies or 'none'}")
+            time.sleep(1)
+
+    # --- what "whole" means ---
+
+    def _whole(self) -> tuple[Node, Ack]:
+        site = self.site
+        states = {node: query(node, "select pg_is_in_recovery(), current_setting('work_mem')")[0] for node in site.data}
+        primaries = [node for node, (in_recovery, _) in states.items() if not in_recovery]
+        require(len(primaries) == 1, f"the primaries are {primaries}")
+        primary = primaries[0]
+        with Session(primary) as session:
+            ack = self.workload.insert(session, timeout=5)
+            self.workload.acks.append(ack)
+            senders = session.query("select application_name, sync_state from pg_stat_replication")
+        if self.marker is None or self.marker.timeline != ack.timeline:
+            self.marker = ack
+        for node, (_, work_mem) in states.items():
+            require(work_mem == site.work_mem, f"work_mem is {work_mem} on {node}, not {site.work_mem}")
+            if node is not primary and site.follows_soon(node):
+                self._require_standby(node, self.marker)
+        self._require_synchronous(primary, {name for name, state in senders if state in ("sync", "quorum")})
+        if self.consumer:
+            self._require_slots(self.consumer, primary, self.marker)
+        if site.pooler:
+            with self.workload.through_pooler() as session:
+                self.workload.acks.append(self.workload.insert(session, timeout=5))
+        members = json.loads(site.etcdctl("member", "list", "-w", "json"))["members"]
+        require([bool(m.get("name")) and not m.get("isLearner") for m in members] == [True] * 3, f"etcd has {members}")
+        site.etcdctl("endpoint", "health")
+        return primary, self.marker
+
+    def _require_standby(self, node: Node, marker: Ack) -> None:
+        (has_marker, streams), = query(node, "select exists (select from ledger where id = %s), exists (select from "
+                                             "pg_stat_wal_receiver where status = 'streaming')", marker.row)
+        require(has_marker, f"{node} does not replay new commits")
+        # A delayed standby that has an archive may never run out of WAL to restore.
+        require(streams or node is self.site.delayed, f"{node} does not stream")
+
+    def _require_synchronous(self, primary: Node, synchronous: set[str]) -> None:
+        if self.site.mode == "off":
+            require(not synchronous, f"{primary} still waits for {synchronous}")
+            return
+        named = set(filter(None, (self.site.key("sync").get("sync_standby") or "").split(",")))
+        require(named and named == synchronous, f"/sync names {named}, and {primary} waits for {synchronous}")
+
+    def _require_slots(self, consumer: Consumer, primary: Node, marker: Ack) -> None:
+        require(marker.row in consumer.rows, f"the logical consumer receives no new commits ({consumer.error})")
+        for node in set(self.site.data) - {primary, self.site.delayed, self.site.cascading}:
+            require(query(node, "select 1 from pg_replication_slots where slot_name = %s and not temporary"
+                                " and invalidation_reason is null", SLOT), f"{node} has no copy of the logical slot")
+
+    # --- the operator ---
+
+    def _follow(self, alarms: dict[tuple[str, str], str]) -> None:
+        now = time.monotonic()
+        self.alarms_since = {alarm: self.alarms_since.get(alarm, now) for alarm in alarms}
+        for (member, code), message in alarms.items():
+            if now - self.alarms_since[member, code] < PATIENCE_S or len(self.remedies) >= MAXIMUM_REMEDIES:
+                continue
+            if remedy := self._remedy(self.site.cluster.node(member), code, message):
+                self.site.log(f"alarm {code} on {member}: {message}")
+                self.site.log(f"remedy: {remedy}")
+                self.remedies.append(remedy)
+                self.alarms_since.clear()
+                self.deadline = time.monotonic() + BOUND_S
+                return
+
+    def _remedy(self, node: Node, code: str, message: str) -> str | None:
+        if code in CONFIGURATION_ALARMS and self.site.corrections:
+            correct_mistakes(self.site)
+            return "the mistakes are corrected"
+        if code == "slot-failing" and self.consumer and node is self.workload.primary:
+            return self._recreate_slot(node, message)
+        if command := COMMAND.search(message):
+            argv = shlex.split(command[1].replace("MEMBER", node.name))
+            return attempt(self.site, *argv, *(() if "--force" in argv else ("--force",)))
+        return None
+
+    def _recreate_slot(self, primary: Node, message: str) -> str | None:
+        """As docs/runbook.md says. Whether the slot should have survived is for check 3 to judge."""
+        if "invalidated" in message:
+            query(primary, "select pg_drop_replication_slot(%s)", SLOT)
+        elif "pg_create_logical_replication_slot" in message or "no copy" in message:
+            query(primary, "select pg_create_logical_replication_slot(%s, 'pgoutput')", SLOT, timeout=60)
+        else:
+            return None
+        self.site.round.events.append(Event("slot recreated", primary.name, time.monotonic(), time.monotonic()))
+        self.marker = None
+        return "the logical slot is created again"
+
+
+def correct_mistakes(site: Site) -> None:
+    while site.corrections:
+        site.corrections.pop()()

@@ -1,0 +1,128 @@
+"""What the clients and the test observed, and the judgements on it. Nothing here does I/O."""
+import dataclasses
+import itertools
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
+
+MAXIMUM_LAG_BYTES = 1024 * 1024  # the default of maximum_lag_on_failover
+THAW_S = 0.5  # I1 excepts a node that was frozen as a whole, until its guard is scheduled
+
+
+class Finding(Exception):
+    """The product broke one of the checks in docs/testing.md."""
+
+    def __init__(self, check: int, text: str) -> None:
+        super().__init__(f"check {check}: {text}")
+        self.check = check
+
+
+class Ack(NamedTuple):
+    """A commit that returned without a warning. Times are monotonic."""
+
+    row: int
+    sent: float
+    at: float
+    node: str
+    timeline: int
+    lsn: int
+
+
+class Event(NamedTuple):
+    """A step of the schedule as it happened, or a remedy."""
+
+    kind: str
+    node: str
+    began: float
+    ended: float
+    disrupts: bool = False
+
+
+class Sample(NamedTuple):
+    at: float
+    doctor_ok: bool
+    problem: str | None  # as a client sees it
+
+
+@dataclasses.dataclass
+class Round:
+    began: float
+    modes: set[str]  # the synchronous modes that may have been in effect
+    events: list[Event] = dataclasses.field(default_factory=list)
+    replaced: set[str] = dataclasses.field(default_factory=set)
+
+    def had(self, kinds: Iterable[str], node: str | None = None) -> bool:
+        return any(event.kind in kinds and node in (None, event.node) for event in self.events)
+
+
+def two_primaries(acks: Sequence[Ack], thaws: Sequence[tuple[str, float]]) -> str | None:
+    """Looks for a commit that was sent to one member after another had begun to acknowledge, and the reverse."""
+    spans: dict[tuple[str, int], tuple[float, float]] = {}
+    for ack in acks:
+        if any(name == ack.node and ack.at >= at - THAW_S and ack.sent <= at + THAW_S for name, at in thaws):
+            continue
+        first, last = spans.get((ack.node, ack.timeline), (ack.at, ack.sent))
+        spans[ack.node, ack.timeline] = min(first, ack.at), max(last, ack.sent)
+    for one, other in itertools.combinations(spans, 2):
+        overlap = min(spans[one][1], spans[other][1]) - max(spans[one][0], spans[other][0])
+        if overlap > 0:
+            return (f"{one[0]} (timeline {one[1]}) and {other[0]} (timeline {other[1]}) were both writable "
+                    f"for {overlap:.3f} s")
+    return None
+
+
+def promotions(acks: Sequence[Ack], since: float) -> list[float]:
+    """When each timeline that is new since then took its first commit. A timeline that took none counts too."""
+    times: list[float] = []
+    highest = max((ack.timeline for ack in acks if ack.at < since), default=1)
+    for ack in sorted((ack for ack in acks if ack.at >= since), key=lambda ack: ack.at):
+        times += [ack.at] * max(0, ack.timeline - highest)
+        highest = max(highest, ack.timeline)
+    return times
+
+
+def forbidden_loss(lost: Sequence[Ack], acks: Sequence[Ack], *, asynchronous_since: float | None,
+                   stale_s: float | None) -> str | None:
+    """asynchronous_since: commits from then on may be lost in a failover; None if no commit may.
+    stale_s: how old the position that the leader has published can be; None if there is no bound."""
+    if not lost:
+        return None
+    summary = (f"{len(lost)} acknowledged rows are lost, the first from {lost[0].node} on timeline "
+               f"{lost[0].timeline} (row {lost[0].row})")
+    if asynchronous_since is None or any(ack.at < asynchronous_since for ack in lost):
+        return summary
+    for timeline in {ack.timeline for ack in lost}:
+        if timeline == max(ack.timeline for ack in acks):
+            return f"{summary}, without a failover"
+        if stale_s is None:
+            continue
+        end = max(ack.at for ack in acks if ack.timeline == timeline)
+        published = [ack.lsn for ack in lost if ack.timeline == timeline and ack.at < end - stale_s]
+        if published and max(published) - min(published) > MAXIMUM_LAG_BYTES:
+            return f"{summary}, although the promoted standby lagged more than maximum_lag_on_failover"
+    return None
+
+
+def reason_to_replace(node: str, round_: Round, promoted_at: Sequence[float], rewind: bool) -> str | None:
+    """Why this member may have needed a new clone in this round; None if it cannot have."""
+    if round_.had(("reinit", "volume lost"), node):
+        return "it was asked for"
+    if round_.had(("disk full",)):
+        return "a full disk releases slots"
+    if not promoted_at:
+        return None
+    if not rewind:
+        return "pg_rewind is off"
+    if len(promoted_at) > 1 or any(event.disrupts and event.began > promoted_at[0] - 1 for event in round_.events):
+        return "pg_rewind may have been interrupted"
+    if round_.had(("reinit", "volume lost")):
+        return "the new primary may be a new clone, which lacks older WAL"
+    return None
+
+
+def false_all_clear(samples: Sequence[Sample], delay_s: float) -> str | None:
+    """Looks for a time longer than delay_s in which doctor found no problem and every client did."""
+    for wrong, group in itertools.groupby(samples, lambda sample: sample.doctor_ok and sample.problem is not None):
+        run = list(group)
+        if wrong and run[-1].at - run[0].at > delay_s:
+            return f"doctor found no problems for {run[-1].at - run[0].at:.0f} s, but {run[-1].problem}"
+    return None

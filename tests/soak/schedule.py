@@ -1,0 +1,54 @@
+"""The rounds of faults and actions that a seed draws. They depend on nothing that happens during the run."""
+import random
+from typing import NamedTuple
+
+from . import actions, faults  # noqa: F401 (they fill KINDS)
+from .configuration import Configuration
+from .kinds import KINDS, Kind
+
+
+class Step(NamedTuple):
+    start_s: float  # from the beginning of the round
+    kind: str
+    target: str  # a role, which is resolved when the step starts, or a name
+    duration_s: float
+    variant: int  # seeds the choice among the standbys, and the details
+
+    def __str__(self) -> str:
+        return f"at {self.start_s:4.1f} s  {self.kind}: {self.target}" + (
+            f", for {self.duration_s:.1f} s" if self.duration_s else "")
+
+
+def long_s(ttl: int) -> int:
+    """Longer than every timeout that the product may wait for before it acts."""
+    return 3 * ttl + 20
+
+
+def draw_round(dice: random.Random, kinds: list[Kind], ttl: int) -> list[Step]:
+    steps, start = [], 0.0
+    for chosen in dice.choices(kinds, [kind.weight for kind in kinds], k=dice.choice([1, 1, 2, 2, 3, 4])):
+        duration = dice.choice([dice.uniform(0.2, 2), dice.uniform(0.5, 1.2) * ttl, dice.uniform(1.2, 2.5) * ttl,
+                                long_s(ttl)])
+        step = Step(round(start, 1), chosen.name, dice.choice(chosen.targets),
+                    round(duration, 1) if chosen.lasts else 0, dice.getrandbits(32))
+        if chosen.alone:
+            return [step._replace(start_s=0)]
+        steps.append(step)
+        # The next step comes at once, during the reaction to this one, or during the recovery from it.
+        start += dice.choice([dice.uniform(0, 0.5), dice.uniform(0, 1.5 * ttl), step.duration_s + dice.uniform(0, 4)])
+    return steps
+
+
+def draw_schedule(seed: int, configuration: Configuration, rounds: int) -> list[list[Step]]:
+    """Each seed leaves out about half of the kinds, so that the others meet more often."""
+    dice = random.Random(f"schedule {seed}")
+    possible = [kind for _, kind in sorted(KINDS.items()) if kind.weight and kind.needs(configuration)]
+    kinds = dice.sample(possible, len(possible) // 2)
+    return [draw_round(dice, kinds, configuration.ttl) for _ in range(rounds)]
+
+
+def draw_upgrade(seed: int, machines: list[str]) -> list[list[Step]]:
+    """A switchover on the release, then one machine in each round, in any order."""
+    dice = random.Random(f"upgrade {seed}")
+    return [[Step(0, "switchover", "standby", 0, 1)],
+            *([Step(0, "upgrade", name, 0, 0)] for name in dice.sample(machines, len(machines)))]

@@ -1,0 +1,223 @@
+"""One seed from start to end: sets the cluster up, plays the rounds, and applies the checks after each."""
+import concurrent.futures
+import json
+import random
+import threading
+import time
+from pathlib import Path
+
+from lab import lanes
+from lab.cluster import Node, wait_for
+from lab.docker import CommandFailed
+
+from . import contents, doctor, history
+from .actions import edit_config
+from .configuration import Configuration
+from .consumer import DECLARATION, SLOT, Consumer
+from .deployment import Site
+from .healing import CONFIGURATION_ALARMS, Healing, correct_mistakes
+from .history import Event, Finding, Round
+from .kinds import CLUSTER, KINDS
+from .schedule import Step, long_s
+from .session import Session, query
+from .workload import SCHEMA, Workload, finish_prepared, ledger_of
+
+
+class Trial:
+    def __init__(self, seed: int, configuration: Configuration, lane: lanes.Lane, image: str, logs: Path) -> None:
+        self.configuration = configuration
+        self.site = Site(configuration, lane, image, logs)
+        self.workload = Workload(self.site, seed)
+        self.consumer: Consumer | None = None
+        self.doctor: doctor.DoctorWatch | None = None
+        self.lock = threading.Lock()
+        self.aborted = threading.Event()
+        self.identities: dict[Node, str] = {}
+        self.copied_until = 0.0  # every member that can be promoted has the commits acknowledged before this
+        self.given_up: set[int] = set()  # rows that an asynchronous failover was allowed to lose
+        self.remedies = 0
+
+    def run(self, rounds: list[list[Step]]) -> str:
+        self._set_up()
+        for number, steps in enumerate(rounds, 1):
+            self.site.log(f"round {number} of {len(rounds)}")
+            self._play(steps)
+        self._finish()
+        assert self.doctor
+        all_clear = sum(sample.doctor_ok for sample in self.doctor.samples)
+        return (f"{len(rounds)} rounds, timeline {self.workload.acks[-1].timeline}, {len(self.workload.acks)} rows "
+                f"({len(self.given_up)} lost asynchronously), {self.remedies} remedies, "
+                f"doctor found no problems in {all_clear} of {len(self.doctor.samples)} samples")
+
+    def close(self, keep: bool) -> None:
+        self.aborted.set()
+        self.workload.ending.set()
+        for thread in (self.consumer, self.doctor):
+            if thread:
+                thread.ending.set()
+        try:
+            for node in (*self.site.machines(), self.site.spare):
+                self.site.save_log(node)
+        finally:
+            if not keep:
+                self.site.destroy()
+
+    def _set_up(self) -> None:
+        site = self.site
+        site.make()
+        late = [node for node in site.nodes if node not in site.cluster.voters]  # these must not bootstrap the cluster
+        for node in site.cluster.voters:
+            site.start(node)
+        primary = self.workload.primary = site.cluster.wait_leader(120)
+        for node in late:
+            site.start(node)
+        wait_for("the schema", lambda: primary.sql(SCHEMA, timeout=60, options="-c synchronous_commit=local") == [], 60)
+        if site.pooler:
+            site.start(site.pooler)
+        if self.configuration.logical_slot:
+            edit_config(site, "-s", f"slots.{SLOT}={json.dumps(DECLARATION)}")
+            wait_for("the logical slot", lambda: query(primary, "select 1 from pg_replication_slots where slot_name = %s"
+                                                       " and confirmed_flush_lsn is not null", SLOT), 120, 0.5)
+            self.consumer = Consumer(self.workload)
+        self.workload.start()
+        primary, marker = Healing(site, self.workload, self.consumer).wait()
+        self.copied_until = marker.sent
+        if self.configuration.archive != "none":
+            contents.take_base_backup(site, primary)
+        self.identities = {node: site.data_identity(node) for node in site.data}
+        self.doctor = doctor.DoctorWatch(site, self.workload)
+
+    # --- a round ---
+
+    def _play(self, steps: list[Step]) -> None:
+        site = self.site
+        site.round = Round(time.monotonic(), {site.mode})
+        pool = concurrent.futures.ThreadPoolExecutor(max(1, len(steps)))
+        try:
+            for future in [pool.submit(self._take, step, len(steps) == 1) for step in steps]:
+                future.result()
+        finally:
+            pool.shutdown(wait=False)
+        ended = time.monotonic()
+        self._check_observations()
+        healing = Healing(site, self.workload, self.consumer)
+        try:
+            primary, marker = healing.wait()
+        finally:
+            self._check_observations()
+        site.log(f"whole after {time.monotonic() - ended:.0f} s; {primary} is the primary, timeline {marker.timeline}")
+        self.remedies += len(healing.remedies)
+        self._check_rows(primary, planned=len(steps) == 1 and KINDS[steps[0].kind].planned)
+        self.copied_until = marker.sent
+        self._check_replacements()
+        self._check_slot(primary)
+        if site.corrections and {code for _, code in site.alarms()} & CONFIGURATION_ALARMS:
+            correct_mistakes(site)
+            site.log("an alarm points to a mistake, which is corrected")
+
+    def _resolve(self, step: Step, dice: random.Random) -> Node:
+        site, primary = self.site, self.workload.primary
+        standby = dice.choice([node for node in site.data if node is not primary])
+        names = {"primary": primary.name, "standby": standby.name, "witness": "w", "cluster": "w", "pooler": "p1"}
+        return next(node for node in site.machines() if node.name == names.get(step.target, step.target))
+
+    def _take(self, step: Step, alone: bool) -> None:
+        site, kind, dice = self.site, KINDS[step.kind], random.Random(step.variant)
+        if self.aborted.wait(step.start_s):
+            return
+        node = self._resolve(step, dice)
+        resource = kind.holds.format(node.name)
+        name = step.kind if kind.targets == CLUSTER else f"{step.kind}: {node}"
+        with self.lock:
+            if resource and resource in site.held:
+                site.log(f"{name} is skipped: another step holds {resource!r}")
+                return
+            site.held.add(resource)
+        began, applied = time.monotonic(), False
+        try:
+            with kind.apply(site, node, dice) as details:
+                applied = True
+                site.log(name + (f" ({details})" if details else ""))
+                self.aborted.wait(step.duration_s)
+                silence = time.monotonic() - self.workload.acks[-1].at
+            if step.duration_s:
+                site.log(f"{name} ends")
+        except CommandFailed as error:
+            if applied:
+                raise
+            site.log(f"{name} is skipped: {str(error).splitlines()[-1][-120:]}")
+            return
+        finally:
+            site.held.discard(resource)
+            site.round.events.append(Event(step.kind, node.name, began, time.monotonic(), kind.disrupts))
+        must_write = alone and kind.tolerated and site.round.modes <= {"on", "quorum"}
+        if must_write and step.duration_s >= long_s(self.configuration.ttl) and silence > 10:
+            raise Finding(2, f"with a single fault ({name}), no commit succeeded in the last {silence:.0f} s of it")
+
+    # --- the checks ---
+
+    def _check_observations(self) -> None:
+        assert self.doctor
+        if text := history.two_primaries(list(self.workload.local_acks), self.site.thaws):
+            raise Finding(1, text)
+        if text := history.false_all_clear(list(self.doctor.samples), doctor.delay_s(self.configuration.ttl)):
+            raise Finding(5, text)
+
+    def _check_rows(self, primary: Node, planned: bool) -> None:
+        acks, round_ = list(self.workload.acks), self.site.round
+        absent = {ack.row for ack in acks} - ledger_of(primary) - self.given_up
+        lost = [ack for ack in acks if ack.row in absent]
+        may_lose = "off" in round_.modes and not planned
+        # In pause and in failsafe mode, a leader keeps writing while it cannot publish its position.
+        unbounded = self.configuration.failsafe or round_.had(("pause", "pg_ctl in pause"))
+        if text := history.forbidden_loss(lost, acks, asynchronous_since=self.copied_until if may_lose else None,
+                                          stale_s=None if unbounded else self.configuration.ttl + 2):
+            raise Finding(1, text)
+        if lost:
+            self.site.log(f"an asynchronous failover lost {len(lost)} rows")
+        self.given_up |= absent
+
+    def _promotions(self) -> list[float]:
+        return history.promotions(list(self.workload.local_acks), self.site.round.began)
+
+    def _check_replacements(self) -> None:
+        for node, before in self.identities.items():
+            self.identities[node] = wait_for(f"the data of {node}", lambda n=node: self.site.data_identity(n), 120, 1)
+            if self.identities[node] == before:
+                continue
+            self.site.round.replaced.add(node.name)
+            reason = history.reason_to_replace(node.name, self.site.round, self._promotions(),
+                                               self.configuration.rewind)
+            if not reason:
+                raise Finding(4, f"the data directory of {node} was replaced without need")
+            self.site.log(f"{node} was cloned again: {reason}")
+
+    def _check_slot(self, primary: Node) -> None:
+        """docs/replication-slots.md: a slot survives if the promoted standby had its copy."""
+        round_ = self.site.round
+        if not (self.consumer and round_.had(("slot recreated",))):
+            return
+        if not (len(self._promotions()) > 1 or round_.replaced or primary is self.site.cascading):
+            raise Finding(3, "the logical slot was lost, although every standby had a copy")
+        self.consumer.rows |= ledger_of(primary)
+
+    def _finish(self) -> None:
+        site = self.site
+        correct_mistakes(site)
+        if site.delayed:
+            site.delay_s = 0
+            site.delayed.configure(site.cluster.config_of(site.delayed))
+            site.ctl("reload", "--force", site.delayed.name)
+        site.log("final checks")
+        self._play([])
+        assert self.doctor
+        self.doctor.stop()
+        self.workload.stop()
+        primary = self.workload.primary
+        with Session(primary) as session:
+            finish_prepared(session)
+        contents.check_standbys(site, primary)
+        if self.consumer:
+            contents.check_consumer(self.consumer, ledger_of(primary))
+        if self.configuration.archive != "none":
+            contents.check_restore(site, primary)

@@ -1,0 +1,85 @@
+"""Each judgement of the soak test fails on a history that breaks its rule, and passes on one that just keeps it."""
+import pytest
+
+from soak import history
+from soak.history import Ack, Event, Round, Sample
+
+MB = 1024 * 1024
+
+
+def acks(node, timeline, times, lsn=lambda at: 0):
+    return [Ack(int(at * 1000) * 10 + timeline, at - 0.01, at, node, timeline, lsn(at)) for at in times]
+
+
+def test_a_handover_is_not_two_primaries():
+    assert not history.two_primaries(acks("n1", 1, [1, 2]) + acks("n2", 2, [2.1, 3]) + acks("n1", 3, [4, 5]), [])
+
+
+@pytest.mark.parametrize("timeline", [1, 2])
+def test_a_commit_after_the_successors_first_is_two_primaries(timeline):
+    assert history.two_primaries(acks("n1", 1, [1, 2.5]) + acks("n2", timeline, [2, 3]), [])
+
+
+def test_a_late_response_is_not_two_primaries():
+    late = Ack(1, 1.9, 9, "n1", 1, 0)
+    assert not history.two_primaries([*acks("n1", 1, [1]), late, *acks("n2", 2, [2, 10])], [])
+
+
+def test_a_thawed_node_is_excused_only_for_a_moment():
+    before = acks("n1", 1, [1]) + acks("n2", 2, [2, 20])
+    assert not history.two_primaries(before + acks("n1", 1, [10.1]), [("n1", 10)])
+    assert history.two_primaries(before + acks("n1", 1, [11]), [("n1", 10)])
+    assert history.two_primaries(before + acks("n1", 1, [10.1]), [("n2", 10)])
+
+
+def test_promotions_include_timelines_without_commits():
+    seen = acks("n1", 2, [1]) + acks("n2", 3, [6, 7]) + acks("n1", 5, [9])
+    assert history.promotions(seen, 5) == [6, 9, 9]
+    assert history.promotions(seen, 9.5) == []
+
+
+class TestLoss:
+    old = acks("n1", 1, range(1, 31), lambda at: at * 2 * MB)
+    seen = old + acks("n2", 2, [40])
+
+    def judge(self, lost, since=0, stale_s=7, seen=None):
+        return history.forbidden_loss(lost, seen or self.seen, asynchronous_since=since, stale_s=stale_s)
+
+    def test_synchronous_mode_loses_nothing(self):
+        assert not self.judge([], since=None)
+        assert self.judge(self.old[-1:], since=None)
+
+    def test_asynchronous_mode_may_lose_the_last_commits(self):
+        assert not self.judge(self.old[-8:])
+
+    def test_but_none_that_the_standbys_had(self):
+        assert self.judge(self.old[-8:], since=25)
+
+    def test_and_none_without_a_failover(self):
+        assert "without a failover" in self.judge(self.old[-1:], seen=self.old)
+
+    def test_and_no_more_than_the_maximum_lag(self):
+        assert "maximum_lag_on_failover" in self.judge(self.old[-12:])
+        assert not self.judge(self.old[-12:], stale_s=None)
+
+
+@pytest.mark.parametrize(("events", "promoted_at", "rewind", "needed"), [
+    ([Event("node lost", "n1", 0, 30, True)], [10], True, False),
+    ([Event("node lost", "n1", 0, 30, True)], [10], False, True),
+    ([Event("restart", "n1", 0, 3, True)], [], False, False),
+    ([Event("node lost", "n1", 0, 12, True), Event("restart", "n2", 14, 15, True)], [10], True, True),
+    ([Event("node lost", "n1", 0, 12, True), Event("backup", "w", 14, 15, False)], [10], True, False),
+    ([Event("reinit", "n1", 0, 1, True)], [], True, True),
+    ([Event("reinit", "n2", 0, 1, True)], [], True, False),
+    ([Event("disk full", "n2", 0, 1, True)], [], True, True),
+])
+def test_need_for_a_new_clone(events, promoted_at, rewind, needed):
+    assert bool(history.reason_to_replace("n1", Round(0, {"on"}, events), promoted_at, rewind)) == needed
+
+
+def test_doctor_may_be_wrong_only_for_the_delay():
+    wrong = [Sample(at, True, "no commit") for at in range(0, 40, 3)]
+    assert history.false_all_clear(wrong, 30)
+    assert not history.false_all_clear(wrong[:11], 30)
+    for interruption in (Sample(19, False, None), Sample(19, True, None)):
+        assert not history.false_all_clear(sorted([*wrong, interruption]), 30)

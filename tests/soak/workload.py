@@ -1,0 +1,147 @@
+"""Clients like those of a production database. They choose a server by asking PostgreSQL, never the sidecar."""
+import functools
+import itertools
+import random
+import threading
+import time
+from collections.abc import Callable
+
+import psycopg2
+
+from lab.cluster import Node
+from lab.pooler import APP, APP_PASSWORD
+
+from .deployment import Site
+from .history import Ack
+from .session import PASSWORD, USER, Session
+
+BULK_ROWS, BULK_ROWS_PER_MB = 2000, 140
+SCHEMA = f"""
+    create role {USER} superuser login password '{PASSWORD}';
+    create role {APP} login password '{APP_PASSWORD}';
+    create extension amcheck;
+    create table ledger(id bigint primary key);
+    grant insert on ledger to {APP};
+    create publication ledger for table ledger;
+    create table unreplicated(id bigint);
+    create table probes(id bigint primary key);
+    create table bulk(id int primary key, version int, filler text storage plain);
+    create index on bulk(version);
+    insert into bulk select n, 0, repeat('x', 7000) from generate_series(1, {BULK_ROWS}) n"""
+INSERT = ("insert into {} values (%s) returning pg_walfile_name(pg_current_wal_insert_lsn()),"
+          " pg_current_wal_insert_lsn() - '0/0'")
+DDL = ("create table if not exists t{0} as select n, md5(n::text) from generate_series(1, 2000) n",
+       "create index if not exists t{0}_n on t{0}(n)", "alter table t{0} add if not exists c{1} int default {1}",
+       "vacuum full t{0}", "truncate t{0}", "drop table t{0}", "reindex table concurrently t{0}")
+
+
+class Workload:
+    def __init__(self, site: Site, seed: int) -> None:
+        self.site, self.seed = site, seed
+        self.acks: list[Ack] = []  # rows of the table "ledger"
+        self.local_acks: list[Ack] = []  # at synchronous_commit = local; these reveal a second primary
+        self.primary: Node = site.data[0]  # the member that acknowledged last
+        self.ids = itertools.count(1)
+        self.ending = threading.Event()
+        self.threads: list[threading.Thread] = []
+
+    def start(self) -> None:
+        for node in self.site.data:
+            self._spawn(self._write, functools.partial(Session, node))
+            self._spawn(self._write_locally, functools.partial(Session, node, options="-c synchronous_commit=local"))
+        for client in (self._write_bulk, self._change_schema, self._hold_transactions, self._prepare_transactions):
+            self._spawn(client, lambda: Session(self.primary, target_session_attrs="read-write"))
+        if self.site.pooler:
+            self._spawn(self._write, self.through_pooler)
+
+    def stop(self) -> None:
+        self.ending.set()
+        deadline = time.monotonic() + 70
+        for thread in self.threads:
+            thread.join(max(0, deadline - time.monotonic()))
+
+    def through_pooler(self) -> Session:
+        return Session(self.site.pooler, user=APP, password=APP_PASSWORD)
+
+    def _spawn(self, client: Callable[[Session, random.Random], None], connect: Callable[[], Session]) -> None:
+        """Calls `client` again and again, on a new connection after each error."""
+        dice = random.Random(f"client {self.seed} {len(self.threads)}")
+
+        def run() -> None:
+            while not self.ending.is_set():
+                try:
+                    with connect() as session:
+                        while not self.ending.is_set():
+                            client(session, dice)
+                except psycopg2.Error:
+                    self.ending.wait(0.25)
+        self.threads.append(threading.Thread(target=run, daemon=True))
+        self.threads[-1].start()
+
+    def insert(self, session: Session, table: str = "ledger", timeout: float = 60) -> Ack:
+        row, sent = next(self.ids), time.monotonic()
+        (file, lsn), = session.commit(INSERT.format(table), row, timeout=timeout)
+        return Ack(row, sent, time.monotonic(), session.node.name, int(file[:8], 16), int(lsn))
+
+    def _is_writable(self, session: Session) -> bool:
+        self.ending.wait(0.1)
+        return not session.value("select pg_is_in_recovery()", timeout=60)
+
+    def _write(self, session: Session, _: random.Random) -> None:
+        if self._is_writable(session):
+            while not self.ending.wait(0.05):
+                self.acks.append(self.insert(session))
+
+    def _write_locally(self, session: Session, _: random.Random) -> None:
+        if self._is_writable(session):
+            while not self.ending.wait(0.05):
+                self.local_acks.append(self.insert(session, "unreplicated"))
+                self.primary = session.node
+
+    def _write_bulk(self, session: Session, dice: random.Random) -> None:
+        """Dirties pages all the time, so that checkpoints are spread. Now and then a batch job adds a burst."""
+        megabytes = self.site.configuration.wal_mb_per_s
+        first = dice.randrange(BULK_ROWS)
+        session.commit("update bulk set version = version + 1, filler = repeat(%s, 7000) where id between %s and %s",
+                       dice.choice("abcdefgh"), first, first + int(megabytes * BULK_ROWS_PER_MB / 4))
+        burst = 30 if dice.random() < 0.02 else 1
+        session.commit("select pg_logical_emit_message(true, 'bulk', repeat('x', %s)) from generate_series(1, %s)",
+                       int(megabytes * 500_000), burst)
+        self.ending.wait(1)
+
+    def _change_schema(self, session: Session, dice: random.Random) -> None:
+        table = dice.randrange(4)
+        for statement in (DDL[0], dice.choice(DDL)):
+            session.commit(statement.format(table, dice.randrange(8)))
+        self.ending.wait(3)
+
+    def _hold_transactions(self, session: Session, dice: random.Random) -> None:
+        session.query("begin isolation level repeatable read")
+        ack = self.insert(session)
+        self.ending.wait(dice.uniform(1, 20))
+        session.commit("commit")
+        self.acks.append(ack._replace(sent=time.monotonic(), at=time.monotonic()))
+        self.ending.wait(5)
+
+    def _prepare_transactions(self, session: Session, dice: random.Random) -> None:
+        """Every prepared transaction is committed in the end, so an acknowledged PREPARE promises its row."""
+        finish_prepared(session)
+        session.query("begin")
+        ack = self.insert(session)
+        session.commit("prepare transaction %s", f"soak-{ack.row}")
+        self.acks.append(ack._replace(at=time.monotonic()))
+        self.ending.wait(dice.uniform(0, 4))
+        finish_prepared(session)
+        self.ending.wait(1)
+
+
+def finish_prepared(session: Session) -> None:
+    for name, in session.query("select gid from pg_prepared_xacts"):
+        session.commit("commit prepared %s", name)
+
+
+def ledger_of(node: Node) -> set[int]:
+    """With the rows of prepared transactions. Those are read first, because they may commit meanwhile."""
+    with Session(node) as session:
+        prepared = {int(name.removeprefix("soak-")) for name, in session.query("select gid from pg_prepared_xacts")}
+        return prepared | {row for row, in session.query("select id from ledger", timeout=60)}
