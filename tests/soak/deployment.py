@@ -178,7 +178,7 @@ class Site:
         running = docker("ps", "--filter", "status=running", "--filter", f"label=pgvigil={self.cluster.name}",
                          "--format", "{{.Names}}").split()
         faulty = {resource.partition(" ")[0] for resource in list(self.held)}
-        for node in sorted(reversed(self.nodes), key=lambda node: node.name in faulty):
+        for node in sorted(self.nodes[::-1], key=lambda node: node.name in faulty):
             if node.container in running:
                 return node
         raise CommandFailed("no member runs")

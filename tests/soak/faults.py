@@ -12,13 +12,14 @@ from lab.pooler import AGENT, PGBOUNCER
 
 from .deployment import SOCKETS, Site
 from .kinds import ANY_MEMBER, CLUSTER, insist, kind
+from .session import USER
 
 SIDECAR, SUPERVISOR, ETCD = r"^\S*pgvigil-sidecar ", r"^\S*pgvigil-guard --supervise", r"^\S*etcd "
 GUARD = r"^\S*pgvigil-guard --socket (?!.*--no-deadline)"
 POSTMASTER = r"^\S*/?postgres .*(-D|data)"
-CHILDREN = {"backend": r"^postgres: soak ", "WAL sender": r"^postgres: walsender ",
-            "WAL receiver": r"^postgres: walreceiver ", "checkpointer": r"^postgres: checkpointer",
-            "startup process": r"^postgres: startup", "archiver": r"^postgres: archiver"}
+CHILDREN = {name: f"^postgres: demo: {title}" for name, title in {
+    "backend": USER, "WAL sender": "walsender", "WAL receiver": "walreceiver", "checkpointer": "checkpointer",
+    "startup process": "startup", "archiver": "archiver"}.items()}
 
 
 def send(node: Node, pattern: str, number: int) -> None:

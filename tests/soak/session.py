@@ -23,7 +23,10 @@ class Session:
     def __init__(self, node: Any, timeout: float = 5, **more: Any) -> None:
         self.node = node
         self.connection = psycopg2.connect(async_=True, **{**parameters(node), **more})
-        self._wait(timeout)
+        try:
+            self._wait(timeout)
+        except psycopg2.Error as error:
+            raise psycopg2.OperationalError(f"{node}: {str(error).strip().splitlines()[0]}") from None
 
     def __enter__(self) -> Self:
         return self

@@ -76,8 +76,8 @@ class Trial:
             site.start(site.pooler)
         if self.configuration.logical_slot:
             edit_config(site, "-s", f"slots.{SLOT}={json.dumps(DECLARATION)}")
-            wait_for("the logical slot", lambda: query(primary, "select 1 from pg_replication_slots where slot_name = %s"
-                                                       " and confirmed_flush_lsn is not null", SLOT), 120, 0.5)
+            created = "select 1 from pg_replication_slots where slot_name = %s and confirmed_flush_lsn is not null"
+            wait_for("the logical slot", lambda: query(primary, created, SLOT), 120, 0.5)
             self.consumer = Consumer(self.workload)
         self.workload.start()
         primary, marker = Healing(site, self.workload, self.consumer).wait()

@@ -1,4 +1,4 @@
-"""Faults by chance, one after the other and side by side, on a cluster that is never made anew: make soak.
+"""Faults by chance, one after the other and side by side, on a cluster that is never made anew (make soak CASE=faults-by-chance).
 
 What each does is in the list below; which, of whom, when and for how long falls from a seed (SEED=n repeats one). After
 each turn everything is mended, and nobody helps: the cluster must write again, be whole again, and have every row that
@@ -150,10 +150,10 @@ FAULTS = {  # name: (whom, what)
     "postmaster killed": (data_node, postmaster_killed),
     "postmaster stopped": (data_node, postmaster_stopped),
     "disk hangs": (data_node, disk_hangs),
-    "backend killed": (data_node, kill(r"^postgres: postgres ")),
-    "walsenders killed": (data_node, kill(r"^postgres: walsender ")),
-    "walreceiver stands still": (data_node, stand_still(r"^postgres: walreceiver ")),
-    "checkpointer stands still": (data_node, stand_still(r"^postgres: checkpointer")),
+    "backend killed": (data_node, kill(r"^postgres: demo: postgres ")),
+    "walsenders killed": (data_node, kill(r"^postgres: demo: walsender ")),
+    "walreceiver stands still": (data_node, stand_still(r"^postgres: demo: walreceiver ")),
+    "checkpointer stands still": (data_node, stand_still(r"^postgres: demo: checkpointer")),
     "sidecar killed": (anyone, kill(SIDECAR)),
     "sidecar stands still": (anyone, stand_still(SIDECAR)),
     "guard of Postgres killed": (data_node, kill(r"^\S*pgvigil-guard --socket (?!.*--no-deadline)")),
