@@ -152,7 +152,7 @@ def take_backup(site: Site, _: Node, dice: random.Random) -> Iterator[str]:
     yield attempt(site, "backup", "--type", dice.choice(["full", "diff", "incr"]), "--timeout", "60", timeout=90)
 
 
-@kind("upgrade", weight=0, planned=True)
+@kind("upgrade", weight=0, holds="{} power", planned=True)
 def upgrade(site: Site, node: Node, _: random.Random) -> Iterator[str]:
     node.stop()
     site.replace(node, upgrade=True)

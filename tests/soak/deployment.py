@@ -14,6 +14,7 @@ from lab.cluster import DATA, IMAGE, PASSWORDS, Cluster, Node, wait_for
 from lab.dns import NameServer, name_of
 from lab.docker import CommandFailed, docker, host_path, pid_of, run
 from lab.pooler import Pooler, accept_poolers
+from lab.proc import live_process
 
 from .configuration import LONG_DELAY_S, Configuration
 from .history import Round
@@ -40,6 +41,7 @@ class Site:
         self.scratch = Path(tempfile.mkdtemp(prefix="soak-", dir="build")).absolute()
         self.authority = tls.Authority(self.scratch)
         self.name_server: NameServer | None = None
+        self.pids: dict[Node, int] = {}  # of each container's first process
 
         # What the operator has asked for so far.
         self.mode = configuration.mode
@@ -146,6 +148,7 @@ class Site:
 
     def start(self, node: Node) -> None:
         node.start()
+        self.pids[node] = pid_of(node.container)
         if self.configuration.archive == "backups" and node in self.data:
             backup.start(node)
 
@@ -173,23 +176,24 @@ class Site:
 
     # --- what an operator can do ---
 
-    def console(self) -> Node:
-        """A member that runs; if possible one without a fault, and the witness."""
-        running = docker("ps", "--filter", "status=running", "--filter", f"label=pgvigil={self.cluster.name}",
-                         "--format", "{{.Names}}").split()
-        faulty = {resource.partition(" ")[0] for resource in list(self.held)}
+    def console(self, *argv: str, **more: Any) -> str:
+        """Runs a command on a member that is up; if possible on one without a fault, and on the witness.
+        This is called all the time, and nsenter needs a fraction of the CPU time of "docker exec"."""
+        held = list(self.held)
+        faulty = {resource.partition(" ")[0] for resource in held}
         for node in sorted(self.nodes[::-1], key=lambda node: node.name in faulty):
-            if node.container in running:
-                return node
+            if f"{node} power" not in held and live_process(pid := self.pids[node]):
+                return str(run("nsenter", f"--target={pid}", "--mount", "--net", "--pid", "-S999", "-G999",
+                               "env", "-i", "PATH=/usr/local/bin:/usr/bin", *argv, **more))
         raise CommandFailed("no member runs")
 
     def ctl(self, *argv: str, timeout: float = 60) -> str:
-        return str(self.console().ctl(*argv, timeout=timeout))
+        return self.console("pgvigilctl", *argv, stdin="", timeout=timeout)
 
-    def etcdctl(self, *argv: str, stdin: str | None = None) -> str:
+    def etcdctl(self, *argv: str, stdin: str = "") -> str:
         scheme, options = ("https", tls.AS_MEMBER) if self.configuration.tls else ("http", ())
         endpoints = ",".join(f"{scheme}://{node.ip}:2379" for node in self.cluster.voters)
-        return str(self.console().exec("etcdctl", f"--endpoints={endpoints}", *options, *argv, stdin=stdin, timeout=20))
+        return self.console("etcdctl", f"--endpoints={endpoints}", *options, *argv, stdin=stdin, timeout=20)
 
     def key(self, name: str) -> dict[str, Any]:
         return dict(json.loads(self.etcdctl("get", "--print-value-only", f"/service/demo/{name}") or "{}"))

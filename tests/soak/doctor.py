@@ -1,4 +1,5 @@
 """Check 5: compares the verdict of "pgvigilctl doctor" with what a new client finds, all through the run."""
+import json
 import threading
 import time
 
@@ -33,13 +34,23 @@ class DoctorWatch:
 
     def _run(self) -> None:
         while not self.ending.wait(INTERVAL_S):
-            try:
-                self.site.ctl("doctor", timeout=15)
-            except CommandFailed:
-                self.samples.append(Sample(time.monotonic(), False, None))
+            findings = self._findings()
+            problem = None if findings else self._problem()
+            self.samples.append(Sample(time.monotonic(), not findings, problem))
+            if findings:
                 self.newest.clear()
-            else:
-                self.samples.append(Sample(time.monotonic(), True, self._problem()))
+            with open(self.site.logs / "doctor.log", "a") as file:
+                print(time.strftime("%H:%M:%S", time.gmtime()), findings or f"no problems; a client finds: {problem}",
+                      file=file)
+
+    def _findings(self) -> str:
+        try:
+            report = json.loads(self.site.console("pgvigilctl", "doctor", "-f", "json", check=False, timeout=15))
+        except (CommandFailed, ValueError):
+            return "no report"
+        found = [f"{check['id']}/{each['code']} {each['member']}" for check in report["checks"]
+                 for each in check["findings"]]
+        return "" if report["status"] == "ok" else f"{report['status']}: {', '.join(found)}"
 
     def _problem(self) -> str | None:
         primary = self.workload.primary

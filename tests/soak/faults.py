@@ -124,7 +124,7 @@ def node_frozen(site: Site, node: Node, _: random.Random) -> Iterator[str]:
     site.thaws.append((node.name, time.monotonic()))
 
 
-@kind("volume lost", targets=ANY_MEMBER, weight=0.5, lasts=True, alone=True, tolerated=True)
+@kind("volume lost", targets=ANY_MEMBER, weight=0.5, lasts=True, holds="{} power", alone=True, tolerated=True)
 def volume_lost(site: Site, node: Node, _: random.Random) -> Iterator[str]:
     node.kill()
     yield ""
