@@ -73,8 +73,8 @@ def draw_configuration(seed: int) -> Configuration:
         reclone=dice.choice(["none", "auto", "auto", "remove"]),
         delay_s=dice.choice([10, 30, LONG_DELAY_S]) if last == "delayed" else 0,
         cascade=last == "cascading",
-        resizable_disks=dice.random() < 0.3,
+        resizable_disks=(resizable_disks := dice.random() < 0.3),
         checkpoint_timeout_s=dice.choice([30, 30, 60, 300]),
-        wal_mb_per_s=dice.choice([0.5, 2, 4]),
+        wal_mb_per_s=dice.choice([0.5, 3] if resizable_disks else [0.5, 3, 6, 6]),  # those disks are in memory
         upgrade=dice.random() < 0.15,
     )

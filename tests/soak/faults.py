@@ -107,11 +107,15 @@ def starts_fail(_: Site, node: Node, __: random.Random) -> Iterator[str]:
 
 @kind("node lost", targets=ANY_MEMBER, weight=3, lasts=True, holds="{} power", tolerated=True)
 def node_lost(site: Site, node: Node, dice: random.Random) -> Iterator[str]:
-    silent = dice.random() < 0.7  # a machine that loses power sends no FIN
-    if silent:
+    """A failing machine's last packets do not reach everybody, and one that loses power sends no FIN."""
+    others = [other for other in site.data if other is not node]
+    unreached = dice.sample(others, dice.choice([0, 1, 1, len(others)]))
+    if unreached:
+        node.cut(unreached)
+        time.sleep(dice.uniform(0.1, 1))
         node.cut()
     node.kill()
-    yield "silently" if silent else ""
+    yield f"silently, first for {unreached}" if unreached else ""
     site.start(node)
 
 

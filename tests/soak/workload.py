@@ -15,7 +15,7 @@ from .deployment import Site
 from .history import Ack
 from .session import PASSWORD, USER, Session
 
-BULK_ROWS, BULK_ROWS_PER_MB = 2000, 140
+BULK_ROWS = 1000
 SCHEMA = f"""
     create role {USER} superuser login password '{PASSWORD}';
     create role {APP} login password '{APP_PASSWORD}';
@@ -100,14 +100,14 @@ class Workload:
 
     def _write_bulk(self, session: Session, dice: random.Random) -> None:
         """Dirties pages all the time, so that checkpoints are spread. Now and then a batch job adds a burst."""
-        megabytes = self.site.configuration.wal_mb_per_s
-        first = dice.randrange(BULK_ROWS)
+        began, first = time.monotonic(), dice.randrange(BULK_ROWS)
+        megabytes = self.site.configuration.wal_mb_per_s * (15 if dice.random() < 0.02 else 1)
+        # Most of the WAL consists of messages, which cost far less CPU time than rows.
+        session.query("select pg_logical_emit_message(false, 'bulk', filler) from repeat('x', 250000) filler,"
+                      " generate_series(1, %s)", int(4 * megabytes) - 1, timeout=60)
         session.commit("update bulk set version = version + 1, filler = repeat(%s, 7000) where id between %s and %s",
-                       dice.choice("abcdefgh"), first, first + int(megabytes * BULK_ROWS_PER_MB / 4))
-        burst = 30 if dice.random() < 0.02 else 1
-        session.commit("select pg_logical_emit_message(true, 'bulk', repeat('x', %s)) from generate_series(1, %s)",
-                       int(megabytes * 500_000), burst)
-        self.ending.wait(1)
+                       dice.choice("abcdefgh"), first, first + 30)
+        self.ending.wait(began + 1 - time.monotonic())
 
     def _change_schema(self, session: Session, dice: random.Random) -> None:
         table = dice.randrange(4)
