@@ -26,9 +26,11 @@ def long_s(ttl: int) -> int:
 
 def draw_round(dice: random.Random, kinds: list[Kind], ttl: int) -> list[Step]:
     steps, start = [], 0.0
-    for chosen in dice.choices(kinds, [kind.weight for kind in kinds], k=dice.choice([1, 1, 2, 2, 3, 4])):
-        duration = dice.choice([dice.uniform(0.2, 2), dice.uniform(0.5, 1.2) * ttl, dice.uniform(1.2, 2.5) * ttl,
-                                long_s(ttl)])
+    count = dice.choice([1, 1, 2, 2, 3, 3, 4])
+    for chosen in dice.choices(kinds, [kind.weight for kind in kinds], k=count):
+        # A brief fault by itself tells little that the written cases do not.
+        brief = [dice.uniform(0.2, 2), dice.uniform(0.5, 1.2) * ttl] if count > 1 else []
+        duration = dice.choice([*brief, dice.uniform(1.2, 2.5) * ttl, long_s(ttl)])
         step = Step(round(start, 1), chosen.name, dice.choice(chosen.targets),
                     round(duration, 1) if chosen.lasts else 0, dice.getrandbits(32))
         if chosen.alone:
