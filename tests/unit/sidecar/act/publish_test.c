@@ -9,6 +9,7 @@
 #include "../../support/store_node.h"
 #include "base/clock.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/until.h"
 #include "json/json.h"
 
 static struct loop *loop;
@@ -16,9 +17,23 @@ static struct etcd_cluster servers;
 static struct store_node a;
 static struct store_node b;
 
+/* No test here is about the lease, so it outlasts the pauses of a busy machine. A test runs for a fixed time only
+ * to see that something does not happen. */
+enum { TTL_MS = 30000, WAIT_MS = 40000, TEST_S = 180 };
+
+static const char RUNNING[] = "{\"state\":\"running\"}";
+static const char NAMES_A[] = "{\"a\":\"http://a/\"}";
+
 static void setup(void)
 {
-    loop = store_nodes_start(&servers, 1, &a, &b);
+    json_setup();
+    http_setup();
+    loop = loop_new();
+    etcd_cluster_start(&servers, loop, 1, NULL);
+    store_node_start(&a, &servers, "a", TTL_MS);
+    store_node_start(&b, &servers, "b", TTL_MS);
+    store_node_wait(&a, store_node_ready, WAIT_MS);
+    store_node_wait(&b, store_node_ready, WAIT_MS);
 }
 
 static void teardown(void)
@@ -33,43 +48,68 @@ static struct cluster_key key_of(struct store_node *node, const char *name)
     return key;
 }
 
+struct expected {
+    const char *name;
+    const char *value;
+    void (*cycle)(struct publish *publish, const char *value); /* NULL: none runs */
+};
+
+static bool both_see(void *arg)
+{
+    const struct expected *expected = arg;
+    if (expected->cycle != NULL)
+        expected->cycle(a.publish, expected->value);
+    return strcmp(key_of(&a, expected->name).value, expected->value) == 0 &&
+           strcmp(key_of(&b, expected->name).value, expected->value) == 0;
+}
+
+static void wait_for_key(struct expected expected)
+{
+    ck_assert_msg(until(loop, both_see, &expected, WAIT_MS), "%s is %s, not %s", expected.name,
+                  key_of(&b, expected.name).value, expected.value);
+}
+
+static bool member_key_has_own_lease(struct store_node *node)
+{
+    publish_member(node->publish, RUNNING);
+    int64_t lease = lease_keeper_lease(node->keeper)->id;
+    return lease != 0 && key_of(&b, "members/a").lease == lease;
+}
+
 /* Trap 10: the member key lies under the lease of the leader key; it is written only when content
  * or lease differs. */
 START_TEST(the_member_key_follows_the_lease)
 {
-    publish_member(a.publish, "{\"state\":\"running\"}");
-    run_for(loop, 100);
+    publish_member(a.publish, RUNNING);
+    wait_for_key((struct expected){ "members/a", RUNNING });
     struct cluster_key key = key_of(&a, "members/a");
-    ck_assert_str_eq(key.value, "{\"state\":\"running\"}");
     ck_assert_int_eq(key.lease, lease_keeper_lease(a.keeper)->id);
     for (int cycle = 0; cycle < 20; cycle++) {
-        publish_member(a.publish, "{\"state\":\"running\"}");
+        publish_member(a.publish, RUNNING);
         run_for(loop, 10);
     }
     ck_assert_int_eq(key_of(&a, "members/a").mod_revision, key.mod_revision);
 
-    int64_t former = key.lease;
     keeper_give_up(lease_keeper_state(a.keeper), clock_mono());
     lease_keeper_run(a.keeper);
-    store_node_wait(&a, store_node_ready, 1000);
-    publish_member(a.publish, "{\"state\":\"running\"}");
-    run_for(loop, 200);
-    key = key_of(&b, "members/a");
-    ck_assert_int_eq(key.lease, lease_keeper_lease(a.keeper)->id);
-    ck_assert_int_ne(key.lease, former);
+    store_node_wait(&a, member_key_has_own_lease, WAIT_MS);
+    ck_assert_int_ne(key_of(&b, "members/a").lease, key.lease);
 }
 END_TEST
+
+static bool member_key_changed(void *revision)
+{
+    return key_of(&a, "members/a").mod_revision != *(int64_t *)revision;
+}
 
 /* Somebody else overwrites the key: it is put right in the next cycle. */
 START_TEST(a_foreign_value_is_put_right)
 {
-    publish_member(a.publish, "{\"state\":\"running\"}");
-    run_for(loop, 100);
+    wait_for_key((struct expected){ "members/a", RUNNING, publish_member });
+    int64_t revision = key_of(&a, "members/a").mod_revision;
     store_node_put(&b, "/service/t/members/a", "{}");
-    run_for(loop, 100);
-    publish_member(a.publish, "{\"state\":\"running\"}");
-    run_for(loop, 100);
-    ck_assert_str_eq(key_of(&b, "members/a").value, "{\"state\":\"running\"}");
+    ck_assert(until(loop, member_key_changed, &revision, WAIT_MS));
+    wait_for_key((struct expected){ "members/a", RUNNING, publish_member });
 }
 END_TEST
 
@@ -80,22 +120,26 @@ START_TEST(status_is_the_leaders)
     run_for(loop, 200);
     ck_assert_str_eq(key_of(&a, "status").value, "(none)");
     ck_assert_int_eq(store_node_step(&a, STEP_TAKE_KEY, ""), ERR_OK);
-    for (lsn_t lsn = 101; lsn <= 250; lsn++) {
+    struct mono began = clock_mono();
+    publish_status(a.publish, 101);
+    wait_for_key((struct expected){ "status", "{\"optime\":101}" });
+    for (lsn_t lsn = 102; lsn <= 250; lsn++)
         publish_status(a.publish, lsn);
-        run_for(loop, 10);
-    }
-    struct cluster_key key = key_of(&a, "status");
-    ck_assert_int_ge(key.mod_revision, key.create_revision + 1);
-    run_for(loop, 1100);
-    key = key_of(&b, "status");
-    ck_assert_str_eq(key.value, "{\"optime\":250}");
+    wait_for_key((struct expected){ "status", "{\"optime\":250}" });
+    ck_assert_int_ge(mono_diff(clock_mono(), began), 1000);
 }
 END_TEST
 
 static bool failsafe_is_committed(struct store_node *node)
 {
-    publish_failsafe(node->publish, "{\"a\":\"http://a/\"}"); /* as each cycle does */
+    publish_failsafe(node->publish, NAMES_A); /* as each cycle does */
     return publish_failsafe_committed(node->publish);
+}
+
+static bool emptying_is_in_doubt(struct store_node *node)
+{
+    publish_failsafe(node->publish, "{}");
+    return !publish_failsafe_committed(node->publish);
 }
 
 /* L6: a write that never arrived leaves no doubt behind, also where what it would have changed is wanted
@@ -103,13 +147,13 @@ static bool failsafe_is_committed(struct store_node *node)
 START_TEST(a_doubt_about_failsafe_ends)
 {
     ck_assert_int_eq(store_node_step(&a, STEP_TAKE_KEY, ""), ERR_OK);
-    store_node_wait(&a, failsafe_is_committed, 1000);
+    store_node_wait(&a, failsafe_is_committed, WAIT_MS);
     etcd_server_kill(&servers, 0);
-    publish_failsafe(a.publish, "{}");
+    store_node_wait(&a, emptying_is_in_doubt, WAIT_MS);
     run_for(loop, 2500); /* all its tries */
     ck_assert(!publish_failsafe_committed(a.publish));
     etcd_server_start(&servers, 0);
-    store_node_wait(&a, failsafe_is_committed, 10000);
+    store_node_wait(&a, failsafe_is_committed, WAIT_MS);
 }
 END_TEST
 
@@ -119,32 +163,50 @@ START_TEST(failsafe_is_committed_or_in_doubt)
 {
     ck_assert(publish_failsafe_committed(a.publish));
     ck_assert_int_eq(store_node_step(&a, STEP_TAKE_KEY, ""), ERR_OK);
-    publish_failsafe(a.publish, "{\"a\":\"http://a/\"}");
+    publish_failsafe(a.publish, NAMES_A);
     ck_assert(!publish_failsafe_committed(a.publish)); /* under way */
-    run_for(loop, 300);
+    wait_for_key((struct expected){ "failsafe", NAMES_A, publish_failsafe });
     ck_assert(publish_failsafe_committed(a.publish));
-    ck_assert_str_eq(key_of(&b, "failsafe").value, "{\"a\":\"http://a/\"}");
     etcd_server_signal(&servers, 0, SIGSTOP);
-    publish_failsafe(a.publish, "{}");
+    store_node_wait(&a, emptying_is_in_doubt, WAIT_MS);
     run_for(loop, 2500);
     ck_assert(!publish_failsafe_committed(a.publish));
     etcd_server_signal(&servers, 0, SIGCONT);
 }
 END_TEST
 
+static void publish_and_change(struct publish *publish, const char *value)
+{
+    if (strcmp(key_of(&a, "failsafe").value, value) == 0)
+        return;
+    publish_failsafe(publish, value);
+    publish_failsafe(publish, "{}"); /* the former one is under way */
+}
+
 /* L6: whom it may name is known in the cycle alone: what could not be written then is not written later. */
 START_TEST(failsafe_waits_for_its_cycle)
 {
     ck_assert_int_eq(store_node_step(&a, STEP_TAKE_KEY, ""), ERR_OK);
-    publish_failsafe(a.publish, "{\"a\":\"http://a/\"}");
-    publish_failsafe(a.publish, "{}"); /* the former one is under way */
+    wait_for_key((struct expected){ "failsafe", NAMES_A, publish_and_change });
     run_for(loop, 1000);
-    ck_assert_str_eq(key_of(&b, "failsafe").value, "{\"a\":\"http://a/\"}");
-    publish_failsafe(a.publish, "{}");
-    run_for(loop, 300);
-    ck_assert_str_eq(key_of(&b, "failsafe").value, "{}");
+    ck_assert_str_eq(key_of(&b, "failsafe").value, NAMES_A);
+    wait_for_key((struct expected){ "failsafe", "{}", publish_failsafe });
 }
 END_TEST
+
+static int count_events(struct store_node *node)
+{
+    struct cluster_key key = { .name = "" };
+    int n = 0;
+    while (cluster_next(node->cluster, "pgvigil/events/", key.name, &key))
+        n++;
+    return n;
+}
+
+static bool ring_is_full(struct store_node *node)
+{
+    return count_events(node) >= LIMIT_EVENTS;
+}
 
 static bool sees_the_last_event(struct store_node *node)
 {
@@ -162,13 +224,9 @@ START_TEST(events_make_one_ring)
         publish_event(a.publish, "test", text);
         publish_event(b.publish, "test", text);
     }
-    store_node_wait(&a, sees_the_last_event, 20000);
-    struct cluster_key key = { .name = "" };
-    int n = 0;
-    while (cluster_next(a.cluster, "pgvigil/events/", key.name, &key))
-        n++;
-    ck_assert_int_eq(n, 64);
-    key = key_of(&a, "pgvigil/events/16");
+    store_node_wait(&a, sees_the_last_event, 3 * WAIT_MS);
+    ck_assert_int_eq(count_events(&a), 64);
+    struct cluster_key key = key_of(&a, "pgvigil/events/16");
     ck_assert_msg(text_starts_with(key.value, "{\"n\":80,\"at\":\"20"), "%s", key.value);
     key = key_of(&a, "pgvigil/events/17");
     ck_assert_msg(text_starts_with(key.value, "{\"n\":17,\"at\":\"20"), "%s", key.value);
@@ -184,12 +242,7 @@ START_TEST(events_wait_for_the_store)
         publish_event(a.publish, "test", "while away");
     run_for(loop, 500);
     etcd_server_signal(&servers, 0, SIGCONT);
-    run_for(loop, 4000);
-    struct cluster_key key = { .name = "" };
-    int n = 0;
-    while (cluster_next(a.cluster, "pgvigil/events/", key.name, &key))
-        n++;
-    ck_assert_int_ge(n, LIMIT_EVENTS);
+    store_node_wait(&a, ring_is_full, 3 * WAIT_MS);
 }
 END_TEST
 
@@ -197,12 +250,12 @@ int main(void)
 {
     Suite *suite = suite_create("publish");
     TCase *quick = tcase_create("two nodes");
-    tcase_set_timeout(quick, 60);
+    tcase_set_timeout(quick, TEST_S);
     tcase_add_checked_fixture(quick, setup, teardown);
     tcase_add_test(quick, the_member_key_follows_the_lease);
     tcase_add_test(quick, a_foreign_value_is_put_right);
     suite_add_tcase(suite, quick);
-    TCase *slow = suite_add_slow(suite, "two nodes, what takes longer", 60);
+    TCase *slow = suite_add_slow(suite, "two nodes, what takes longer", TEST_S);
     tcase_add_checked_fixture(slow, setup, teardown);
     tcase_add_test(slow, status_is_the_leaders);
     tcase_add_test(slow, events_make_one_ring);

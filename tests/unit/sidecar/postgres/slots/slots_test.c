@@ -8,11 +8,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/clean.h"
 #include "base/clock.h"
 #include "base/list.h"
 #include "base/text.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/until.h"
+
+enum { WAIT_MS = 30000 };
 
 static char folder[64];
 static char path[128];
@@ -23,18 +27,29 @@ static struct pg_facts facts;
 static struct pg_slot_fact existing[LIMIT_MEMBERS];
 static enum err_code written;
 
-static void stop(void *arg)
+static bool has_member(void *arg)
 {
+    struct slot_member member;
     (void)arg;
-    loop_stop(loop);
+    return slots_member_at(slots, 0, view.now, 0, &member);
 }
 
-static void run(int64_t ms)
+/* No member is listed until the file has been read. This one is only there to be listed. */
+static void wait_until_read(void)
 {
-    struct source *timer = loop_timer(loop, stop, NULL);
-    source_arm_in(timer, ms);
-    loop_run(loop);
-    source_free(timer);
+    static struct view probe;
+    probe = (struct view){ .now = view.now, .store.n_peers = 1, .store.peers[0].has_key = true };
+    text_copy(probe.store.peers[0].member.name, LIMIT_NAME, "probe");
+    slots_see_members(slots, &probe, 1800);
+    ck_assert(until(loop, has_member, NULL, WAIT_MS));
+    probe.store.peers[0].member.tags.nostream = true;
+    slots_see_members(slots, &probe, 1800);
+}
+
+static bool file_is(void *expected)
+{
+    auto_text struct text content = text_new(LIMIT_FILE);
+    return file_read(path, &content, NULL) == ERR_OK && strcmp(text_str(&content), expected) == 0;
 }
 
 static void setup(void)
@@ -46,7 +61,7 @@ static void setup(void)
     slots = slots_new(loop, path);
     view = (struct view){ .now = clock_mono() };
     facts = (struct pg_facts){ .slots = existing };
-    run(50);
+    wait_until_read();
 }
 
 static void teardown(void)
@@ -80,14 +95,19 @@ static void on_written(void *arg, enum err_code code, const struct err *err)
     (void)arg;
     (void)err;
     written = code;
-    loop_stop(loop);
+}
+
+static bool is_written(void *arg)
+{
+    (void)arg;
+    return written != ERR_MAX;
 }
 
 static void make(const struct slot_plan *plan)
 {
     written = ERR_MAX;
     slots_remember(slots, plan, on_written, NULL);
-    loop_run(loop);
+    ck_assert(until(loop, is_written, NULL, WAIT_MS));
     ck_assert_int_eq(written, ERR_OK);
     for (size_t i = 0; i < plan->n_create; i++)
         add_slot(plan->create[i], false);
@@ -298,16 +318,17 @@ START_TEST(test_remembered)
     plan = look(0);
     expect_nothing(&plan); /* the file was not read yet */
     add_slot("node_2", false);
-    run(50);
+    wait_until_read();
     ck_assert(slots_is_members(slots, "node_2"));
     facts.n_slots = 0;
     slots_forget_absent(slots, &facts);
     slots_mark(slots, "other");
     slots_save(slots);
-    run(200);
+    char saved[] = "other\n";
+    ck_assert(until(loop, file_is, saved, WAIT_MS));
     slots_free(slots);
     slots = slots_new(loop, path);
-    run(50);
+    wait_until_read();
     ck_assert(!slots_is_members(slots, "node_2") && slots_is_members(slots, "other"));
 }
 END_TEST
@@ -320,7 +341,7 @@ START_TEST(test_only_remembered)
     make(&plan);
     slots_free(slots);
     slots = slots_new(loop, path);
-    run(50);
+    wait_until_read();
     view.store.n_peers = 0;
     view.now = clock_mono();
     plan = look(1800);
@@ -335,6 +356,7 @@ int main(void)
 {
     Suite *suite = suite_create("slots");
     TCase *tcase = tcase_create("plans");
+    tcase_set_timeout(tcase, 120);
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, test_create);
     tcase_add_test(tcase, test_create_for_the_lost);
