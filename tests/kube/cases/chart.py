@@ -75,7 +75,7 @@ def manifests(context):
     assert rendered() == rendered(), "two renders differ"
     assert text_of("deploy/prometheus/pgvigil.rules.yml") == text_of("charts/pgvigil/files/pgvigil.rules.yml"), \
         "the chart's Prometheus rules are not those of deploy/prometheus: make manifests"
-    assert text_of(PLAIN).split("---\n", 1)[1] == rendered().split("---\n", 1)[1], \
+    assert list(yaml.safe_load_all(text_of(PLAIN))) == list(yaml.safe_load_all(rendered())), \
         f"{PLAIN} is not what the chart renders: make manifests"
     run(os.path.join(machine.cached("helm"), "helm"), "lint", "--strict", CHART)
     for values in VARIANTS:  # under another name than the installation's, whose objects they would be changes of
