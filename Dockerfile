@@ -2,14 +2,18 @@
 #
 #   base        Debian 13 and what all images agree on
 #   etcd-build  etcd, etcdctl and etcdutl in the version that deploy/etcd pins (3.5; ETCD=3.6)
-#   dev         toolchain and everything that the tests need; `make` runs itself in it
 #   postgres    PostgreSQL 17, nothing of ours
 #   etcd        etcd and etcdctl, nothing of ours
 #   runtime     the shared libraries of our programs
 #   pgbackrest  Debian's pgBackRest as a directory that runs in any image
 #   pgbouncer   Debian's PgBouncer, unpacked
 #   tools       runtime, that directory and PgBouncer
-#   node-base   one node of demo and tests without our programs: PostgreSQL (17; PG=15: Debian 12's) and etcd
+#   servers     runtime, PostgreSQL (17; PG=15: Debian 12's), pgBackRest and PgBouncer, installed once for what follows
+#   node-setup  servers, and the directories and command of a node
+#   node-base   one node of the tests without our programs: node-setup and the pinned etcd
+#   demo-base   the same with Debian's etcd, for `make demo`
+#   check-packages, check   servers, gcc and pytest; and the pinned etcd: what `make check` needs instead of dev
+#   dev         check, and everything that lint and the other tests need; `make` runs itself in it
 #   demo        gcc, Python and the Docker client: what `make demo` needs instead of dev
 #   deb         runtime and Debian's packaging tools, for `make deb`
 #   build       compiles the tree
@@ -46,51 +50,6 @@ RUN [ -x /usr/local/bin/etcd ] || { \
         && mv "$folder"/* /usr/local/bin/ \
         && rm -rf /root/go /root/.cache /var/lib/apt/lists/*; \
     }
-
-FROM base AS dev
-RUN apt-get update \
-    && apt-get install -y \
-        gcc clang clang-tidy clang-format make musl-tools pkg-config libc6-dev \
-        libcurl4-openssl-dev libssl-dev libjansson-dev libpq-dev libwebsockets-dev libuv1-dev libyaml-dev \
-        libwebsockets-evlib-uv check \
-        libclang-rt-19-dev gdb valgrind strace shellcheck git curl jq xxd file time openssl ca-certificates \
-        python3 python3-psycopg2 python3-yaml python3-requests python3-etcd \
-    && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
-RUN apt-get update \
-    && apt-get install -y -o Dpkg::Options::=--force-confold \
-        postgresql-17 postgresql-client-17 \
-        etcd-server etcd-client patroni haproxy promtool \
-        docker-cli nftables iproute2 iputils-ping tcpdump lsof wrk procps psmisc util-linux \
-        busybox-static systemd \
-    && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
-# Tools of Patroni's users: they must work unchanged.
-RUN apt-get update \
-    && apt-get install -y check-patroni vip-manager2 \
-    && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
-# What was compiled once with the same flags is not compiled again (Makefile, CCACHE).
-RUN apt-get update \
-    && apt-get install -y ccache \
-    && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
-# First on PATH. Debian's /usr/bin/etcd stays as the starting point of the etcd upgrade test.
-COPY --from=etcd-build /usr/local/bin/ /usr/local/bin/
-# The tree is mounted and belongs to whoever checked it out.
-RUN git config --system --add safe.directory '*'
-ENV PATH=/usr/lib/postgresql/17/bin:$PATH PGVIGIL_DEV=1
-WORKDIR /src
-# For tests/lint/python. pip fetches ruff if the host could not (scripts/setup/ruff.sh).
-RUN apt-get update \
-    && apt-get install -y mypy python3-pip \
-    && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
-# For the guard, cluster and Kubernetes cases.
-RUN apt-get update \
-    && apt-get install -y python3-pytest python3-pytest-xdist \
-    && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
-RUN apt-get update \
-    && apt-get install -y pgbackrest pgbouncer \
-    && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
-RUN apt-get update \
-    && apt-get install -y python3-pytest-timeout \
-    && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 
 FROM base AS postgres
 RUN apt-get update \
@@ -148,31 +107,67 @@ COPY --from=pgbouncer /unpacked/usr/sbin/pgbouncer /usr/sbin/
 COPY --from=pgbouncer /unpacked/usr/share/doc/pgbouncer/copyright /usr/share/doc/pgbouncer/
 RUN pgbouncer --version
 
-FROM runtime AS node-base
+FROM runtime AS servers
 ARG PG=17
 # Another one than Debian 13's is Debian 12's: its packages and the libraries of theirs that Debian 13 lacks.
 RUN for list in /etc/apt/sources.list /etc/apt/sources.list.d/debian.sources; do \
         [ "$PG" = 17 ] || [ ! -s "$list" ] || sed s/trixie/bookworm/g "$list" >"/etc/apt/sources.list.d/debian12.${list##*.}"; \
-    done
-RUN apt-get update \
+    done \
+    && apt-get update \
     && apt-get install -y -o Dpkg::Options::=--force-confold \
-        "postgresql-$PG" \
+        "postgresql-$PG" pgbackrest pgbouncer \
         openssl procps psmisc iproute2 iputils-ping nftables curl \
-    && rm -rf /var/lib/apt/lists/* /var/cache/apt/* \
-    && install -d -o postgres -g postgres -m 0755 /etc/pgvigil /run/pgvigil \
-    && install -d -o postgres -g postgres -m 0700 /var/lib/pgvigil
-COPY --from=etcd-build /usr/local/bin/ /usr/local/bin/
-RUN ln -s /usr/local/bin/etcd* /usr/bin/
-RUN apt-get update \
-    && apt-get install -y pgbackrest pgbouncer \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 ENV PATH=/usr/lib/postgresql/$PG/bin:$PATH
-USER postgres
+
+FROM servers AS node-setup
+RUN install -d -o postgres -g postgres -m 0755 /etc/pgvigil /run/pgvigil \
+    && install -d -o postgres -g postgres -m 0700 /var/lib/pgvigil
 WORKDIR /var/lib/pgvigil
 EXPOSE 5432 8008 2379 2380
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["pgvigil-guard", "--supervise", "--"]
 CMD ["pgvigil-sidecar", "/etc/pgvigil/pgvigil.yml"]
+
+FROM node-setup AS node-base
+COPY --from=etcd-build /usr/local/bin/ /usr/local/bin/
+RUN ln -s /usr/local/bin/etcd* /usr/bin/
+USER postgres
+
+# The demo's cluster is never upgraded, so it need not wait for etcd to be compiled.
+FROM node-setup AS demo-base
+RUN apt-get update \
+    && apt-get install -y etcd-server etcd-client \
+    && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
+USER postgres
+
+# Debian's /usr/bin/etcd is the starting point of the upgrade tests.
+FROM servers AS check-packages
+RUN apt-get update \
+    && apt-get install -y \
+        gcc make musl-tools pkg-config libc6-dev ccache \
+        libcurl4-openssl-dev libssl-dev libjansson-dev libpq-dev libwebsockets-dev libuv1-dev libyaml-dev \
+        python3 python3-psycopg2 python3-yaml docker-cli \
+        check git file util-linux busybox-static etcd-server etcd-client \
+        python3-pytest python3-pytest-xdist python3-pytest-timeout \
+    && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
+# The tree is mounted and belongs to whoever checked it out.
+RUN git config --system --add safe.directory '*'
+ENV PGVIGIL_DEV=1
+WORKDIR /src
+
+FROM check-packages AS check
+COPY --from=etcd-build /usr/local/bin/ /usr/local/bin/
+
+# Static analysis; Patroni and the tools of its users, which must work unchanged; benchmarks and debugging.
+# pip fetches ruff if the host could not (scripts/setup/ruff.sh).
+FROM check AS dev
+RUN apt-get update \
+    && apt-get install -y -o Dpkg::Options::=--force-confold \
+        clang clang-tidy clang-format libclang-rt-19-dev gdb shellcheck mypy python3-pip promtool systemd \
+        patroni python3-requests python3-etcd haproxy check-patroni vip-manager2 \
+        wrk valgrind strace tcpdump lsof jq xxd time \
+    && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 
 FROM runtime AS demo
 RUN apt-get update \

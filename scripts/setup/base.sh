@@ -1,7 +1,7 @@
 #!/bin/sh
 # Ensures that the engine has the image debian:trixie-slim, which every stage of
 # the Dockerfile starts from: pulled where a registry answers, else made here from
-# Debian's packages by debootstrap.
+# Debian's packages by mmdebstrap or debootstrap.
 set -eu
 # shellcheck source=common.sh
 . "$(dirname -- "$0")/common.sh"
@@ -24,27 +24,43 @@ if pull >"$logs/pull.log" 2>&1; then
 fi
 say "could not pull $image; building it from Debian packages"
 
-[ "$(id -u)" = 0 ] || fail "building $image with debootstrap requires root. Run this as root, or load the image with docker load."
+[ "$(id -u)" = 0 ] || fail "building $image from packages requires root. Run this as root, or load the image with docker load."
 
-if ! command -v debootstrap >/dev/null || [ ! -e /usr/share/keyrings/debian-archive-keyring.gpg ]; then
-	command -v apt-get >/dev/null || fail "debootstrap is missing; install it, or load $image with docker load"
-	step apt-update "updating the package lists" apt-get update -q
-	step debootstrap-install "installing debootstrap" env DEBIAN_FRONTEND=noninteractive \
-		apt-get install -q -y --no-install-recommends debootstrap debian-archive-keyring
-fi
-
-# An older debootstrap does not know the name; all of Debian's releases since
-# 2005 are made by the same script.
-script=
-[ -e /usr/share/debootstrap/scripts/trixie ] || script=/usr/share/debootstrap/scripts/sid
-
+keyring=/usr/share/keyrings/debian-archive-keyring.gpg
 root=$(mktemp -d /var/tmp/pgvigil-base.XXXXXX)
-trap 'rm -rf "$root"' EXIT INT TERM
+trap 'rm -rf --one-file-system "$root"' EXIT INT TERM
 
-# shellcheck disable=SC2086 # $script is one word or none
-step debootstrap "running debootstrap for Debian 13 from $mirror" \
-	debootstrap --variant=minbase --keyring=/usr/share/keyrings/debian-archive-keyring.gpg \
-	trixie "$root" "$mirror" $script
+# need PROGRAM: installs the package of that name, and Debian's keys.
+need() {
+	command -v "$1" >/dev/null && [ -e "$keyring" ] && return
+	command -v apt-get >/dev/null &&
+		step "$1-install" "installing $1" "$repo/scripts/setup/apt.sh" "$1" debian-archive-keyring
+}
+
+# Several times faster, since it lets apt resolve and download the packages.
+with_mmdebstrap() {
+	need mmdebstrap && step mmdebstrap "running mmdebstrap for Debian 13 from $mirror" \
+		mmdebstrap --variant=minbase --keyring="$keyring" --dpkgopt=force-unsafe-io --aptopt='Acquire::Retries "3"' \
+		trixie "$root" "$mirror"
+}
+
+with_debootstrap() {
+	need debootstrap || fail "debootstrap is missing; install it, or load $image with docker load"
+	# An older debootstrap does not know the name; all of Debian's releases since 2005 are made by the same script.
+	script=
+	[ -e /usr/share/debootstrap/scripts/trixie ] || script=/usr/share/debootstrap/scripts/sid
+	rm -rf --one-file-system "$root"
+	# shellcheck disable=SC2086 # $script is one word or none
+	step debootstrap "running debootstrap for Debian 13 from $mirror" \
+		debootstrap --variant=minbase --keyring="$keyring" trixie "$root" "$mirror" $script
+}
+
+with_mmdebstrap || with_debootstrap
+chmod 755 "$root"
+
+# As in the official image: dpkg does not sync each file, and apt fetches no translations.
+echo force-unsafe-io >"$root/etc/dpkg/dpkg.cfg.d/docker-apt-speedup"
+echo 'Acquire::Languages "none";' >"$root/etc/apt/apt.conf.d/docker-no-languages"
 
 # What makes it slim: no package lists, archives, manuals and translations, and
 # none to come.

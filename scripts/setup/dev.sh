@@ -2,7 +2,7 @@
 # dev.sh COMMAND…: runs a command in the dev container, with this tree at /src and the
 # machine's docker engine, network and processes in reach: tests start
 # containers beside this one, cut their network and look into it. What is missing (engine, base
-# image, dev image) is made first. PGVIGIL_STAGE=demo selects the smaller image that only builds and runs the demo.
+# image, dev image) is made first. PGVIGIL_STAGE=demo or check selects the smaller image for that make target.
 set -eu
 # shellcheck source=common.sh
 . "$(dirname -- "$0")/common.sh"
@@ -12,12 +12,13 @@ if [ "${PGVIGIL_DEV:-}" = 1 ]; then
 fi
 
 # On a new machine etcd compiles while the engine and the base image are installed.
-"$repo/scripts/setup/etcd.sh" --optional "${ETCD:-3.5}" >/dev/null &
+stage=${PGVIGIL_STAGE:-dev}
+[ "$stage" = demo ] || "$repo/scripts/setup/etcd.sh" --optional "${ETCD:-3.5}" >/dev/null &
 etcd_build=$!
 "$repo/scripts/setup/engine.sh"
 "$repo/scripts/setup/base.sh"
+[ "$stage" = demo ] || docker image inspect "pgvigil/$stage" >/dev/null 2>&1 || "$repo/scripts/setup/images.sh" check-packages
 wait "$etcd_build"
-stage=${PGVIGIL_STAGE:-dev}
 "$repo/scripts/setup/images.sh" "$stage"
 
 tty=
@@ -59,4 +60,4 @@ exec docker run --rm $tty --name "pgvigil-dev-$$" ${shares:+--cpu-shares "$share
 	${mount:+-v "$kubeconfig:$kubeconfig:ro"} ${kubeconfig:+-e KUBECONFIG="$kubeconfig"} -e PGVIGIL_CLIENT_IMAGE -e PGVIGIL_KUBE_TMPFS \
 	-e CCACHE_DIR="$cache/ccache" -e CCACHE_MAXSIZE=1G \
 	${NODE_IMAGE:+-e NODE_IMAGE="$NODE_IMAGE"} -e PGVIGIL_HOST_DIR="$repo" -e CI="${CI:-}" -e TERM="${TERM:-dumb}" \
-	-e DEMO_NAME -e DEMO_LANE -e DEMO_TTL "pgvigil/$stage" "$@"
+	-e PGVIGIL_COMPILE -e DEMO_NAME -e DEMO_LANE -e DEMO_TTL "pgvigil/$stage" "$@"

@@ -23,7 +23,7 @@ folder=$cache/$version-$(cat "$module/go.mod" "$module/go.sum" | sha256sum | cut
 
 compile() {
 	cd "$module"
-	CGO_ENABLED=0 GOFLAGS="-mod=readonly -buildvcs=false" GOTOOLCHAIN=auto GOWORK=off \
+	CGO_ENABLED=0 GOFLAGS="-mod=readonly -buildvcs=false" GOTOOLCHAIN=auto GOWORK=off GOGC=400 GOMEMLIMIT=1GiB \
 		"$go" build -trimpath -gcflags all=-dwarf=false -ldflags "-s -w" -o "$folder.part/" tool
 }
 

@@ -26,9 +26,17 @@ else
 	packages="$packages postgresql-$pg $pooler python3-psycopg2 python3-yaml"
 fi
 if [ "$target" != demo ] && [ "$target" != deb ]; then
-	packages="$packages check clang-$clang clang-format-$clang clang-tidy-$clang libclang-rt-$clang-dev ccache
-		gdb shellcheck mypy python3-pip systemd haproxy patroni python3-etcd curl file openssl procps git tini
+	packages="$packages check ccache curl file openssl procps git tini
 		python3-pytest python3-pytest-xdist python3-pytest-timeout"
+fi
+case "$target: ${STAGES:-} " in
+check:*" lint "*) all_tools=1 ;;
+demo:* | deb:* | check:* | results:*) all_tools= ;;
+*) all_tools=1 ;;
+esac
+if [ -n "$all_tools" ]; then
+	packages="$packages clang-$clang clang-format-$clang clang-tidy-$clang libclang-rt-$clang-dev
+		gdb shellcheck mypy python3-pip systemd haproxy patroni python3-etcd"
 	[ "$debian" = 12 ] || packages="$packages promtool"
 fi
 
@@ -49,29 +57,38 @@ export PGVIGIL_CACHE="${PGVIGIL_CACHE:-$HOME/.cache/pgvigil}"
 bin=$PGVIGIL_CACHE/debian-$debian/bin
 mkdir -p "$bin"
 
-# unpack PACKAGE PROGRAM: puts one program of a package into $bin without installing the package.
+# unpack PACKAGE PROGRAM [DIRECTORY]: puts one program of a package into $bin without installing the package.
 unpack() {
 	scratch=$(mktemp -d)
 	trap 'rm -rf "$scratch"' EXIT
 	cd "$scratch"
 	apt-get download -o Acquire::Retries=3 "$1" || { as_root apt-get update && apt-get download "$1"; }
 	dpkg-deb -x ./*.deb .
-	mv "$(find . -type f -path "*bin/$2")" "$bin/"
+	mv "$(find . -type f -path "*bin/$2")" "${3:-$bin}/"
 }
 
 # Another python3 on PATH (pyenv, a virtual environment) would not find Debian's modules.
 ln -sf /usr/bin/python3 "$bin/python3"
-if [ "$target" != demo ]; then
+if [ -n "$all_tools" ]; then
 	for program in clang clang-format clang-tidy; do
 		ln -sf "/usr/bin/$program-$clang" "$bin/$program"
 	done
-	# Installed, these packages would replace the system's busybox and enable a Prometheus server.
-	[ -x "$bin/busybox" ] || step busybox "unpacking busybox" unpack busybox-static busybox
+	# Installed, it would enable a Prometheus server.
 	[ "$debian" != 12 ] || [ -x "$bin/promtool" ] || step promtool "unpacking promtool" unpack prometheus promtool
 fi
+# Installed, it would replace the system's busybox.
+[ "$target" = demo ] || [ -x "$bin/busybox" ] || step busybox "unpacking busybox" unpack busybox-static busybox
 # Installed, it would start at the next boot.
 [ -x "$bin/pgbouncer" ] || step pgbouncer "unpacking PgBouncer" unpack pgbouncer pgbouncer
-etcd=$("$repo/scripts/setup/etcd.sh" "${ETCD:-3.5}")
+if [ "$target$debian${ETCD:-}" = demo13 ]; then
+	# Debian 13's etcd is good enough for a cluster that is never upgraded. Debian 12 has 3.4.
+	etcd=$PGVIGIL_CACHE/debian-$debian/demo
+	mkdir -p "$etcd"
+	[ -x "$etcd/etcd" ] || step etcd "unpacking etcd" unpack etcd-server etcd "$etcd"
+	[ -x "$etcd/etcdctl" ] || step etcdctl "unpacking etcdctl" unpack etcd-client etcdctl "$etcd"
+else
+	etcd=$("$repo/scripts/setup/etcd.sh" "${ETCD:-3.5}")
+fi
 
 # Separate from the dev container's cache, whose files belong to root.
 export CCACHE_DIR="${CCACHE_DIR:-$PGVIGIL_CACHE/debian-$debian/ccache}" CCACHE_MAXSIZE=1G

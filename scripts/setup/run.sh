@@ -29,19 +29,26 @@ fetch_tools() {
 		! python3 -m pip --version >/dev/null 2>&1 || "$setup/ruff.sh" >/dev/null || true
 		;;
 	esac
-	find_go || return 0
 	case $target in
 	check) families=helm ;;
 	check-kube | check-all) families= ;;
 	*) return 0 ;;
 	esac
-	[ "$target" != check-all ] || "$setup/etcd.sh" 3.6 >/dev/null || true
-	# Retried once, since a module download can fail transiently.
-	"$repo/tests/kube/build" $families || "$repo/tests/kube/build" $families || true
+	[ "$target" != check-all ] || "$setup/etcd.sh" --optional 3.6 >/dev/null || true
+	# Retried once, since a download can fail transiently.
+	"$repo/tests/kube/build" --optional $families || "$repo/tests/kube/build" --optional $families || true
 }
 
+# The smallest image that has what the target needs.
+case "$target: ${STAGES:-} " in
+demo:* | deb:*) export PGVIGIL_STAGE=demo ;;
+check:*" lint "*) export PGVIGIL_STAGE=dev ;;
+check:* | results:*) export PGVIGIL_STAGE=check ;;
+*) export PGVIGIL_STAGE=dev ;;
+esac
+
 # Go compiles while packages are downloaded and installed.
-"$setup/etcd.sh" --optional "${ETCD:-3.5}" >/dev/null &
+[ "$PGVIGIL_STAGE" = demo ] || "$setup/etcd.sh" --optional "${ETCD:-3.5}" >/dev/null &
 etcd_build=$!
 
 if ! containers_work; then
@@ -51,8 +58,7 @@ if ! containers_work; then
 	exec "$setup/native.sh" "$target" "$@"
 fi
 
-if [ "$target" = demo ] || [ "$target" = deb ]; then
-	export PGVIGIL_STAGE=demo
+if [ "$PGVIGIL_STAGE" = demo ]; then
 	"$setup/images.sh" runtime
 	"$setup/images.sh" demo &
 else
@@ -60,9 +66,10 @@ else
 fi
 background=$!
 case $target in
-demo) "$setup/images.sh" node-base ;;
+demo) if [ -n "${PG:-}${ETCD:-}" ]; then "$setup/images.sh" node-base; else "$setup/images.sh" demo-base; fi ;;
 deb) "$setup/images.sh" deb ;;
-check | check-all | integration) "$setup/images.sh" dev node-base ;;
+# The first of these does not wait for etcd.
+check | check-* | integration) "$setup/images.sh" check-packages "$PGVIGIL_STAGE" node-base ;;
 esac
 wait "$background"
 exec "$setup/dev.sh" "$@"
