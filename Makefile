@@ -4,24 +4,28 @@
 #   make install      PREFIX=/usr/local DESTDIR=
 #   make deb          a Debian package, as build/pgvigil_VERSION_ARCHITECTURE.deb
 #   make demo         a three-member cluster, a switchover and two failovers; make demo-down removes it
-#   make check        lint, unit tests, simulation, chart rendering and the main failover cases
+#   make check        unit tests, simulation, chart rendering and the main failover cases
+#   make lint         formatting, static analysis and the second compiler
+#   make check-features   a cluster case for each feature, the Debian package and a short soak test
 #   make check-kube   the short Kubernetes run; make check-all: every stage. STAGES="a b" selects stages.
+#   make soak [SEED=n] [SEEDS=n] [MINUTES=n] [AGAINST=commit]   the randomised system test; CASE=name: a long case
 #   make unit         what answers in seconds; ALL=1: all of it
 #   make fuzz SECONDS=n [FUZZ=name]   every harness of tests/fuzz for so long (120)
-#   make sim SEEDS=n | mutations [QUICK=1] | lint | format | coverage | integration CASE=name | soak | cross | bench
+#   make sim SEEDS=n | mutations [QUICK=1] | format | coverage | integration CASE=name | cross | bench
 #   make results      the cluster and Kubernetes cases that have passed, failed or not run on this commit
 #   make images       the images that the chart runs; make push REGISTRY=host/folder
 #   make kube-check CASE=name | bench-kube | kube-up | kube-down   a real Kubernetes: tests/kube
 #
 # The targets below `install` run in the dev container (Debian 13, the
-# Dockerfile's stage `dev`), which is made when it is missing. PGVIGIL_DEV=1 says
+# Dockerfile's stage `dev`; for check and demo a smaller one), which is made when it is missing. PGVIGIL_DEV=1 says
 # "this is it already": so it is set there, and so may a Debian 13 with all of its
 # packages be told. Where no container engine can run, the targets in PORTABLE install Debian's packages and run on
 # this machine; PGVIGIL_NATIVE=1 forces that and PGVIGIL_NATIVE=0 forbids it. See CONTRIBUTING.md.
 #
 # Variables: BUILD (directory), SANITIZE=address,undefined, WERROR=1, CC, V=1, CHECKS (of lint),
 # PG=15, 16 or 18 (integration: the main cases on that PostgreSQL), ETCD=3.6 (integration: the main cases on
-# etcd 3.6; images: the etcd image with it).
+# etcd 3.6; images: the etcd image with it). For integration, kube-check and check-all: SHARD=i/n (a part of the
+# cases), CASE_TIMEOUT (seconds), RERUN=1 (also the cases that have passed on this commit).
 
 VERSION := 0.3.0
 
@@ -50,7 +54,10 @@ comma := ,
 
 # A variable that was given here is given in the dev container, too.
 HANDED_ON := BUILD SANITIZE COVERAGE WERROR SEEDS QUICK SECONDS FUZZ CASE V CC NODE_IMAGE LANES CHECKS ALL PG ETCD STAGES
-HANDED_ON += DEB_VERSION SOURCE_DATE_EPOCH SHARD RERUN CASE_TIMEOUT
+HANDED_ON += DEB_VERSION SOURCE_DATE_EPOCH SHARD RERUN CASE_TIMEOUT SEED MINUTES AGAINST
+ifneq ($(filter soak,$(MAKECMDGOALS)),)
+HANDED_ON := $(filter-out $(if $(filter environment,$(origin SEEDS)),SEEDS),$(HANDED_ON))
+endif
 HANDED_ON := $(foreach v,$(HANDED_ON),$(if $(filter command environment,$(origin $(v))),'$(v)=$($(v))'))
 
 # Checked here too, so that the error comes before any image is built.
@@ -71,7 +78,7 @@ CCACHE  := $(shell command -v ccache)
 
 # What runs in the dev container. The PORTABLE targets also run without one.
 PORTABLE := check check-all check-kube unit fuzz sim mutations mutation-seeds lint format coverage integration demo manifests deb
-PORTABLE += results
+PORTABLE += results check-features
 INNER := $(PORTABLE) soak cross bench bench-backups images node-image kube-check bench-kube \
 	kube-cluster-up kube-cluster-down dev-shell
 # What this machine does itself, or hands on under another name.
@@ -451,7 +458,7 @@ coverage: $(TESTS) $(if $(SIM_SRC),$(BUILD)/pgvigil-sim)
 	@tests/coverage.py $(BUILD)
 endif
 
-check check-all check-kube:
+check check-all check-kube check-features:
 	@STAGES='$(STAGES)' tests/check.sh $@
 
 # Without containers the members are processes, started from $(BUILD).
@@ -467,8 +474,11 @@ integration:
 results:
 	@BUILD=$(BUILD) tests/results
 
+# The default of SEEDS is the simulation's. The long cluster cases take no such options; they read SEED themselves.
+SOAK_OPTIONS := $(addprefix --seed=,$(SEED)) $(addprefix --seeds=,$(if $(filter command,$(origin SEEDS)),$(SEEDS)))
+SOAK_OPTIONS += $(addprefix --minutes=,$(MINUTES)) $(addprefix --against=,$(AGAINST))
 soak: node-image
-	NODE_IMAGE=$(NODE_IMAGE) PG=$(PG) tests/integration/run --soak $(CASE)
+	NODE_IMAGE=$(NODE_IMAGE) PG=$(PG) tests/soak/run $(CASE) $(if $(filter-out -%,$(firstword $(CASE)))$(filter --list,$(CASE)),,$(SOAK_OPTIONS))
 
 cross:
 	tests/cross/run
@@ -478,8 +488,17 @@ bench: node-image
 bench-backups: node-image
 	tests/bench/backups $(CASE)
 
+# Unless a version is asked for, the demo's containers have Debian's etcd and a tag of their own.
+ifeq ($(filter 1,$(PGVIGIL_NATIVE))$(PG)$(ETCD),)
+DEMO_IMAGE := $(or $(NODE_IMAGE),pgvigil/node:demo)
+demo: all
+	@scripts/setup/images.sh demo-base
+	@scripts/setup/program_image.sh pgvigil/demo-base $(DEMO_IMAGE) '' $(PROGRAMS)
+	@BUILD=$(BUILD) NODE_IMAGE=$(DEMO_IMAGE) scripts/demo/demo.sh
+else
 demo: $(NODES)
 	@BUILD=$(BUILD) NODE_IMAGE=$(NODE_IMAGE) scripts/demo/demo.sh
+endif
 
 # The image of one node for demo and tests: what was just built here, put on top of
 # the stage node-base. The stage `node` is the same for those who have no make.

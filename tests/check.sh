@@ -1,5 +1,5 @@
 #!/bin/bash
-# check.sh [check | check-kube | check-all]: runs the stages of that make target, or only those named in $STAGES.
+# check.sh [check | check-features | check-kube | check-all]: runs the stages of that make target, or only those named in $STAGES.
 # Each stage writes to a log, of which the end is shown if it fails. The last line has the totals:
 # N passed, N failed, N skipped. With SHARD=i/n the stages flagged 'cases' run their part of the cases, and the others
 # run in shard 1.
@@ -27,41 +27,56 @@ sanitized="SANITIZE=address,undefined"
 
 # name | flags | command. A stage counts by its last line 'N passed, N failed, N skipped'. It counts as one test if it
 # prints none or has the flag 'one'. The flag 'engine' marks a stage that needs a container engine.
+# A stage flagged 'background' keeps one core busy and has no time bounds. It runs at the lowest priority beside the
+# stages that follow, up to the first one flagged 'cases' or 'alone'.
+lint="lint||make $jobs lint"
 check=(
 	"build||$build all"
-	"lint||make $jobs lint"
-	"unit-sanitized||make $jobs unit $sanitized"
+	"simulation|one background|make $jobs sim SEEDS=10000"
+	"chart|background|tests/kube/build helm && tests/kube/render"
 	"harness||tests/suite/run"
-	"simulation|one|make $jobs sim SEEDS=10000"
+	"unit-sanitized||make $jobs unit $sanitized"
 	"guard||make $jobs guard && tests/integration/guard/run"
 	"plugin||tests/plugin/run"
-	"chart||tests/kube/build helm && tests/kube/render"
-	"demo||$nodes && tests/integration/run --record demo-short demo-processes"
+	"demo|alone|$nodes && tests/integration/run --record demo-short demo-processes"
 	"failover|cases|$nodes && tests/integration/run --record --main"
 )
 # Never on a cluster that happens to be in KUBECONFIG.
 kubernetes="tests/kube/build && $build images && env -u KUBECONFIG tests/kube/run"
+package="package|engine|$build deb && tests/integration/run --record debian-package"
+soak="soak|engine|$nodes && tests/soak/run --short"
+features=(
+	"features|engine cases|$nodes && tests/integration/run --record --features"
+	"$package"
+	"$soak"
+)
 rest=(
+	"$lint"
 	"unit||make $jobs unit"
 	"unit-sanitized-all||make $jobs unit ALL=1 $sanitized"
 	"coverage|one|make $jobs coverage SEEDS=1000"
 	"simulation-long|one|make $jobs $BUILD/pgvigil-sim && $BUILD/pgvigil-sim --first 10001 --seeds 60000"
 	"mutations||make $jobs mutations QUICK=1"
 	"images|engine|tests/images/run"
-	"package|engine|make $jobs deb && tests/integration/run --record debian-package"
+	"$package"
 	"processes|cases|$build all && tests/integration/run --resume --processes"
 	"integration|engine cases|$nodes && tests/integration/run --resume"
 	"integration-sanitized|engine cases|export NODE_IMAGE=pgvigil/node:sanitized && $nodes $sanitized && tests/integration/run --resume --sanitized"
 	"postgres-16|engine cases|make $jobs integration PG=16 NODE_IMAGE=pgvigil/node:pg16"
 	"postgres-18|engine cases|make $jobs integration PG=18 NODE_IMAGE=pgvigil/node:pg18"
+	"$soak"
 	"kubernetes|engine cases|$kubernetes --resume"
 )
 case $target in
-check) stages=("${check[@]}") ;;
+check)
+	stages=("${check[@]}")
+	[ -z "$selected" ] || stages+=("$lint")
+	;;
+check-features) stages=("${features[@]}") ;;
 check-kube) stages=("kubernetes-short|engine cases|$kubernetes --record --short") ;;
 check-all) stages=("${check[@]}" "${rest[@]}") ;;
 *)
-	echo "unknown target $target; use check, check-kube or check-all" >&2
+	echo "unknown target $target; use check, check-features, check-kube or check-all" >&2
 	exit 2
 	;;
 esac
@@ -88,16 +103,39 @@ watch_log() {
 	done
 }
 
-run_stage() {
-	local name=$1 flags=$2 command=$3 log=$logs/$1.log begin=$SECONDS rc=0 watcher counted
-	printf '== %s\n' "$name"
+# Each stage has a process group, so that an interrupt reaches those in the background too.
+declare -A running=()
+background=()
+interrupt() {
+	for pid in "${running[@]}"; do kill -TERM -- "-$pid" 2>/dev/null; done
+	kill "${watcher:-}" 2>/dev/null
+	wait
+	exit 130
+}
+trap interrupt INT TERM HUP
+
+start_stage() {
+	local name=$1 flags=$2 command=$3 niceness=0
 	if [[ $flags = *engine* && ${PGVIGIL_NATIVE:-} = 1 ]]; then
 		command="echo 'skip stage $name: needs a container engine'; echo '0 passed, 0 failed, 1 skipped'"
 	fi
+	[[ $flags != *cases* || -z $shard ]] || command="export SHARD=$shard; $command"
+	[[ $flags != *background* ]] || niceness=19
+	# With job control the command gets a process group, and does not ignore SIGINT.
+	set -m
+	nice -n "$niceness" bash -c "trap : TERM; ($command); rc=\$?; echo \$SECONDS >'$logs/$name.seconds'; exit \$rc" \
+		>"$logs/$name.log" 2>&1 </dev/null &
+	running[$name]=$!
+	set +m
+}
+
+finish_stage() {
+	local name=$1 flags=$2 log=$logs/$1.log rc=0 counted
+	printf '== %s\n' "$name"
 	watch_log "$log" &
 	watcher=$!
-	[[ $flags != *cases* || -z $shard ]] || command="export SHARD=$shard; $command"
-	bash -c "$command" >"$log" 2>&1 </dev/null || rc=$?
+	wait "${running[$name]}" || rc=$?
+	unset "running[$name]"
 	{ kill "$watcher" && wait "$watcher"; } 2>/dev/null
 
 	counted=$(sed -n 's/^\([0-9]*\) passed, \([0-9]*\) failed\(, \([0-9]*\) skipped\)\{0,1\}$/\1 \2 \4/p' "$log" | tail -n 1)
@@ -123,10 +161,16 @@ run_stage() {
 		tail -n 40 "$log" | sed 's/^/    /'
 	fi
 	local line
-	line=$(printf '%-21s %5d s  %6d passed %4d failed %4d skipped  %s' "$name" $((SECONDS - begin)) "$p" "$f" "$s" "$word")
+	line=$(printf '%-21s %5d s  %6d passed %4d failed %4d skipped  %s' "$name" "$(cat "$logs/$name.seconds")" "$p" "$f" "$s" "$word")
 	printf '   %s\n' "$line"
 	grep -E '^[0-9]+ (case|result)\(s\) ' "$log" | sed 's/^/   /'
 	table+=("$line")
+}
+
+finish_background() {
+	local stage
+	for stage in "${background[@]}"; do finish_stage "${stage%%|*}" "${stage#*|}"; done
+	background=()
 }
 
 for stage in "${stages[@]}"; do
@@ -136,8 +180,11 @@ for stage in "${stages[@]}"; do
 		echo "== $name runs in shard 1"
 		continue
 	fi
-	run_stage "$name" "$flags" "$command"
+	[[ $flags != *cases* && $flags != *alone* ]] || finish_background
+	start_stage "$name" "$flags" "$command"
+	if [[ $flags = *background* ]]; then background+=("$name|$flags"); else finish_stage "$name" "$flags"; fi
 done
+finish_background
 
 printf '\n'
 printf '%s\n' "${table[@]}"

@@ -3,7 +3,7 @@
 # Prints what failed, how long it took, and one closing line: N passed, N failed, N skipped.
 set -u
 # The programs warn about unknown PGVIGIL_ variables, and some tests expect no warning.
-unset PGVIGIL_NATIVE PGVIGIL_DEBIAN_MIRROR PGVIGIL_STAGE
+unset PGVIGIL_NATIVE PGVIGIL_DEBIAN_MIRROR PGVIGIL_STAGE PGVIGIL_COMPILE
 
 build=$1
 shift

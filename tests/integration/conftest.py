@@ -1,19 +1,17 @@
 """Lanes: each pytest process that runs cluster cases gets its own cluster name, subnet and ports."""
 import contextlib
 import os
-import re
 import shutil
 
 import pytest
 
-from lab import released
+from lab import lanes, released
 from lab.cluster import IMAGE, Cluster
 from lab.docker import docker
 from lab.processes import ProcessCluster
 from suite.journal import build_directory
 from suite.reservation import reserve
 
-LANE_COUNT = 200  # the benchmarks use higher numbers
 CLAIMED = pytest.StashKey[list]()
 
 
@@ -57,21 +55,16 @@ def claim_lane(config):
     """Returns (cluster name, lane), which is reserved until this process exits."""
     if CLAIMED not in config.stash:
         remove_abandoned_clusters(config)
-    # A cluster that was kept, or abandoned by a run in another tree, still occupies its subnet.
-    networks = docker("network", "ls", "--format", "{{.Name}}").split() if has_engine(config) else []
-    for offset in range(LANE_COUNT):
-        number = (os.getpid() * 2 + offset) % LANE_COUNT
-        if any(re.fullmatch(rf"pgv\d+l{number}", network) for network in networks):
-            continue
-        if reservation := reserve(f"lane-{number}"):
-            config.add_cleanup(reservation.close)
-            name = f"pgv{os.getpid() % 10000}l{number}"
-            config.stash.setdefault(CLAIMED, []).append((name, number))
-            if not config.option.keep:
-                claims().mkdir(parents=True, exist_ok=True)
-                (claims() / name).touch()
-            return name, number
-    raise pytest.UsageError(f"all {LANE_COUNT} lanes are in use; lower LANES or wait for other runs")
+    try:
+        name, number, reservation = lanes.claim(has_engine(config))
+    except OSError as error:
+        raise pytest.UsageError(str(error)) from None
+    config.add_cleanup(reservation.close)
+    config.stash.setdefault(CLAIMED, []).append((name, number))
+    if not config.option.keep:
+        claims().mkdir(parents=True, exist_ok=True)
+        (claims() / name).touch()
+    return name, number
 
 
 @pytest.fixture
@@ -92,14 +85,14 @@ def pytest_configure_node(node):
 @pytest.hookimpl(tryfirst=True)
 def pytest_xdist_auto_num_workers(config):
     """The time bounds hold with two clusters on two otherwise idle cores. A single lane needs no worker."""
-    lanes = config.option.lanes
-    if lanes is None:
+    count = config.option.lanes
+    if count is None:
         text = os.environ.get("LANES") or str(max(2, len(os.sched_getaffinity(0)) // 2))
         if not text.isdecimal():
             raise pytest.UsageError(f"invalid LANES={text}; use a number")
-        lanes = int(text)
-    lanes = min(lanes, len(config.option.cases) or lanes)
-    return 0 if lanes < 2 or config.option.list else lanes
+        count = int(text)
+    count = min(count, len(config.option.cases) or count)
+    return 0 if count < 2 or config.option.list else count
 
 
 def pytest_configure(config):

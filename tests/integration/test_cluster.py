@@ -9,6 +9,7 @@ import cases
 from cases import CASES, Skip
 from lab.cluster import PG
 from lab.released import NoHistory
+from suite import features
 
 NATIVE = os.environ.get("PGVIGIL_NATIVE") == "1"
 
@@ -21,10 +22,10 @@ MAIN_ETCD = MAIN + ("both-data-lost", "external-etcd-tls-password")
 # Formation and clone, both ways of a failover, a lost volume, the sidecar's own restart, settings through REST.
 SANITIZED = ("postmaster-killed", "switchover", "node-killed-ttl3", "both-data-lost", "sidecar-restarted",
              "settings-reload-and-restart")
-# What `make check` runs.
-CHECK = ("upgrade-from-release", "partition-primary-from-all", "node-killed-ttl3", "postmaster-killed", "switchover",
-         "container-stop", "standby-killed", "sidecar-restarted-ttl3", "diverged-old-primary", "node-crashed",
-         "all-killed", "doctor-degraded", "pooler-switchover", "upgrade-from-0.2.0")
+# What `make check` runs. The longest cases start early, so that the lanes end together.
+CHECK = ("upgrade-from-0.2.0", "partition-primary-from-all", "upgrade-from-release", "pooler-switchover",
+         "doctor-degraded", "diverged-old-primary", "container-stop", "all-killed", "node-crashed", "node-killed-ttl3",
+         "sidecar-restarted-ttl3", "postmaster-killed", "standby-killed", "switchover")
 # These use nothing that lab/processes.py lacks: no images, volumes or packet filters.
 WITHOUT_CONTAINERS = ("node-crashed", "postmaster-killed", "switchover", "standby-killed", "standby-stopped",
                       "sidecar-restarted-ttl3", "all-killed", "demo-processes", "pooler-switchover")
@@ -55,6 +56,9 @@ def select(option):
         return named(option.cases)
     if option.main:
         return named(CHECK)
+    if option.features:
+        return [case for case in named(features.cases_of("integration", CASES))
+                if case.name not in CHECK + OWN_STAGE and not case.demo]
     if option.processes:
         return [case for case in named(WITHOUT_CONTAINERS) if not case.demo]
     if option.sanitized:

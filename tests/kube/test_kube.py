@@ -13,6 +13,7 @@ from cases import CASES, Skip
 from kubelab import cluster, images, machine
 from kubelab.release import Release
 from lab.released import NoHistory
+from suite import features
 from suite.reservation import reserve
 
 # Exists while a case may have left nodes or the API server broken. A run that is killed leaves it behind.
@@ -35,8 +36,9 @@ def select(option):
         pytest.fail(f"no such case: {', '.join(unknown)}; --list shows the cases", pytrace=False)
     if option.cases:
         return [CASES[name] for name in option.cases]
+    for_features = features.cases_of("kube", CASES) if option.short else CASES
     # Consecutive cases with the same values share an installation.
-    return sorted((case for case in CASES.values() if case.short or not option.short),
+    return sorted((case for case in CASES.values() if case.short or case.name in for_features),
                   key=lambda case: (len(case.values), json.dumps(case.values)))
 
 
