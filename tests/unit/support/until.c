@@ -5,7 +5,7 @@
 #include "base/clock.h"
 #include "base/text.h"
 
-enum { LOOK_MS = 3, FAILURE_MAX = 2000 };
+enum { LOOK_MS = 3, FAILURE_MAX = 2000, WAIT_MS = 30000 };
 
 /* The run under way. Not on the stack: a check that fails in a callback leaves by longjmp (CK_FORK=no),
  * and its teardown runs the same loop, where the former look is still armed: it looks at the new run. */
@@ -46,6 +46,18 @@ bool until(struct loop *loop, condition_fn *condition, void *arg, int64_t ms)
     run.loop = NULL;
     ck_assert_msg(run.failure[0] == '\0', "%s", run.failure);
     return run.held;
+}
+
+static bool never(void *arg)
+{
+    (void)arg;
+    return false;
+}
+
+void until_step(struct loop *loop, struct mono began, const char *what)
+{
+    ck_assert_msg(mono_diff(clock_mono(), began) < WAIT_MS, "not within %d ms: %s", WAIT_MS, what);
+    (void)until(loop, never, NULL, LOOK_MS);
 }
 
 void until_fails(const char *text)
