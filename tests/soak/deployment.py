@@ -49,6 +49,7 @@ class Site:
         self.delay_s = configuration.delay_s
         self.passwords = dict(PASSWORDS)
         self.corrections: list[Callable[[], object]] = []  # undo the mistakes that are still in place
+        self.corrected = False
 
         self.round = Round(self.began, {self.mode})
         self.held: set[str] = set()  # the resources of the steps that are under way

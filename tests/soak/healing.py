@@ -126,6 +126,8 @@ class Healing:
         if code in CONFIGURATION_ALARMS and self.site.corrections:
             correct_mistakes(self.site)
             return "the mistakes are corrected"
+        if code == "config-rejected" and not self.site.corrected:
+            return None  # it blames settings that are valid
         if code == "slot-failing" and self.consumer and node is self.workload.primary:
             return self._recreate_slot(node, message)
         if command := COMMAND.search(message):
@@ -149,3 +151,4 @@ class Healing:
 def correct_mistakes(site: Site) -> None:
     while site.corrections:
         site.corrections.pop()()
+        site.corrected = True

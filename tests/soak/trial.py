@@ -7,7 +7,7 @@ import time
 from pathlib import Path
 
 from lab import lanes
-from lab.cluster import Node, wait_for
+from lab.cluster import Node, Timeout, wait_for
 from lab.docker import CommandFailed
 
 from . import contents, doctor, history
@@ -42,6 +42,7 @@ class Trial:
         for number, steps in enumerate(rounds, 1):
             self.site.log(f"round {number} of {len(rounds)}")
             self._play(steps)
+            self._follow_up_mistakes()
         self._finish()
         assert self.doctor
         all_clear = sum(sample.doctor_ok for sample in self.doctor.samples)
@@ -111,9 +112,15 @@ class Trial:
         self.copied_until = marker.sent
         self._check_replacements()
         self._check_slot(primary)
+
+    def _follow_up_mistakes(self) -> None:
+        """A mistake that raises no alarm must not keep other settings from taking effect."""
+        site = self.site
         if site.corrections and {code for _, code in site.alarms()} & CONFIGURATION_ALARMS:
             correct_mistakes(site)
             site.log("an alarm points to a mistake, which is corrected")
+        elif site.corrections:
+            self._play([Step(0, "setting changed", "cluster", 0, len(self.workload.acks))])
 
     def _resolve(self, step: Step, dice: random.Random) -> Node:
         site, primary = self.site, self.workload.primary
@@ -139,7 +146,8 @@ class Trial:
                 applied = True
                 site.log(name + (f" ({details})" if details else ""))
                 self.aborted.wait(step.duration_s)
-                silence = time.monotonic() - self.workload.acks[-1].at
+                if alone and kind.tolerated and step.duration_s >= long_s(self.configuration.ttl):
+                    self._check_available(name)
             if step.duration_s:
                 site.log(f"{name} ends")
         except CommandFailed as error:
@@ -150,11 +158,19 @@ class Trial:
         finally:
             site.held.discard(resource)
             site.round.events.append(Event(step.kind, node.name, began, time.monotonic(), kind.disrupts))
-        must_write = alone and kind.tolerated and site.round.modes <= {"on", "quorum"}
-        if must_write and step.duration_s >= long_s(self.configuration.ttl) and silence > 10:
-            raise Finding(2, f"with a single fault ({name}), no commit succeeded in the last {silence:.0f} s of it")
 
     # --- the checks ---
+
+    def _check_available(self, fault: str) -> None:
+        def commit() -> bool:
+            with Session(self.workload.primary) as session:
+                self.workload.acks.append(self.workload.insert(session, timeout=10))
+            return True
+        try:
+            if self.site.mode in ("on", "quorum"):
+                wait_for("a commit of a new client", commit, 15, 1)
+        except Timeout as error:
+            raise Finding(2, f"a single fault ({fault}) stops writes: {error}") from None
 
     def _check_observations(self) -> None:
         assert self.doctor
