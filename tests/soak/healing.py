@@ -17,6 +17,7 @@ from .session import Session, query
 from .workload import Workload
 
 BOUND_S = 120  # from the end of the faults, or from the last remedy
+LIMIT_S = 600  # for a member that is still catching up, which takes as long as the machine needs
 PATIENCE_S = 20  # for which an alarm must stand before the operator acts on it
 MAXIMUM_REMEDIES = 6
 CONFIGURATION_ALARMS = {"config-rejected", "config-invalid", "setting-ignored", "hba-rejected", "start-failed"}
@@ -25,12 +26,22 @@ COMMAND = re.compile(r'"pgvigilctl ((?:reinit|restart|reload) [^"]+)"')
 
 
 class NotWhole(Exception):
-    pass
+    def __init__(self, text: str, member: Node | None = None) -> None:
+        super().__init__(text)
+        self.member = member  # the one that is behind
 
 
-def require(condition: object, otherwise: str) -> None:
+def require(condition: object, otherwise: str, member: Node | None = None) -> None:
     if not condition:
-        raise NotWhole(otherwise)
+        raise NotWhole(otherwise, member)
+
+
+def state_of(node: Node) -> tuple[bool, str]:
+    try:
+        (in_recovery, work_mem), = query(node, "select pg_is_in_recovery(), current_setting('work_mem')")
+    except psycopg2.Error as error:
+        raise NotWhole(str(error), node) from None
+    return in_recovery, work_mem
 
 
 class Healing:
@@ -39,29 +50,40 @@ class Healing:
         self.marker: Ack | None = None  # a commit from after the faults
         self.alarms_since: dict[tuple[str, str], float] = {}
         self.remedies: list[str] = []
-        self.deadline = time.monotonic() + BOUND_S
+        self.replayed: set[tuple[str, str]] = set()
+        self.began = time.monotonic()
+        self.deadline = self.began + BOUND_S
 
     def wait(self) -> tuple[Node, Ack]:
         """Returns the primary, and a commit that every member that can be promoted has."""
         while True:
             try:
                 return self._whole()
-            except (NotWhole, CommandFailed) as error:
+            except NotWhole as error:
                 missing = str(error)
-            except psycopg2.Error as error:
+                if error.member and self._catches_up(error.member):
+                    self.deadline = max(self.deadline, min(time.monotonic() + BOUND_S / 2, self.began + LIMIT_S))
+            except (CommandFailed, psycopg2.Error) as error:
                 missing = str(error).strip()
             alarms = self.site.alarms()
             self._follow(alarms)
             if time.monotonic() > self.deadline:
-                raise Finding(2, f"the cluster is not whole after {BOUND_S} s: {missing}. Alarms: {alarms or 'none'}. "
-                                 f"Remedies tried: {self.remedies or 'none'}")
+                raise Finding(2, f"the cluster is not whole after {time.monotonic() - self.began:.0f} s: {missing}. "
+                                 f"Alarms: {alarms or 'none'}. Remedies tried: {self.remedies or 'none'}")
             time.sleep(1)
+
+    def _catches_up(self, node: Node) -> bool:
+        """Whether it is being copied, or replays a WAL file that it has not replayed before."""
+        titles = {title for _, title in node.processes()}
+        files = {(node.name, title) for title in titles if "startup recovering" in title} - self.replayed
+        self.replayed |= files
+        return bool(files) or any(re.match(r"\S*/(pg_rewind|pg_basebackup) ", title) for title in titles)
 
     # --- what "whole" means ---
 
     def _whole(self) -> tuple[Node, Ack]:
         site = self.site
-        states = {node: query(node, "select pg_is_in_recovery(), current_setting('work_mem')")[0] for node in site.data}
+        states = {node: state_of(node) for node in site.data}
         primaries = [node for node, (in_recovery, _) in states.items() if not in_recovery]
         require(len(primaries) == 1, f"the primaries are {primaries}")
         primary = primaries[0]
@@ -89,9 +111,9 @@ class Healing:
     def _require_standby(self, node: Node, marker: Ack) -> None:
         (has_marker, streams), = query(node, "select exists (select from ledger where id = %s), exists (select from "
                                              "pg_stat_wal_receiver where status = 'streaming')", marker.row)
-        require(has_marker, f"{node} does not replay new commits")
+        require(has_marker, f"{node} does not replay new commits", node)
         # A delayed standby that has an archive may never run out of WAL to restore.
-        require(streams or node is self.site.delayed, f"{node} does not stream")
+        require(streams or node is self.site.delayed, f"{node} does not stream", node)
 
     def _require_synchronous(self, primary: Node, synchronous: set[str]) -> None:
         if self.site.mode == "off":
