@@ -27,7 +27,7 @@ sanitized="SANITIZE=address,undefined"
 
 # name | flags | command. A stage counts by its last line 'N passed, N failed, N skipped'. It counts as one test if it
 # prints none or has the flag 'one'. The flag 'engine' marks a stage that needs a container engine.
-# A stage flagged 'background' keeps one core busy and has no time bounds. It runs at the lowest priority beside the
+# A stage flagged 'background' keeps one core busy and has no time bounds. It runs at a lower priority beside the
 # stages that follow, up to the first one flagged 'cases' or 'alone'.
 lint="lint||make $jobs lint"
 check=(
@@ -36,8 +36,8 @@ check=(
 	"chart|background|tests/kube/build helm && tests/kube/render"
 	"harness||tests/suite/run"
 	"unit-sanitized||make $jobs unit $sanitized"
-	"guard||make $jobs guard && tests/integration/guard/run"
 	"plugin||tests/plugin/run"
+	"guard|alone|make $jobs guard && tests/integration/guard/run"
 	"demo|alone|$nodes && tests/integration/run --record demo-short demo-processes"
 	"failover|cases|$nodes && tests/integration/run --record --main"
 )
@@ -120,7 +120,7 @@ start_stage() {
 		command="echo 'skip stage $name: needs a container engine'; echo '0 passed, 0 failed, 1 skipped'"
 	fi
 	[[ $flags != *cases* || -z $shard ]] || command="export SHARD=$shard; $command"
-	[[ $flags != *background* ]] || niceness=19
+	[[ $flags != *background* ]] || niceness=5
 	# With job control the command gets a process group, and does not ignore SIGINT.
 	set -m
 	nice -n "$niceness" bash -c "trap : TERM; ($command); rc=\$?; echo \$SECONDS >'$logs/$name.seconds'; exit \$rc" \
