@@ -32,6 +32,7 @@ struct events {
     struct cluster *cluster;
     struct source *again;
     struct store_txn *txn; /* writes the first in the queue */
+    int64_t tried;         /* the number under which that one was last sent; 0: never */
     size_t n;
     struct event queue[LIMIT_EVENTS]; /* oldest first */
 };
@@ -57,6 +58,7 @@ static void drop_first(struct events *events)
 {
     free(events->queue[0].kind);
     free(events->queue[0].text);
+    events->tried = 0;
     events->n--;
     memmove(&events->queue[0], &events->queue[1], events->n * sizeof(events->queue[0]));
 }
@@ -124,17 +126,42 @@ static void event_write(struct text *to, const struct event *event, int64_t numb
     text_add(to, "}");
 }
 
+enum { NAME_MAX_BYTES = sizeof(KEY_EVENTS) + 8 };
+
+static void name_of(int64_t number, char name[NAME_MAX_BYTES])
+{
+    (void)snprintf(name, NAME_MAX_BYTES, KEY_EVENTS "%02d", (int)(number % LIMIT_EVENTS));
+}
+
+/* A write that timed out may have been applied. */
+static bool first_is_written(const struct events *events)
+{
+    if (events->tried == 0)
+        return false;
+    char name[NAME_MAX_BYTES];
+    name_of(events->tried, name);
+    auto_text struct text sent = text_new(LIMIT_FILE);
+    event_write(&sent, &events->queue[0], events->tried, cluster_self(events->cluster));
+    const char *stored = cluster_value(events->cluster, name);
+    return stored != NULL && strcmp(stored, text_str(&sent)) == 0;
+}
+
 static void write_next(struct events *events)
 {
-    if (events->n == 0 || events->txn != NULL || source_armed(events->again))
+    if (events->txn != NULL || source_armed(events->again))
+        return;
+    if (first_is_written(events))
+        drop_first(events);
+    if (events->n == 0)
         return;
     if (cluster_revision(events->cluster) == 0) {
         source_arm_in(events->again, RETRY_MS); /* the ring is not read yet */
         return;
     }
     int64_t number = last_number(events) + 1;
-    char name[sizeof(KEY_EVENTS) + 8];
-    (void)snprintf(name, sizeof(name), KEY_EVENTS "%02d", (int)(number % LIMIT_EVENTS));
+    char name[NAME_MAX_BYTES];
+    name_of(number, name);
+    events->tried = number;
     auto_text struct text value = text_new(LIMIT_FILE);
     event_write(&value, &events->queue[0], number, cluster_self(events->cluster));
     struct cluster_key present;
