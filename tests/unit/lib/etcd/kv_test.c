@@ -6,6 +6,7 @@
 
 #include "../../support/etcd_server.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/until.h"
 #include "json/json.h"
 
 static struct loop *loop;
@@ -262,9 +263,9 @@ START_TEST(free_and_release)
     etcd_call_free(etcd_put(etcd, &put, how, on_write, &seen));
     put.key = "/t/released";
     etcd_call_release(etcd_put(etcd, &put, how, on_write, &seen));
+    WAIT_UNTIL(loop, read_key("/t/released", false).n == 1);
     run_for(loop, 100);
     ck_assert(!seen.done);
-    ck_assert_uint_eq(read_key("/t/released", false).n, 1);
     ck_assert_uint_eq(read_key("/t/freed", false).n, 0);
 }
 END_TEST

@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "etcd/members.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/until.h"
 #include "json/json.h"
 
 static struct loop *loop;
@@ -198,7 +199,8 @@ START_TEST(freed_by_its_callback)
     wait_created(&seen);
     write_key("/w/f", "1");
     write_key("/w/f", "2");
-    run_for(loop, 30);
+    WAIT_UNTIL(loop, seen.watch == NULL);
+    run_for(loop, 30); /* no second event */
     ck_assert_str_eq(seen.text, "put /w/f=1 was -;");
     ck_assert_ptr_null(seen.watch);
 }

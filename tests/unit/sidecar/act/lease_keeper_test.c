@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "etcd/lease.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/until.h"
 #include "json/json.h"
 
 static struct loop *loop;
@@ -197,7 +198,7 @@ START_TEST(a_renewal_publishes_the_confirmed_position)
     take();
     ck_assert_int_eq(store_node_step(&node, STEP_WRITE_SYNC, ""), ERR_OK);
     node.confirmed = "{\"timeline\":1,\"history\":[],\"lsn\":4711}";
-    run_for(loop, STORE_NODES_TTL_MS / 2);
+    WAIT_UNTIL(loop, cluster_value(node.cluster, "pgvigil/confirmed") != NULL);
     ck_assert_str_eq(cluster_value(node.cluster, "pgvigil/confirmed"), node.confirmed);
     struct view *view = store_node_view(&node);
     ck_assert(view->store.confirmed_exists);

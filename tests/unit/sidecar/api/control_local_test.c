@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/until.h"
 #include "json/json.h"
 
 struct world {
@@ -87,8 +88,7 @@ START_TEST(restart_on_fallback)
 {
     struct world *world = world_new();
     struct http_call *call = rest_start(&world->rest, "POST /restart", "{}");
-    while (!world->view.orders.restart)
-        run_for(world->loop, 10);
+    WAIT_UNTIL(world->loop, world->view.orders.restart);
     alarm_raise(&world->stub.state.alarms, ALARM_CONFIG_REJECTED, "FATAL");
     world->stub.state.postgres.postmaster_start_us += 5;
     rest_wait(&world->rest);
@@ -103,6 +103,7 @@ START_TEST(restart)
 {
     struct world *world = world_new();
     struct http_call *call = rest_start(&world->rest, "POST /restart", "{}");
+    WAIT_UNTIL(world->loop, world->view.orders.restart);
     run_for(world->loop, 200);
     ck_assert(!world->rest.done);
     ck_assert(world->view.orders.restart);
@@ -128,7 +129,7 @@ START_TEST(restart_that_fails)
 {
     struct world *world = world_new();
     struct http_call *call = rest_start(&world->rest, "POST /restart", NULL);
-    run_for(world->loop, 100);
+    WAIT_UNTIL(world->loop, world->view.orders.restart);
     world->view.orders.restart = false;
     world->stub.state.postgres.state = MEMBER_START_FAILED;
     rest_wait(&world->rest);
@@ -182,13 +183,12 @@ START_TEST(scheduled)
                 "Another restart is already scheduled");
     rest_expect(&world->rest, "DELETE /restart", NULL, 200, "scheduled restart deleted");
     ck_assert_ptr_null(control_local_scheduled(world->local));
-    clock_iso((struct wall){ clock_wall().ms + 300 }, at);
+    const struct wall due = { clock_wall().ms + 1000 };
+    clock_iso(due, at);
     snprintf(body, sizeof(body), "{\"schedule\":\"%s\",\"role\":\"replica\"}", at);
     rest_expect(&world->rest, "POST /restart", body, 202, "Restart scheduled");
-    run_for(world->loop, 100);
-    ck_assert(!world->view.orders.restart);
-    run_for(world->loop, 600);
-    ck_assert(world->view.orders.restart);
+    WAIT_UNTIL(world->loop, world->view.orders.restart);
+    ck_assert_int_ge(clock_wall().ms, due.ms);
     ck_assert_ptr_null(control_local_scheduled(world->local));
     world_free(world);
 }
@@ -208,9 +208,8 @@ START_TEST(scheduled_for_another)
     ck_assert_ptr_nonnull(control_local_scheduled(world->local));
     postgres->postmaster_start_us = started_us + 1;
     int cycles = world->cycles;
-    run_for(world->loop, 1200);
+    WAIT_UNTIL(world->loop, control_local_scheduled(world->local) == NULL);
     ck_assert(!world->view.orders.restart);
-    ck_assert_ptr_null(control_local_scheduled(world->local));
     ck_assert_int_gt(world->cycles, cycles); /* the member key shows it */
     world_free(world);
 }
@@ -227,9 +226,8 @@ START_TEST(scheduled_with_conditions)
         clock_iso((struct wall){ clock_wall().ms + 200 }, at);
         snprintf(body, sizeof(body), "{\"schedule\":\"%s\",%s}", at, filters[i]);
         rest_expect(&world->rest, "POST /restart", body, 202, "Restart scheduled");
-        run_for(world->loop, 500);
+        WAIT_UNTIL(world->loop, control_local_scheduled(world->local) == NULL);
         ck_assert_msg(!world->view.orders.restart, "%s", filters[i]);
-        ck_assert_ptr_null(control_local_scheduled(world->local));
     }
     world_free(world);
 }
