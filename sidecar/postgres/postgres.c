@@ -208,10 +208,18 @@ static enum pg_state state_now(const struct postgres *postgres)
     return postgres->role_known || for_ms > READ_ROLE_MS ? PG_UP : PG_STARTING;
 }
 
+/* A postmaster loads its libraries and allocates its shared memory before it listens. */
+static bool may_not_listen_yet(const struct postgres *postgres, const struct probe_state *probe)
+{
+    enum { LISTEN_MS = 30000 };
+    return !probe->answered && probe->answered_at.ms == MONO_NEVER.ms &&
+           mono_diff(loop_now(postgres->parts.loop), postgres->state_since) < LISTEN_MS;
+}
+
 static void update_probe_alarm(struct postgres *postgres)
 {
     const struct probe_state *probe = probe_state(postgres->probe);
-    if (probe->stale)
+    if (probe->stale && !may_not_listen_yet(postgres, probe))
         alarm_raise(&postgres->alarms, ALARM_PROBE_FAILING,
                     "cannot query PostgreSQL: %s. This member is not ready and cannot be promoted; "
                     "see the server log",

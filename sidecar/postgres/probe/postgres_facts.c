@@ -150,16 +150,29 @@ static void fill_pending(struct postgres *postgres, const struct probe_state *pr
     facts->pending = postgres->pending;
 }
 
-static const char *trouble_of(const struct postgres *postgres, const struct probe_state *probe)
+static const char *trouble_of(const struct postgres *postgres)
 {
     const struct look *look = &postgres->look;
     if (postgres->state == PG_DOWN && look->dir_known && look->found.dir.dir == DATA_DIR_BROKEN)
         return look->found.dir.trouble;
     if (postgres->trouble[0] != '\0')
         return postgres->trouble;
-    if (postgres->state == PG_DOWN)
-        return look->trouble;
-    return postgres->state == PG_STARTING && !probe->stale ? probe->trouble : "";
+    return postgres->state == PG_DOWN ? look->trouble : "";
+}
+
+/* Refusing connections is part of a normal start. Any other error of the probe raises probe-failing. */
+static void say_still_starting(const struct postgres *postgres, const struct probe_state *probe,
+                               struct pg_facts *facts)
+{
+    enum { STARTING_MINUTES = 5 };
+    int64_t for_ms = mono_diff(loop_now(postgres->parts.loop), postgres->state_since);
+    if (facts->trouble[0] != '\0' || postgres->state != PG_STARTING || probe->stale ||
+        for_ms < STARTING_MINUTES * INT64_C(60000))
+        return;
+    snprintf(facts->trouble, sizeof(facts->trouble),
+             "PostgreSQL has not accepted connections for over %d minutes (%.300s); see in the "
+             "server log whether recovery advances",
+             STARTING_MINUTES, probe->trouble);
 }
 
 static void say_paused(const struct postgres *postgres, struct pg_facts *facts)
@@ -206,7 +219,8 @@ void facts_fill(struct postgres *postgres)
     facts->clone_percent = postgres->clone_percent;
     declared_fill(postgres->declared, facts);
     fill_pending(postgres, probe);
-    text_copy(facts->trouble, sizeof(facts->trouble), trouble_of(postgres, probe));
+    text_copy(facts->trouble, sizeof(facts->trouble), trouble_of(postgres));
+    say_still_starting(postgres, probe, facts);
     say_paused(postgres, facts); /* first: it does not ask for WAL meanwhile */
     say_not_streaming(postgres, probe, facts);
     text_copy(facts->progress, sizeof(facts->progress), postgres->progress);

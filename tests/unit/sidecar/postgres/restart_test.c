@@ -97,6 +97,39 @@ START_TEST(test_updated_programs)
 }
 END_TEST
 
+static bool is_up_or_alarmed(struct pg_node *starting, void *arg)
+{
+    return postgres_facts(starting->postgres)->trouble[0] != '\0' ||
+           alarm_active(postgres_alarms(starting->postgres), ALARM_PROBE_FAILING) ||
+           pg_node_is_up(starting, arg);
+}
+
+/* The postmaster takes 7 s to listen, and its recovery takes seconds more. */
+START_TEST(test_slow_start_raises_no_alarm)
+{
+    char bin[LIMIT_PATH], path[LIMIT_PATH], real[LIMIT_PATH], script[4 * LIMIT_PATH];
+    const char *bin_dir = node.config->postgresql.bin_dir;
+    stop();
+    ck_assert_int_eq(mkdir(path_join(bin, node.folder, "bin"), 0700), 0);
+    ck_assert_int_eq(
+        symlink(path_join(real, bin_dir, "pg_controldata"), path_join(path, bin, "pg_controldata")),
+        0);
+    (void)snprintf(
+        script, sizeof(script),
+        "#!/bin/sh\ncase \"$*\" in *--port=*) sleep 7; set -- \"$@\" -c 'restore_command=sleep 1; false';; esac\n"
+        "exec %s/postgres \"$@\"\n",
+        bin_dir);
+    ck_assert_int_eq(
+        file_replace(path_join(path, bin, "postgres"), script, strlen(script), 0700, NULL), ERR_OK);
+    tools_set_bin_dir(node.postgres->tools, bin);
+    struct mono began = clock_mono();
+    ck_assert_msg(do_step(STEP_START_STANDBY) == ERR_OK, "%s", node.err.text);
+    ck_assert(pg_node_wait(&node, is_up_or_alarmed, NULL, 3 * PATIENCE_MS));
+    ck_assert_msg(pg_node_is_up(&node, NULL), "%s", postgres_facts(node.postgres)->trouble);
+    ck_assert_int_gt(mono_diff(clock_mono(), began), 8000);
+}
+END_TEST
+
 int main(void)
 {
     if (!pg_node_become_postgres()) {
@@ -112,6 +145,7 @@ int main(void)
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, test_another_address);
     tcase_add_test(tcase, test_updated_programs);
+    tcase_add_test(tcase, test_slow_start_raises_no_alarm);
     int status = suite_run(suite);
     (void)dir_remove(folder, NULL);
     return status;
