@@ -110,7 +110,7 @@ static void build(struct keys *keys)
     }
     cluster->cluster = json_object();
     json_object_set_new(cluster->cluster, "members", members);
-    cluster->pause = json_is_true(json_object_get(cluster->config, "pause"));
+    cluster->pause = settings_read_pause(cluster->config) == SETTINGS_PAUSE_ON;
     cluster_add_schedule(cluster->cluster, keys->failover);
     json_object_set_new(cluster->cluster, "witness", witnesses);
 }

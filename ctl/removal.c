@@ -5,6 +5,7 @@
 #include "cluster/claims_json.h"
 #include "cluster/keys.h"
 #include "settings/option.h"
+#include "settings/repair.h"
 
 enum { DEFAULT_TTL_S = 30, MAX_TTL_S = 3600 };
 
@@ -21,8 +22,6 @@ static void read_value(struct removal *removal, const char *name, json_t *value)
 {
     if (strcmp(name, KEY_CONFIG) == 0 || strcmp(name, KEY_RENEWED) == 0)
         removal->ttl_ms = ttl_ms_of(value) > removal->ttl_ms ? ttl_ms_of(value) : removal->ttl_ms;
-    if (strcmp(name, KEY_CONFIG) == 0)
-        removal->pause = json_is_true(json_object_get(value, "pause"));
     if (strcmp(name, KEY_SYNC) == 0)
         text_copy(removal->last_leader, sizeof(removal->last_leader), ctl_text(value, "leader"));
     if (strcmp(name, KEY_FAILSAFE) == 0) {
@@ -50,6 +49,8 @@ struct removal removal_read(const struct etcd_kv *kvs, size_t n, size_t skip)
             removal.holder = (struct lease_holder){ .exists = true };
         if (json_parse(kv->value, kv->value_len, name, &value, NULL) == ERR_OK)
             read_value(&removal, name, value);
+        if (strcmp(name, KEY_CONFIG) == 0)
+            removal.pause = settings_read_pause(value) != SETTINGS_PAUSE_OFF;
     }
     if (removal.holder.name[0] != '\0')
         text_copy(removal.last_leader, sizeof(removal.last_leader), removal.holder.name);

@@ -188,6 +188,9 @@ static bool is_kept(const struct roll_view *view)
 static const char kept[] =
     "the witness was not updated because a data pod was not ready; run helm upgrade again";
 
+static const char pause_unknown[] =
+    "pause in /config cannot be read; correct it with pgvigilctl edit-config";
+
 bool roll_has_broken(const struct roll_view *view)
 {
     return first_broken(view) != NULL;
@@ -222,7 +225,7 @@ static const char *member_failure(const struct roll_view *view)
 static const char *obstacle(const struct roll_view *view)
 {
     if (view->cluster->paused)
-        return "the cluster is paused";
+        return view->cluster->pause_unknown ? pause_unknown : "the cluster is paused";
     if (!view->witness_known)
         return "the witness Deployment has not been read yet";
     if (is_kept(view) && !mono_is_so_for(view->broken_since, view->now, ROLL_HEALTHY_MS))
@@ -280,7 +283,9 @@ static struct roll_decision decide_restart(const struct roll_view *view)
     if (pod == NULL)
         return (struct roll_decision){ .move = ROLL_DONE, .reason = "all pods are up to date" };
     if (view->cluster->paused)
-        return waits("a restart is pending, but the cluster is paused");
+        return waits(view->cluster->pause_unknown
+                         ? pause_unknown
+                         : "a restart is pending, but the cluster is paused");
     if (labels_primary(view->cluster, view->pods) == NULL)
         return waits("there is no primary");
     if (!all_stream(view) || !sync_is_full(view))

@@ -65,8 +65,9 @@ struct cluster_view {
     int64_t ttl_ms;
     int64_t sync_count; /* synchronous_node_count */
     bool paused;
-    bool configured;   /* /config exists: the bootstrap has completed */
-    bool failsafe_off; /* /config was read and does not enable failsafe_mode */
+    bool pause_unknown; /* `paused` is set because /config or its pause is invalid */
+    bool configured;    /* /config exists: the bootstrap has completed */
+    bool failsafe_off;  /* /config was read and does not enable failsafe_mode */
     size_t n_members;
     struct member members[LIMIT_MEMBERS];
 };

@@ -13,6 +13,7 @@
 #include "cluster/sync_state_json.h"
 #include "etcd/feed.h"
 #include "settings/option.h"
+#include "settings/repair.h"
 #include "json/json.h"
 
 enum {
@@ -110,13 +111,17 @@ static void read_config(struct etcd_table *table, struct cluster_view *view)
     struct etcd_entry *entry = etcd_table_find(table, KEY_CONFIG);
     view->configured = entry != NULL;
     auto_json json_t *config = NULL;
-    if (entry == NULL || json_parse(entry->value, entry->len, KEY_CONFIG, &config, NULL) != ERR_OK)
+    if (entry == NULL)
+        return;
+    (void)settings_parse(entry->value, entry->len, &config, NULL);
+    view->paused = settings_read_pause(config) != SETTINGS_PAUSE_OFF;
+    view->pause_unknown = settings_read_pause(config) == SETTINGS_PAUSE_UNKNOWN;
+    if (!json_is_object(config))
         return;
     struct json_reader reader = { .object = config, .name = KEY_CONFIG };
     int64_t ttl_s = setting(config, "ttl", "s", TTL_DEFAULT_S);
     view->maximum_lag = setting(config, "maximum_lag_on_failover", "B", LAG_DEFAULT);
     (void)json_opt_int(reader, "synchronous_node_count", 1, &view->sync_count, NULL);
-    (void)json_opt_bool(reader, "pause", false, &view->paused, NULL);
     const json_t *failsafe = json_object_get(config, "failsafe_mode");
     view->failsafe_off = failsafe == NULL || json_is_false(failsafe);
     view->ttl_ms = (ttl_s >= 3 ? ttl_s : 3) * 1000;

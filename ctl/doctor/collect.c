@@ -13,6 +13,7 @@
 #include "etcd/kv.h"
 #include "etcd/members.h"
 #include "settings/config.h"
+#include "settings/repair.h"
 
 struct request {
     struct collector *collector;
@@ -188,7 +189,7 @@ static void read_key(const struct request *request, const char *key, const struc
         json_object_set_new(request->target, "leader", json_string(kv->value));
     else if (strcmp(key, KEY_CONFIG) == 0)
         json_object_set_new(request->target, "pause",
-                            json_boolean(json_is_true(json_object_get(value, "pause"))));
+                            json_boolean(settings_read_pause(value) == SETTINGS_PAUSE_ON));
 }
 
 static void on_keys(void *arg, const struct etcd_range_result *result)

@@ -103,3 +103,5 @@ void option_check_unknown(struct option_table table, const json_t *tree, unsigne
 bool option_parse_unit(const char *text, const char *base_unit, int64_t *ret_value);
 /* on/off, true/false, yes/no, 1/0 and unambiguous prefixes, as PostgreSQL reads booleans. */
 bool option_parse_bool(const char *text, bool *ret_value);
+/* The same as a JSON string, or a JSON boolean, 0 or 1. */
+bool option_read_bool(const json_t *value, bool *ret_truth);

@@ -26,6 +26,10 @@ void settings_repair(const json_t *stored, const json_t *last, struct settings_r
 void settings_repair_done(struct settings_repair *repair);
 /* An invalid standby_cluster must not be taken for one that was removed. */
 bool settings_standby_is_valid(const json_t *config);
+enum settings_pause { SETTINGS_PAUSE_UNKNOWN, SETTINGS_PAUSE_OFF, SETTINGS_PAUSE_ON };
+/* For programs that read /config beside the members. `stored` is NULL if it is not JSON. With an unknown pause,
+ * each member keeps the value that it had, so the cluster may be paused. */
+enum settings_pause settings_read_pause(const json_t *stored);
 /* Lists the problems without their values, which may be secret. */
 void settings_repair_describe(const struct settings_repair *repair, struct text *to);
 

@@ -105,7 +105,7 @@ static enum err_code set_text(const struct option *option, char **field, const j
 }
 
 /* true, 1, "on", "yes" … */
-static bool as_bool(const json_t *value, bool *ret_truth)
+bool option_read_bool(const json_t *value, bool *ret_truth)
 {
     json_int_t number = json_integer_value(value);
     if (json_is_string(value))
@@ -119,7 +119,7 @@ static bool as_bool(const json_t *value, bool *ret_truth)
 static enum err_code set_bool(const struct option *option, bool *field, const json_t *value,
                               struct err *err)
 {
-    return as_bool(value, field) ? ERR_OK : expected(option, "true or false", value, err);
+    return option_read_bool(value, field) ? ERR_OK : expected(option, "true or false", value, err);
 }
 
 static enum err_code set_number(const struct option *option, int64_t *field, const json_t *value,
@@ -174,7 +174,7 @@ static enum err_code set_choice(const struct option *option, int *field, const j
 {
     bool truth;
     int choice = find_choice(option->choices, json_string_value(value));
-    if (choice < 0 && as_bool(value, &truth))
+    if (choice < 0 && option_read_bool(value, &truth))
         choice = find_choice(option->choices, truth ? "on" : "off");
     if (choice >= 0) {
         *field = choice;

@@ -146,6 +146,16 @@ bool settings_standby_is_valid(const json_t *config)
     return true;
 }
 
+enum settings_pause settings_read_pause(const json_t *stored)
+{
+    const json_t *value = json_object_get(stored, "pause");
+    bool pause = false;
+    if (!json_is_object(stored) || (value != NULL && !json_is_null(value) &&
+                                    (has_nul(value) || !option_read_bool(value, &pause))))
+        return SETTINGS_PAUSE_UNKNOWN;
+    return pause ? SETTINGS_PAUSE_ON : SETTINGS_PAUSE_OFF;
+}
+
 /* An entry that `last` lacks had its default, unless its whole section was invalid. */
 static bool is_known(const json_t *last, const char *path)
 {

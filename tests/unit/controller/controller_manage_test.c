@@ -143,6 +143,20 @@ START_TEST(the_roll_and_what_is_scaled_in)
 }
 END_TEST
 
+START_TEST(a_pause_that_cannot_be_read_holds_the_roll)
+{
+    static const char *const configs[] = { "{\"pause\":\"maybe\"}", "{\"pause\":tr", "[]",
+                                           "{\"pause\":\"on\"}" };
+    setenv("PGVIGIL_MANAGE", "roll", 1);
+    world_key(&world, "config", configs[_i]);
+    objects("new");
+    (void)world_begin(&world, 0, "c-0");
+    world_expect_key(&world, "pgvigil/rollout", _i < 3 ? "cannot be read" : "is paused");
+    world_key(&world, "config", "{\"pause\":\"off\"}");
+    world_expect_key(&world, "pgvigil/rollout", "until all pods have been ready");
+}
+END_TEST
+
 static void never_ready(const char *name)
 {
     char path[200];
@@ -415,6 +429,7 @@ int main(void)
     tcase_add_checked_fixture(slow, setup, teardown);
     tcase_add_test(slow, a_mistake_in_the_first_installation);
     tcase_add_test(slow, the_roll_and_what_is_scaled_in);
+    tcase_add_loop_test(slow, a_pause_that_cannot_be_read_holds_the_roll, 0, 4);
     tcase_add_test(slow, parameters_that_wait_for_a_restart);
     return suite_run(suite);
 }
