@@ -21,9 +21,9 @@ struct tags {
     int failover_priority;          /* 1 unless said */
     int sync_priority;              /* 1 unless said */
     size_t n;
-    struct tag all[LIMIT_TAGS]; /* as published: order kept, false built-ins left out */
+    struct tag all[LIMIT_TAGS + 1]; /* as published: order kept, false built-ins left out */
 };
 
 struct tags tags_default(void);
-/* As if a person had written `nofailover: true`. */
+/* As if a person had written `nofailover: true`. There is always room for that tag. */
 void tags_forbid_failover(struct tags *tags);

@@ -47,11 +47,10 @@ static enum err_code read_timeline(struct json_reader reader, struct timeline *t
         return code;
     if (tli <= 0 || tli > UINT32_MAX)
         return err_set(err, ERR_PROTOCOL, "%s: timeline: out of range", reader.name);
-    if (json_array_size(history) > LIMIT_TIMELINES)
-        return err_set(err, ERR_LIMIT, "%s: more than %d timelines", reader.name, LIMIT_TIMELINES);
     timeline->tli = (uint32_t)tli;
-    for (size_t i = 0; i < json_array_size(history); i++) {
-        if (!as_entry(json_array_get(history, i), &timeline->entries[i]))
+    size_t n = json_array_size(history);
+    for (size_t i = n > LIMIT_TIMELINES ? n - LIMIT_TIMELINES : 0; i < n; i++) {
+        if (!as_entry(json_array_get(history, i), &timeline->entries[timeline->n]))
             return err_set(err, ERR_PROTOCOL, "%s: history: not [timeline, lsn]", reader.name);
         timeline->n++;
     }

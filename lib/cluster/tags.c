@@ -9,15 +9,12 @@ struct tags tags_default(void)
     return (struct tags){ .failover_priority = 1, .sync_priority = 1 };
 }
 
-/* Where there is no room for one more it takes the place of the last. */
 static struct tag *tag_named(struct tags *tags, const char *name)
 {
     for (size_t i = 0; i < tags->n; i++)
         if (strcmp(tags->all[i].name, name) == 0)
             return &tags->all[i];
-    if (tags->n < LIMIT_TAGS)
-        tags->n++;
-    struct tag *tag = &tags->all[tags->n - 1];
+    struct tag *tag = &tags->all[tags->n++];
     text_copy(tag->name, sizeof(tag->name), name);
     return tag;
 }

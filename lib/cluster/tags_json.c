@@ -89,8 +89,6 @@ static enum err_code add_tag(struct tags *tags, const char *name, const json_t *
                              struct err *err)
 {
     auto_text struct text written = text_new(LIMIT_NAME - 1);
-    if (tags->n == LIMIT_TAGS)
-        return err_set(err, ERR_LIMIT, "more than %d tags", LIMIT_TAGS);
     struct tag *tag = &tags->all[tags->n];
     json_write(&written, value);
     if (!text_copy(tag->name, sizeof(tag->name), name))
@@ -116,6 +114,7 @@ static void read_name(const json_t *value, char ret_name[LIMIT_NAME])
 enum err_code tags_from_json(const json_t *object, struct tags *ret_tags, struct err *err)
 {
     struct tags tags = tags_default();
+    size_t counted = 0;
 
     if (object != NULL && !is_kind(object, JSON_NULL) && !is_kind(object, JSON_OBJECT))
         return err_set(err, ERR_PROTOCOL, "tags: not an object");
@@ -124,6 +123,8 @@ enum err_code tags_from_json(const json_t *object, struct tags *ret_tags, struct
         const json_t *value = json_object_iter_value(pair);
         if (!is_published(object, name, value))
             continue;
+        if (strcmp(name, "nofailover") != 0 && ++counted > LIMIT_TAGS)
+            return err_set(err, ERR_LIMIT, "more than %d tags", LIMIT_TAGS);
         enum err_code code = add_tag(&tags, name, value, err);
         if (code != ERR_OK)
             return code;

@@ -102,9 +102,28 @@ bool view_distrusts_store(const struct view *view)
     return store->loaded && !store->same_cluster && !store->recording && !view->accept_restored;
 }
 
+/* A key that no leader has renewed for LIMIT_TIMELINES promotions lies before the entries that are kept. /history
+ * then shows whether this member has taken the cluster's way since. */
+static bool confirmed_precedes_history(const struct view *view)
+{
+    const struct timeline *own = &view->pg.timeline;
+    const struct store_view *store = &view->store;
+    if (own->n < LIMIT_TIMELINES || store->confirmed.tli == 0 ||
+        store->confirmed.tli > own->entries[0].tli ||
+        store->confirmed_lsn > own->entries[0].switch_at)
+        return false;
+    for (uint32_t i = 0; i < own->n; i++)
+        if (own->entries[i].tli == store->history_end.tli &&
+            own->entries[i].switch_at == store->history_end.switch_at)
+            return true;
+    return false;
+}
+
 static bool on_the_way(const struct view *view)
 {
-    return timeline_contains(&view->pg.timeline, &view->store.confirmed, view->store.confirmed_lsn);
+    return timeline_contains(&view->pg.timeline, &view->store.confirmed,
+                             view->store.confirmed_lsn) ||
+           confirmed_precedes_history(view);
 }
 
 /* S7: "Nobody promotes, and nobody restarts as primary, whose history does not contain it." */

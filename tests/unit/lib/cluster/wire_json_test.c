@@ -98,12 +98,14 @@ START_TEST(tags_with_nofailover)
     tags_forbid_failover(&tags);
     check_written(tags_to_json(&tags),
                   "{\"nofailover\":true,\"failover_priority\":2,\"zone\":\"a\"}");
-    while (tags.n < LIMIT_TAGS)
-        tags.all[tags.n++] = (struct tag){ "x", "1" };
-    tags.all[0].name[0] = 'x';
+    for (tags = tags_default(); tags.n < LIMIT_TAGS - 1; tags.n++)
+        tags.all[tags.n] = (struct tag){ { (char)('a' + tags.n) }, "1" };
+    tags.all[tags.n++] = (struct tag){ "nosync", "true" };
     tags_forbid_failover(&tags);
-    ck_assert_uint_eq(tags.n, LIMIT_TAGS);
-    ck_assert_str_eq(tags.all[LIMIT_TAGS - 1].name, "nofailover");
+    auto_json json_t *written = tags_to_json(&tags);
+    ck_assert_int_eq(tags_from_json(written, &tags, &err), ERR_OK);
+    ck_assert(tags.nosync && tags.nofailover);
+    ck_assert_uint_eq(tags.n, LIMIT_TAGS + 1);
 }
 END_TEST
 
@@ -452,8 +454,9 @@ START_TEST(confirmed_limit)
     for (int i = 2; i <= LIMIT_TIMELINES + 1; i++)
         text_addf(&json, ",[%d,1]", i);
     text_add(&json, "]}");
-    ck_assert_int_eq(confirmed_from_json(text_str(&json), json.len, &timeline, &lsn, &err),
-                     ERR_LIMIT);
+    ck_assert_int_eq(confirmed_from_json(text_str(&json), json.len, &timeline, &lsn, &err), ERR_OK);
+    ck_assert_uint_eq(timeline.n, LIMIT_TIMELINES);
+    ck_assert_uint_eq(timeline.entries[0].tli, 2);
 }
 END_TEST
 

@@ -258,6 +258,28 @@ START_TEST(fresh_primary)
 }
 END_TEST
 
+START_TEST(a_confirmed_position_older_than_the_kept_history)
+{
+    struct view view;
+    view_of_standby(&view);
+    view.pg.timeline = (struct timeline){ .tli = 300, .n = LIMIT_TIMELINES };
+    for (uint32_t i = 0; i < LIMIT_TIMELINES; i++)
+        view.pg.timeline.entries[i] =
+            (struct timeline_entry){ 300 - LIMIT_TIMELINES + i, 5000 + i };
+    view.store.confirmed_exists = true;
+    view.store.confirmed = (struct timeline){ .tli = 2, .n = 1, .entries = { { 1, 1000 } } };
+    view.store.confirmed_lsn = 2000;
+    ck_assert(!view_has_confirmed(&view)); /* nothing shows that the cluster took this way */
+    view.store.history_end = view.pg.timeline.entries[LIMIT_TIMELINES - 1];
+    ck_assert(view_has_confirmed(&view));
+    view.store.confirmed_lsn = 5001;
+    ck_assert(!view_has_confirmed(&view));
+    view.store.confirmed_lsn = 2000;
+    view.store.confirmed.tli = 299;
+    ck_assert(!view_has_confirmed(&view));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/view");
@@ -277,6 +299,7 @@ int main(void)
     tcase_add_test(tests, failover_is_due);
     tcase_add_test(tests, clone_source);
     tcase_add_test(tests, fresh_primary);
+    tcase_add_test(tests, a_confirmed_position_older_than_the_kept_history);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
