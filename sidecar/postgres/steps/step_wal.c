@@ -2,8 +2,10 @@
  * left behind it is known once it was read. pg_waldump walks from record to record as recovery does and
  * fails where the chain ends before the position that it was given. */
 #include "base/log.h"
+#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/steps/op.h"
 #include "sidecar/postgres/steps/options.h"
+#include "sidecar/postgres/storage/wal_files.h"
 
 static void note(struct pg_op *op, lsn_t whole_to)
 {
@@ -40,15 +42,26 @@ static void after_reading(struct pg_op *op, const struct tool_result *result)
     op_done(op);
 }
 
-static void read_to(struct pg_op *op, const struct controldata *control, lsn_t end)
+static enum err_code remove_blank_segments(struct op_job *job, struct err *err)
 {
+    char wal[LIMIT_PATH];
+    (void)err;
+    wal_remove_blank(path_join(wal, job->place.data, "pg_wal"), job->control.segment_size,
+                     controldata_position(&job->control));
+    return ERR_OK;
+}
+
+static void read_to_confirmed(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    const struct controldata *control = &op->pg->look.found.control;
     struct arguments arguments = { .n = 0 };
     char position[LSN_TEXT_MAX];
+    (void)code, (void)err;
     arguments_add(&arguments, "--quiet");
     arguments_add(&arguments, "--path=%s/pg_wal", op->pg->place.data);
     arguments_add(&arguments, "--timeline=%u", control->checkpoint_tli);
     arguments_add(&arguments, "--start=%s", lsn_format(control->redo, position));
-    arguments_add(&arguments, "--end=%s", lsn_format(end, position));
+    arguments_add(&arguments, "--end=%s", lsn_format(op->confirmed, position));
     op_tool(op, "pg_waldump", (const char *const *)arguments.item, NULL, NULL, after_reading);
     arguments_done(&arguments);
 }
@@ -70,5 +83,7 @@ void pg_read_wal(struct pg_op *op)
         op_done(op);
         return;
     }
-    read_to(op, control, op->confirmed);
+    struct op_job *job = op_job_new(op);
+    job->control = *control;
+    op_work(op, job, remove_blank_segments, read_to_confirmed);
 }

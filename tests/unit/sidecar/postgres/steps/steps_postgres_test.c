@@ -412,6 +412,18 @@ static bool is_half_known(struct pg_node *node, void *arg)
            pg->timeline.tli == 0;
 }
 
+/* pg_waldump fails if it lists such a preallocated segment first. */
+static void add_blank_segments(const struct pg_node *node)
+{
+    for (int i = 0; i < 200; i++) {
+        char path[2 * LIMIT_PATH];
+        (void)snprintf(path, sizeof(path), "%s/pg_wal/%08X00000001%08X", node->postgres->place.data,
+                       node->view.pg.timeline.tli, i);
+        ck_assert_int_eq(file_replace(path, "", 0, 0600, NULL), ERR_OK);
+        ck_assert_int_eq(truncate(path, 16 << 20), 0);
+    }
+}
+
 /* S7: after a crash the control file tells the checkpoint only; what WAL holds beyond it is read. */
 static void crash_and_read(void)
 {
@@ -430,6 +442,7 @@ static void crash_and_read(void)
     b.view.store.confirmed = b.view.pg.timeline;
     b.view.store.confirmed_lsn = end;
     ck_assert(view_may_have_confirmed(&b.view));
+    add_blank_segments(&b);
     ck_assert_uint_eq(whole_to(&b, end), end);
     ck_assert_uint_eq(whole_to(&b, end + (1 << 20)), LSN_NONE);
     do_named(&b, STEP_START_STANDBY, "a");
