@@ -1,5 +1,7 @@
 /* Who is connected. A client that leaks connections must not keep the others out: the pod's probes ask
  * here, and a pod whose probe is refused is killed. */
+#include <netinet/tcp.h>
+
 #include "base/log.h"
 #include "base/mem.h"
 #include "server_internal.h"
@@ -110,4 +112,14 @@ bool connections_make_room(struct api_server *server)
     connection_close(goes);
     lws_set_timeout(wsi, PENDING_TIMEOUT_CLOSE_SEND, LWS_TO_KILL_SYNC);
     return true;
+}
+
+/* A client that only shuts down its sending side looks the same, so a fresh request always counts. */
+bool connection_is_abandoned(struct lws *wsi)
+{
+    enum { FRESH_MS = 1000 };
+    struct tcp_info info;
+    socklen_t len = sizeof(info);
+    return getsockopt(lws_get_socket_fd(wsi), IPPROTO_TCP, TCP_INFO, &info, &len) == 0 &&
+           info.tcpi_state != TCP_ESTABLISHED && info.tcpi_last_data_recv > FRESH_MS;
 }

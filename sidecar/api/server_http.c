@@ -310,6 +310,15 @@ static void answer(struct exchange *exchange)
     if (reply.status == 0)
         reply = route_answer(state_for(exchange->server, &exchange->route), &exchange->request,
                              &exchange->route);
+    if (reply.order.kind != API_NONE && exchange->request.method != METHOD_GET &&
+        connection_is_abandoned(exchange->wsi)) {
+        log_warn(
+            "rest: ignoring a request for %s, whose client gave up while the sidecar was stalled",
+            api_order_name(reply.order.kind));
+        reply_done(&reply);
+        reply = reply_text(503, "not carried out, because the connection was closed while the "
+                                "request waited; send it again");
+    }
     if (reply.order.kind == API_NONE)
         compose(exchange, &reply);
     else

@@ -77,6 +77,8 @@ void connection_open(struct lws *wsi);
 /* An exchange has ended. */
 void connection_rests(struct connection *connection);
 void connection_close(struct connection *connection);
+/* The request has waited to be read, and its client has closed the connection. */
+bool connection_is_abandoned(struct lws *wsi);
 /* Is there room for another one? At the limit the one that has been idle for longest is closed in its
  * favour, else the one whose body has been on its way for longest; false: all are being answered. */
 bool connections_make_room(struct api_server *server);

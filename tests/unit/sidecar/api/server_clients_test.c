@@ -5,6 +5,7 @@
 #include <check.h>
 #include <errno.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -316,6 +317,33 @@ START_TEST(does_not_wait_for_the_answer)
 }
 END_TEST
 
+static int send_change(const struct api_process *child, bool closes)
+{
+    int fd = connect_to(child);
+    say(fd, "PATCH /config HTTP/1.1\r\nHost: a\r\nContent-Length: 8\r\n\r\n{\"a\": 1}");
+    if (closes) /* to the server, the same as close() */
+        ck_assert_int_eq(shutdown(fd, SHUT_WR), 0);
+    return fd;
+}
+
+START_TEST(gave_up_while_the_server_was_suspended)
+{
+    struct api_process child = api_process_start(&plain, "leader");
+    int prompt = send_change(&child, true);
+    await(prompt, "HTTP/1.1 200 ");
+    ck_assert_int_eq(kill(child.pid, SIGSTOP), 0);
+    int gone = send_change(&child, true), patient = send_change(&child, false);
+    (void)poll(NULL, 0, 2500); /* the suspension */
+    ck_assert_int_eq(kill(child.pid, SIGCONT), 0);
+    await(gone, "HTTP/1.1 503 ");
+    await(patient, "HTTP/1.1 200 ");
+    close(prompt);
+    close(gone);
+    close(patient);
+    api_process_stop(&child);
+}
+END_TEST
+
 static Suite *suite(void)
 {
     Suite *suite = suite_create("api/server, clients");
@@ -331,6 +359,7 @@ static Suite *suite(void)
     tcase_add_test(tcase, asks_for_http2);
     tcase_add_test(tcase, asks_for_another_protocol);
     tcase_add_test(tcase, does_not_wait_for_the_answer);
+    tcase_add_test(tcase, gave_up_while_the_server_was_suspended);
     suite_add_tcase(suite, tcase);
     return suite;
 }
