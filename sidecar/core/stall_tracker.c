@@ -1,5 +1,7 @@
 #include "sidecar/core/stall_tracker.h"
 
+#include <stddef.h>
+
 /* A working WAL sender or receiver exits when its peer is silent. One that is still there later is not
  * running, so the fault is on this member. */
 static void track_stream(struct stall_tracker *tracker, struct stall_facts *facts,
@@ -31,4 +33,21 @@ void stall_track_reset(struct stall_tracker *tracker, struct stall_facts *facts)
 {
     const struct stall_sample nothing = { .position = tracker->last.position };
     stall_track(tracker, facts, &nothing, (struct mono){ 0 }, 0);
+}
+
+void stall_facts_discount(struct stall_facts *facts, struct mono resumed_at)
+{
+    struct mono *const waits[] = {
+        &facts->wal_since,
+        &facts->connect_since,
+        &facts->disk_since,
+        &facts->fsync_since,
+        &facts->clients_since,
+        &facts->killed_since,
+        &facts->checkpoint_ignored_since,
+        &facts->shutdown_since,
+    };
+    for (size_t i = 0; i < sizeof(waits) / sizeof(waits[0]); i++)
+        if (waits[i]->ms != 0)
+            *waits[i] = mono_max(*waits[i], resumed_at);
 }

@@ -13,6 +13,7 @@
 enum {
     TICK_MS = 200,     /* between cycles while something is outstanding */
     SILENT_MS = 1500,  /* the probe is normally answered at least once a second */
+    PAUSED_MS = 2000,  /* between two cycles: the sidecar itself did not run */
     VERIFY_MS = 500,   /* between the tests of a standby whose leader is stalled */
     ANSWER_MS = 60000, /* a backend that waits for the disk stays, so a query is rarely repeated */
 };
@@ -31,6 +32,7 @@ struct stall_watch {
     struct session *commit, *fsync;
     struct policy policy; /* of the last cycle */
     bool verifies;        /* stall_wants_verification */
+    struct mono updated_at, resumed_at;
 
     /* Of the postmaster that runs now. */
     struct stall_run {
@@ -250,6 +252,10 @@ void stall_watch_update(struct stall_watch *watch, struct view *view)
     facts->connect_since = watch->connect.since;
     facts->disk_since = watch->disk.since;
     view->pg.stall = *facts;
+    if (mono_diff(view->now, watch->updated_at) > PAUSED_MS)
+        watch->resumed_at = view->now;
+    watch->updated_at = view->now;
+    stall_facts_discount(&view->pg.stall, watch->resumed_at);
     if (stall_find(view).cause != STALL_NONE)
         view->pg.stall.stalled_at = facts->stalled_at = view->now;
 }

@@ -311,6 +311,18 @@ START_TEST(a_leader_in_recovery_is_replaced_until_sync_is_reset)
 }
 END_TEST
 
+START_TEST(time_in_which_the_sidecar_did_not_run_is_no_stall)
+{
+    stalled_leader(3 * TTL);
+    view.pg.stall.connect_since = ago(3 * TTL);
+    stall_facts_discount(&view.pg.stall, view.now);
+    ck_assert_int_eq(stall_find(&view).cause, STALL_NONE);
+    ck_assert_int_eq(view.pg.stall.disk_since.ms, 0);
+    view.now = mono_add(view.now, TTL);
+    ck_assert(stall_find(&view).blocks);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/stall");
@@ -331,6 +343,7 @@ int main(void)
     tcase_add_test(tests, a_smart_shutdown_ends_in_a_restart_outside_a_pause);
     tcase_add_test(tests, a_stalled_standby_is_no_candidate);
     tcase_add_test(tests, a_leader_in_recovery_is_replaced_until_sync_is_reset);
+    tcase_add_test(tests, time_in_which_the_sidecar_did_not_run_is_no_stall);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
