@@ -1,6 +1,7 @@
 #pragma once
 /* struct postgres as its own sources and the steps see it. Nobody else includes this. */
 #include "settings/parameters.h"
+#include "sidecar/core/follower.h"
 #include "sidecar/postgres/conf/conf.h"
 #include "sidecar/postgres/conf/conf_fallback.h"
 #include "sidecar/postgres/conf/conf_hba.h"
@@ -13,7 +14,6 @@
 #include "sidecar/postgres/listen_name.h"
 #include "sidecar/postgres/passwords/passwords.h"
 #include "sidecar/postgres/postgres.h"
-#include "sidecar/postgres/probe/follower.h"
 #include "sidecar/postgres/probe/probe.h"
 #include "sidecar/postgres/probe/session.h"
 #include "sidecar/postgres/probe/upstream.h"

@@ -273,9 +273,7 @@ static void follow_members(struct postgres *postgres, const struct probe_state *
     if (postgres->followed_at.ms == probe->viewed_at.ms)
         return;
     postgres->followed_at = probe->viewed_at;
-    for (size_t i = 0; i < LIMIT_MEMBERS; i++)
-        if (postgres->followers[i].name[0] != '\0')
-            follower_see(&postgres->followers[i], &probe->view, probe->viewed_at);
+    followers_see(postgres->followers, &probe->view, probe->viewed_at);
 }
 
 /* Positions move all the time; the cycle that comes anyway sees them soon enough. */
@@ -425,29 +423,6 @@ static void fill_running(const struct postgres *postgres, struct pg_view *pg)
     pg->archive = (probe->answered || pg->wal_missing) && postgres_reads_archive(postgres);
 }
 
-/* The time in which Postgres itself did not answer says nothing against its standbys. */
-static void fill_followers(struct postgres *postgres, struct view *view)
-{
-    const struct probe_state *probe = probe_state(postgres->probe);
-    bool primary = view->pg.state == PG_UP && !view->pg.in_recovery;
-    int64_t unseen_ms = primary ? mono_diff(view->now, probe->viewed_at) : 0;
-    for (size_t i = 0; i < LIMIT_MEMBERS; i++) {
-        struct follower *follower = &postgres->followers[i];
-        if (i >= view->store.n_peers || !primary) {
-            follower->name[0] = '\0';
-            continue;
-        }
-        struct peer *peer = &view->store.peers[i];
-        if (strcmp(follower->name, peer->member.name) != 0) {
-            follower_init(follower, peer->member.name, view->now);
-            follower_see(follower, &probe->view, probe->viewed_at);
-        }
-        peer->walsender_gone = mono_add(follower->walsender_gone, unseen_ms);
-        peer->progress_at = mono_add(follower->progress_at, unseen_ms);
-        peer->replay_owed = follower->replayed < follower->replay_goal;
-    }
-}
-
 static bool slots_differ(struct postgres *postgres, const struct view *view)
 {
     struct slot_plan plan;
@@ -515,7 +490,8 @@ void postgres_fill(struct postgres *postgres, struct view *view)
     slots_adopt(postgres->slots, &probe_state(postgres->probe)->facts);
     slot_upkeep_run(postgres->slot_upkeep, view);
     view->pg.slots_differ = slots_differ(postgres, view);
-    fill_followers(postgres, view);
+    const struct probe_state *probe = probe_state(postgres->probe);
+    followers_fill(postgres->followers, &probe->view, probe->viewed_at, view);
     passwords_observe(postgres->passwords, view);
 }
 
