@@ -117,6 +117,9 @@ void machine_show(const struct machine *machine, struct member *member)
         tags_forbid_failover(&member->tags);
     stall_show(view, member);
     replay_show(view, member);
+    /* In strict mode, only this gets the last standby out of /sync while it streams (sync_awaits_clone). */
+    if (run_action(&machine->run) == ACT_RECLONE && run_step(&machine->run)->kind == STEP_AWAIT_OUT)
+        member->state = MEMBER_CREATING_REPLICA;
     member->pause = view->policy.pause;
     member->votes = view->policy.sync_quorum;
     /* A request ends a running checkpoint and adds another, which removes WAL too (STEP_AWAIT_CHECKPOINT). */

@@ -431,7 +431,8 @@ bool sync_awaits_clone(const struct view *view)
     for (size_t i = 0; i < view->store.n_peers; i++) {
         const struct peer *peer = &view->store.peers[i];
         bool asks = peer->member.tags.nosync &&
-                    mono_diff(view->now, peer->walsender_gone) > view->policy.ttl_ms;
+                    (peer->member.state == MEMBER_CREATING_REPLICA ||
+                     mono_diff(view->now, peer->walsender_gone) > view->policy.ttl_ms);
         if (peer->has_key && names_has(&view->store.sync.standbys, peer->member.name) &&
             (asks || peer->member.role == MEMBER_ROLE_UNINITIALIZED))
             return true;

@@ -151,6 +151,18 @@ def pgdata_lost(context):
     assert standby.sql("select n from spaced") == [(42,)]
 
 
+@case("strict-standby-reinit")
+def strict_standby_reinit(context):
+    """In strict mode the only standby is reinitialized while it streams. It is cloned, and commits resume."""
+    cluster = context.up(dcs={"synchronous_mode_strict": True})
+    context.load()
+    primary, standby = roles(cluster)
+    standby.exec("touch", f"{DATA}/pg/data/before")
+    primary.ctl("reinit", standby.name, "--force", "--wait")
+    assert not standby.exec("ls", f"{DATA}/pg/data/before", check=False).startswith(DATA)
+    assert context.settle() is primary
+
+
 @case("strict-standby-loses-data")
 def strict_standby_loses_data(context):
     """In strict mode the only standby returns empty. It is cloned, and commits resume."""

@@ -452,6 +452,19 @@ START_TEST(a_fresh_primary_does_no_housekeeping)
 }
 END_TEST
 
+START_TEST(strict_mode_lets_the_last_standby_go_for_a_reinit)
+{
+    struct view view;
+    view_of_leader(&view);
+    view.policy.sync_strict = true;
+    struct member *standby = &view_edit_peer(&view, "b")->member;
+    standby->tags.nosync = true;
+    ck_assert_int_eq(decide(&view).action, ACT_WAIT);
+    standby->state = MEMBER_CREATING_REPLICA;
+    ck_assert_uint_eq(DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK).names.n, 0);
+}
+END_TEST
+
 static TCase *requests(void)
 {
     TCase *tests = tcase_create("requests");
@@ -485,6 +498,7 @@ static TCase *sync_set(void)
     tcase_add_test(tests, strict_waits_for_nobody);
     tcase_add_test(tests, strict_shrinks_to_one);
     tcase_add_test(tests, grows);
+    tcase_add_test(tests, strict_mode_lets_the_last_standby_go_for_a_reinit);
     return tests;
 }
 
