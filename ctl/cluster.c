@@ -6,6 +6,7 @@
 
 #include "base/clean.h"
 #include "base/mem.h"
+#include "cluster/claims_json.h"
 #include "cluster/cluster_json.h"
 #include "cluster/keys.h"
 #include "cluster/rest.h"
@@ -31,6 +32,7 @@ struct keys {
     json_t *witnesses;
     char leader[LIMIT_NAME];
     struct sync_state sync;
+    struct lease_holder holder;
     json_t *failover;
     lsn_t optime;
     enum err_code code;
@@ -52,6 +54,11 @@ static void read_key(struct keys *keys, const char *name, const struct etcd_kv *
     }
     if (strcmp(name, KEY_SYNC) == 0) {
         (void)sync_state_from_json(kv->value, kv->value_len, kv->mod_revision, &keys->sync, NULL);
+        return;
+    }
+    if (strcmp(name, KEY_RELEASE) == 0) {
+        (void)lease_holder_from_json(kv->value, kv->value_len, kv->mod_revision, &keys->holder,
+                                     NULL);
         return;
     }
     if (strcmp(name, KEY_CONFIG) == 0) {
@@ -86,6 +93,18 @@ static void on_keys(void *arg, const struct etcd_range_result *result)
     loop_stop(keys->ctl->loop);
 }
 
+/* A standby leader has no fencing to suspend, and a leader that runs Patroni does not write the record. */
+static bool is_unmarked(const struct keys *keys)
+{
+    const struct lease_holder *holder = &keys->holder;
+    const char *role = ctl_text(json_object_get(keys->members, keys->leader), "role");
+    bool foreign = keys->leader[0] != '\0' && holder->name[0] != '\0' &&
+                   strcmp(keys->leader, holder->name) != 0;
+    bool standby = strcmp(role, "standby_leader") == 0 ||
+                   json_object_size(json_object_get(keys->cluster->config, "standby_cluster")) > 0;
+    return holder->exists && !holder->released && !holder->lifted && !foreign && !standby;
+}
+
 static void build(struct keys *keys)
 {
     struct ctl_cluster *cluster = keys->cluster;
@@ -111,6 +130,7 @@ static void build(struct keys *keys)
     cluster->cluster = json_object();
     json_object_set_new(cluster->cluster, "members", members);
     cluster->pause = settings_read_pause(cluster->config) == SETTINGS_PAUSE_ON;
+    cluster->unmarked = is_unmarked(keys);
     cluster_add_schedule(cluster->cluster, keys->failover);
     json_object_set_new(cluster->cluster, "witness", witnesses);
 }

@@ -92,6 +92,7 @@ struct ctl_cluster {
     bool pause;
     bool all_paused; /* every member has noticed pause */
     bool none_paused;
+    bool unmarked; /* L8: the last leader has not marked the holder record; false without etcd */
 };
 enum err_code ctl_cluster_load(struct ctl *ctl, struct ctl_cluster *ret_cluster, struct err *err);
 void ctl_cluster_done(struct ctl_cluster *cluster);

@@ -10,6 +10,9 @@
 
 enum { NOTICE_WAIT_MS = 60000 };
 
+static const char no_start[] = "do not start a primary by hand, because a standby could be "
+                               "promoted beside it after the pause";
+
 static void end_pause(void *arg)
 {
     loop_stop(arg);
@@ -25,24 +28,35 @@ static bool patch_config(struct ctl *ctl, const struct ctl_cluster *cluster, boo
     return false;
 }
 
-/* L8: until every member's key shows it, or does not show it any more. */
+/* L8: until every member's key shows it, or does not show it any more. A pause is
+ * complete only with the leader's mark. */
 static int wait_for_notice(struct ctl *ctl, bool pause)
 {
     struct mono until = mono_add(clock_mono(), NOTICE_WAIT_MS);
+    bool unmarked = false;
     printf("'%s' request sent, waiting until it is recognized by all nodes\n",
            pause ? "pause" : "resume");
     while (mono_before(clock_mono(), until)) {
         struct ctl_cluster cluster;
         if (ctl_cluster_load(ctl, &cluster, NULL) == ERR_OK) {
             bool noticed = pause ? cluster.all_paused : cluster.none_paused;
+            bool has_leader = cluster.leader != NULL;
+            unmarked = pause && noticed && cluster.unmarked;
             ctl_cluster_done(&cluster);
-            if (noticed)
+            if (unmarked && !has_leader)
+                fprintf(stderr, "Warning: the last leader has not confirmed the pause; %s\n",
+                        no_start);
+            if (noticed && !(unmarked && has_leader))
                 return CTL_OK;
         }
         auto_source struct source *timer = loop_timer(ctl->loop, end_pause, ctl->loop);
         source_arm_in(timer, 500);
         loop_run(ctl->loop);
     }
+    if (unmarked)
+        return ctl_fail("the cluster is paused, but the leader has not suspended fencing; %s. Run "
+                        "pgvigilctl doctor",
+                        no_start);
     return ctl_fail("timed out waiting for all members to apply the change; run pgvigilctl doctor");
 }
 

@@ -1,13 +1,15 @@
 """A primary that is started by hand in pause while its sidecar cannot see it (I2, L8). Replication is asynchronous,
 so that two primaries would both acknowledge commits."""
 import json
+import signal
+from concurrent.futures import ThreadPoolExecutor
 
 from lab.cluster import wait_for
 
 from . import case
 from .failsafe import other_than, pause
 from .pause_by_hand import pg_ctl, wait_reason, wait_state
-from .sidecar import freeze_supervisor_and_kill, thaw_supervisor
+from .sidecar import SIDECAR, freeze_supervisor_and_kill, thaw_supervisor
 
 ETCD_PORTS = [2379, 2380]
 
@@ -101,3 +103,25 @@ def after_node_restart(context):
     resume_without_promotion(context, standby)
     primary.heal()
     wait_guarded(context, primary, by_hand)
+
+
+@case("pause-wait-without-mark")
+def wait_without_mark(context):
+    """The leader's sidecar freezes after it has shown the pause, and before its mark. pause --wait warns of that."""
+    cluster = context.up(ttl=10)
+    primary = cluster.leader()
+    standby = other_than(cluster, primary)
+    assert standby.signal(SIDECAR, signal.SIGSTOP)
+    with ThreadPoolExecutor() as pool:
+        said = pool.submit(standby.exec, "sh", "-c", f"pgvigilctl -c {standby.config_path} pause --wait 2>&1",
+                           timeout=90)
+        wait_for("the leader shows the pause", lambda: json.loads(cluster.key(f"members/{primary.name}")).get("pause"),
+                 30, 0.1)
+        assert primary.signal(SIDECAR, signal.SIGSTOP)
+        standby.signal(SIDECAR, signal.SIGCONT)
+        assert "do not start a primary by hand" in said.result()
+    primary.signal(SIDECAR, signal.SIGCONT)
+    standby.ctl("resume", "--wait")
+    cluster.wait_sync()
+    assert "Warning" not in standby.exec("sh", "-c", f"pgvigilctl -c {standby.config_path} pause --wait 2>&1")
+    assert json.loads(cluster.key("pgvigil/release"))["lifted"]
