@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "etcd/lease.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/until.h"
 #include "json/json.h"
 
 static struct loop *loop;
@@ -319,7 +320,7 @@ START_TEST(a_member_with_new_data_is_not_added)
     free(view);
     ck_assert_int_eq(store_node_run(&a, &step), ERR_OK);
     /* S2: "A member clones only while /sync does not name it". */
-    run_for(loop, 100);
+    WAIT_UNTIL(loop, strcmp(value(&b, "sync"), value(&a, "sync")) == 0);
     STEP_FAILS(&b, STEP_WRITE_DATA_ID, "", ERR_REFUSED, "names this member");
 }
 END_TEST
@@ -501,12 +502,12 @@ START_TEST(asking_out_is_published)
                      "{\"conn_url\":\"postgres://x/\",\"tags\":{\"z\":1,\"nosync\":true,"
                      "\"sync_priority\":0}}");
     publish_member(a.publish, "{\"conn_url\":\"postgres://y/\"}");
-    run_for(loop, 100);
+    WAIT_UNTIL(loop, strstr(value(&a, "members/a"), "//y/") != NULL);
     ck_assert_str_eq(value(&a, "members/a"),
                      "{\"conn_url\":\"postgres://y/\",\"tags\":{\"nosync\":true,"
                      "\"sync_priority\":0}}");
     publish_ask_out(a.publish, false);
-    run_for(loop, 100);
+    WAIT_UNTIL(loop, strstr(value(&a, "members/a"), "nosync") == NULL);
     ck_assert_str_eq(value(&a, "members/a"), "{\"conn_url\":\"postgres://y/\"}");
 }
 END_TEST

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/until.h"
 #include "json/json.h"
 
 static struct loop *loop;
@@ -36,6 +37,21 @@ static void setup_three(void)
 static void teardown(void)
 {
     store_nodes_stop(&servers, &a, NULL);
+}
+
+static bool has_value(const char *name, const char *value)
+{
+    const char *is = cluster_value(a.cluster, name);
+    return is == NULL || value == NULL ? is == value : strcmp(is, value) == 0;
+}
+
+/* NULL deletes the key. */
+static void put_and_see(const char *name, const char *value)
+{
+    char key[LIMIT_PATH];
+    (void)snprintf(key, sizeof(key), "/service/t/%s", name);
+    store_node_put(&a, key, value);
+    WAIT_UNTIL(loop, has_value(name, value));
 }
 
 static bool sees(struct store_node *node, const char *config)
@@ -78,8 +94,7 @@ START_TEST(the_watch_tells)
     struct cluster_key key;
     ck_assert(cluster_get(a.cluster, "config", &key));
     ck_assert_int_eq(key.mod_revision, key.create_revision + 1);
-    store_node_put(&a, "/service/t/config", NULL);
-    run_for(loop, 100);
+    put_and_see("config", NULL);
     ck_assert(!cluster_get(a.cluster, "config", &key));
     store_node_put(&a, "/service/other/config", "3"); /* not ours */
     run_for(loop, 100);
@@ -191,8 +206,7 @@ START_TEST(identity_without_sync)
     struct store_identity first = cluster_identity(a.cluster);
     ck_assert_uint_eq(first.cluster_id, cluster_id(a.cluster));
     ck_assert(first.cluster_id != 0 && first.sync_revision != 0);
-    store_node_put(&a, "/service/t/config", "1");
-    run_for(loop, 100);
+    put_and_see("config", "1");
     ck_assert_int_eq(cluster_identity(a.cluster).sync_revision, first.sync_revision);
 }
 END_TEST
@@ -211,8 +225,7 @@ START_TEST(a_store_made_anew_is_noticed)
 {
     for (int write = 0; write < 50; write++)
         store_node_put(&a, "/service/t/config", "1");
-    store_node_put(&a, "/service/t/sync", "{\"leader\":\"b\",\"quorum\":0}");
-    run_for(loop, 100);
+    put_and_see("sync", "{\"leader\":\"b\",\"quorum\":0}");
     struct view *view = store_node_view(&a);
     ck_assert(view->store.sync.exists && view->store.config_exists);
     ck_assert_int_eq(cluster_identity(a.cluster).sync_revision, view->store.sync.mod_revision);
@@ -245,8 +258,7 @@ START_TEST(a_wish_is_dated)
     ck_assert(!view->store.failover.after_leader_loss);
     ck_assert_int_ge(view->store.failover.age_ms, 100);
     free(view);
-    store_node_put(&a, "/service/t/failover", "{\"member\":\"b\",\"x\":1}");
-    run_for(loop, 100);
+    put_and_see("failover", "{\"member\":\"b\",\"x\":1}");
     view = store_node_view(&a);
     ck_assert(view->store.failover.after_leader_loss);
     ck_assert_int_lt(view->store.failover.age_ms, 200);
@@ -268,8 +280,7 @@ START_TEST(a_scheduled_wish_waits)
         (void)snprintf(value, sizeof(value),
                        "{\"leader\":\"a\",\"member\":\"b\",\"scheduled_at\":\"%s\"}",
                        clock_iso(when, iso));
-        store_node_put(&a, "/service/t/failover", value);
-        run_for(loop, 100);
+        put_and_see("failover", value);
         struct view *view = store_node_view(&a);
         ck_assert(view->store.failover.exists);
         ck_assert_msg(view->store.failover.due == cases[at].due, "%s", value);
