@@ -373,7 +373,7 @@ def two_guards_one_lock(world):
     check(other.start(['/bin/sleep', '9'])[0] == REFUSED, 'an orphan holds the lock')
     for pid in orphans:
         os.kill(pid, signal.SIGKILL)
-    time.sleep(0.1)
+    check(not outlived(orphans, 30), 'the orphans exit')
     check(other.start(['/bin/sleep', '9'])[0] == OK, 'nothing is left')
 
 
