@@ -55,6 +55,7 @@ if ! containers_work; then
 	wait "$etcd_build" || true
 	[ "${PGVIGIL_NATIVE:-}" != 0 ] || fail "containers cannot run here, and PGVIGIL_NATIVE=0 requires them."
 	say "containers cannot run here; continuing without them (PGVIGIL_NATIVE=1 skips this test)"
+	unset PGVIGIL_STAGE
 	exec "$setup/native.sh" "$target" "$@"
 fi
 
