@@ -109,6 +109,7 @@ def after_node_restart(context):
 def wait_without_mark(context):
     """The leader's sidecar freezes after it has shown the pause, and before its mark. pause --wait warns of that."""
     cluster = context.up(ttl=10)
+    context.load()
     primary = cluster.leader()
     standby = other_than(cluster, primary)
     assert standby.signal(SIDECAR, signal.SIGSTOP)
@@ -125,3 +126,5 @@ def wait_without_mark(context):
     cluster.wait_sync()
     assert "Warning" not in standby.exec("sh", "-c", f"pgvigilctl -c {standby.config_path} pause --wait 2>&1")
     assert json.loads(cluster.key("pgvigil/release"))["lifted"]
+    standby.ctl("resume", "--wait")
+    context.settle()
