@@ -22,7 +22,7 @@ void check_broken(struct sim *sim, const char *invariant, const char *format, ..
 
 /* "One exception: a node that was stopped as a whole and goes on may run for as long as its guard
  * needs to be scheduled." */
-static bool excused(const struct sim *sim, int node)
+bool check_is_thawing(const struct sim *sim, int node)
 {
     const struct host *host = &sim->host[node];
     if (host->frozen[PROC_GUARD] && host->frozen[PROC_POSTGRES])
@@ -36,7 +36,7 @@ static bool begun_before(const struct sim *sim, int node)
 {
     const struct kv *kv = store_now(sim);
     int leads = kv->leader.exists ? kv->leader.owner : sim->last_leader;
-    return excused(sim, node) && leads != NODE_NONE && leads != node;
+    return check_is_thawing(sim, node) && leads != NODE_NONE && leads != node;
 }
 
 /* A key that came back with a restored store is nobody's; its process does not take it for its own. */
@@ -52,7 +52,7 @@ void check_key(struct sim *sim)
     if (!held(sim))
         return;
     for (int i = 0; i < sim->n; i++)
-        if (i != kv->leader.owner && pg_writable(&sim->pg[i]) && !excused(sim, i))
+        if (i != kv->leader.owner && pg_writable(&sim->pg[i]) && !check_is_thawing(sim, i))
             check_broken(sim, "I1", "%s holds the leader key while %s accepts writes",
                          node_name(kv->leader.owner), node_name(i));
 }
@@ -60,11 +60,12 @@ void check_key(struct sim *sim)
 static void check_owner(struct sim *sim, int node)
 {
     const struct kv *kv = store_now(sim);
-    if (held(sim) && kv->leader.owner != node && !excused(sim, node))
+    if (held(sim) && kv->leader.owner != node && !check_is_thawing(sim, node))
         check_broken(sim, "I1", "%s begins to accept writes while %s holds the leader key",
                      node_name(node), node_name(kv->leader.owner));
     for (int i = 0; i < sim->n; i++)
-        if (i != node && pg_writable(&sim->pg[i]) && !excused(sim, i) && !excused(sim, node))
+        if (i != node && pg_writable(&sim->pg[i]) && !check_is_thawing(sim, i) &&
+            !check_is_thawing(sim, node))
             check_broken(sim, "I1", "%s and %s accept writes", node_name(node), node_name(i));
 }
 
@@ -72,7 +73,8 @@ static void on_thawed(struct sim *sim, const struct event *event)
 {
     int node = (int)event->arg[0];
     const struct kv *kv = store_now(sim);
-    if (held(sim) && kv->leader.owner != node && pg_writable(&sim->pg[node]) && !excused(sim, node))
+    if (held(sim) && kv->leader.owner != node && pg_writable(&sim->pg[node]) &&
+        !check_is_thawing(sim, node))
         check_broken(sim, "I1", "%s was thawed and still accepts writes while %s leads",
                      node_name(node), node_name(kv->leader.owner));
 }
@@ -85,7 +87,7 @@ void check_thawed(struct sim *sim, int host)
 
 /* ---- S1, S4, S7, what was acknowledged -------------------------------------------------- */
 
-static bool counts(const struct sim *sim)
+bool check_keeps_commits(const struct sim *sim)
 {
     return sim->sync_on && !sim->tainted;
 }
@@ -123,7 +125,7 @@ static bool sync_covers(const struct sim *sim, int branch)
     const struct kv *kv = store_now(sim);
     if (sim->restored) /* the /sync of long ago speaks of nobody now */
         return false;
-    if (counts(sim))
+    if (check_keeps_commits(sim))
         return true;
     return kv->sync.exists && pg_writable(&sim->pg[kv->sync.leader]) &&
            sim->pg[kv->sync.leader].branch == branch;
@@ -133,7 +135,7 @@ bool check_acked(struct sim *sim, int node, lsn_t lsn)
 {
     int branch = sim->pg[node].branch;
     /* A person gave up what this node has while it stood still. */
-    if (sim->loss_forgiven && excused(sim, node))
+    if (sim->loss_forgiven && check_is_thawing(sim, node))
         return false;
     int i = sync_covers(sim, branch) ? lacking_in_sync(sim, branch, lsn) : NODE_NONE;
     if (i != NODE_NONE)
@@ -172,7 +174,7 @@ static void check_lost(struct sim *sim, int node)
     /* A volume that was set back to after the confirmed position: what came later is lost with it. */
     if (sim->pg[node].lost)
         sim->tainted = true;
-    for (int b = 0; counts(sim) && b < sim->n_branches; b++)
+    for (int b = 0; check_keeps_commits(sim) && b < sim->n_branches; b++)
         if (!has(sim, node, b, sim->branch[b].acked))
             check_broken(sim, "lost",
                          "%s accepts writes and lacks acknowledged %llu of timeline %u",
@@ -191,7 +193,7 @@ static void check_confirmed(struct sim *sim, int node)
 {
     const struct kv *kv = store_now(sim);
     /* Where a loss was accepted two timelines may look alike (repl.c); S7 compares what they look like. */
-    bool alike = !counts(sim) || sim->loss_forgiven;
+    bool alike = !check_keeps_commits(sim) || sim->loss_forgiven;
     if (kv->confirmed.exists && kv->confirmed.mod != sim->forgiven_mod &&
         !(alike && looks_contained(sim, node)) &&
         !has(sim, node, kv->confirmed.branch, kv->confirmed.lsn))
@@ -204,7 +206,8 @@ static void check_guarded(struct sim *sim, int node)
 {
     const struct guard *guard = &sim->guard[node];
     const struct deadline *deadline = guard->blind ? &guard->former : &guard->deadline;
-    if (guard->alive && !deadline->has && !deadline->passed && !deadline->lifted) /* L8 */
+    if (guard->alive && !sim->pg[node].unmanaged && !deadline->has && !deadline->passed &&
+        !deadline->lifted) /* L8 */
         check_broken(sim, "L4", "%s becomes primary without a deadline in its guard",
                      node_name(node));
 }
@@ -243,7 +246,7 @@ void check_stopped(struct sim *sim, int node)
 {
     const struct host *host = &sim->host[node];
     bool stood = host->frozen[PROC_GUARD] || host->thawed_us > sim->guard[node].stop_began_us;
-    if (pg_tree_alive(&sim->pg[node]) && !sim->guard[node].blind && !stood)
+    if (guard_has_child(sim, node) && !stood)
         check_broken(sim, "G2", "the grace of %s is over and Postgres still runs", node_name(node));
 }
 
@@ -261,8 +264,7 @@ void check_replaced(struct sim *sim, int node)
 void check_leader_lived(struct sim *sim, int node)
 {
     const struct runner *runner = &sim->node[node].runner;
-    const struct plan *plan = &sim->node[node].machine.run.plan;
-    int leader = node_index(plan->steps[plan->n - 1].name);
+    int leader = runner->peer;
     const struct pg *pg = &sim->pg[leader];
     bool leads = pg->state == PG_UP && !pg->in_recovery;
     if (!leads && pg->since_us < runner->began_us)
@@ -317,6 +319,12 @@ static int leading_primary(const struct sim *sim)
     return pg_writable(pg) && pg->postmaster && pg->state == PG_UP ? kv->leader.owner : NODE_NONE;
 }
 
+/* The bounds of S5 need a server that the sidecar manages and can query. */
+static bool is_supervised(const struct sim *sim, int i)
+{
+    return !sim->pg[i].unmanaged && !source_is_impaired(sim, i, SOURCE_SQL);
+}
+
 /* S5: "losing the standby stalls writes for at most ttl + 1 s plus the checkpointer's reload". */
 static void check_stall(struct sim *sim)
 {
@@ -324,9 +332,9 @@ static void check_stall(struct sim *sim)
     for (int i = 0; i < sim->n; i++) {
         const struct pg *pg = &sim->pg[i];
         const struct node *node = &sim->node[i];
-        bool stuck = i == primary && pg->n_waiters > 0 && !node->view.policy.sync_strict &&
-                     node->alive && node->view.store.reachable && sim_lives(sim, i, PROC_SIDECAR) &&
-                     sim->now_us > pg->checkpointer_busy_us &&
+        bool stuck = i == primary && is_supervised(sim, i) && pg->n_waiters > 0 &&
+                     !node->view.policy.sync_strict && node->alive && node->view.store.reachable &&
+                     sim_lives(sim, i, PROC_SIDECAR) && sim->now_us > pg->checkpointer_busy_us &&
                      sim->now_us - pg->moved_us > MS(node->view.policy.ttl_ms) &&
                      sim->loss_permille == 0;
         if (!stuck)
@@ -337,14 +345,15 @@ static void check_stall(struct sim *sim)
     }
 }
 
+/* With a replay backlog, the sidecar cannot tell this from a remote_apply commit; check_stall applies. */
 static bool waits_in_vain(const struct sim *sim, const struct pg *pg)
 {
     node_set standbys = store_now(sim)->sync.standbys;
     int needed = __builtin_popcount(standbys) - store_now(sim)->sync.quorum;
     int overlooked = 0;
     for (int i = 0; i < sim->n; i++)
-        overlooked +=
-            (standbys >> i & 1) && pg->sender[i].overlooked && pg->sender[i].flush >= pg->flush;
+        overlooked += (standbys >> i & 1) && pg->sender[i].overlooked &&
+                      !pg->sender[i].has_backlog && pg->sender[i].flush >= pg->flush;
     return overlooked >= needed && pg->n_waiters > 0 && pg->ssn.kind == SSN_NAMES &&
            pg->ssn.names == standbys && repl_needed(&pg->ssn) == needed;
 }
@@ -355,7 +364,8 @@ static bool may_wake(const struct sim *sim, int i)
     const struct node *node = &sim->node[i];
     const struct step *step = run_step(&node->machine.run);
     bool busy = step != NULL && step->kind != STEP_CHECKPOINT && step->kind != STEP_AWAIT_REPLAY;
-    return node->alive && sim_lives(sim, i, PROC_SIDECAR) && node->keeper.lease.owns_key && !busy;
+    return is_supervised(sim, i) && node->alive && sim_lives(sim, i, PROC_SIDECAR) &&
+           node->keeper.lease.owns_key && !busy;
 }
 
 /* S5: a standby that returns and "has every waiting commit already is asked for a new answer". The

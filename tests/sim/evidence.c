@@ -1,23 +1,215 @@
-/* I2: what justifies each irreversible action, checked against the simulated world and not against the view of
- * the member that acts. */
+#include "tests/sim/evidence.h"
+
 #include "tests/sim/sim.h"
 
-void evidence_note_failover(struct sim *sim, const struct request *request)
+#define WAL_END UINT64_MAX
+
+const char *irreversible_name(enum irreversible action)
 {
-    const struct kv *kv = store_now(sim);
-    if (request->node == NODE_NONE && kv->failover.leader == NODE_NONE &&
-        kv->failover.candidate != NODE_NONE)
-        sim->evidence.failover_rev[kv->failover.candidate] = kv->rev;
+#define IRREVERSIBLE_TEXT(name, text) [IRREVERSIBLE_##name] = (text),
+    static const char *const texts[] = { IRREVERSIBLE_ACTIONS(IRREVERSIBLE_TEXT) };
+    return texts[action];
 }
 
-/* An operator can accept a loss only in the knowledge that the last leader is gone. */
-void evidence_for_take(struct sim *sim, const struct request *request)
+/* `objection`: NULL if the action is justified. */
+static void judge(struct sim *sim, int node, enum irreversible action, const char *objection)
+{
+    sim->counters.irreversible[action]++;
+    if (objection != NULL)
+        check_broken(sim, "I2", "%s must not %s: %s", node_name(node), irreversible_name(action),
+                     objection);
+}
+
+void evidence_note_event(struct sim *sim, int node, const struct machine_event *event)
+{
+    sim->evidence[node].reinit |= event->kind == MACHINE_REINIT;
+    sim->evidence[node].loss_accepted |= event->kind == MACHINE_ACCEPT_LOSS;
+}
+
+void evidence_note_leader(struct sim *sim, int node, int leader)
+{
+    sim->evidence[node].reached = true;
+    sim->evidence[node].leader_branch = sim->pg[leader].branch;
+}
+
+/* ---- etcd ------------------------------------------------------------------------------- */
+
+static void on_take(struct sim *sim, const struct request *request, const struct kv *before)
 {
     int node = request->node;
-    if (request->given.accepts_loss &&
-        sim->evidence.failover_rev[node] <= store_now(sim)->leader.deleted)
-        check_broken(
-            sim, "I2",
-            "%s accepts a loss, but no failover to it was requested after the leader was lost",
-            node_name(node));
+    struct evidence *evidence = &sim->evidence[node];
+    bool in_sync =
+        before->sync.exists && (before->sync.leader == node || (before->sync.standbys >> node & 1));
+    bool switchover = before->failover.exists && before->failover.leader != NODE_NONE &&
+                      before->failover.candidate == node;
+    evidence->vouched = in_sync || switchover;
+    if (request->given.accepts_loss)
+        judge(sim, node, IRREVERSIBLE_ACCEPT_LOSS,
+              evidence->failover_rev <= before->leader.deleted
+                  ? "no failover to it was requested after the leader was lost"
+                  : NULL);
+}
+
+/* It accepts writes or will after its recovery, and no guard has a deadline for it. */
+static bool runs_unfenced(const struct sim *sim, int node)
+{
+    const struct pg *pg = &sim->pg[node];
+    const struct guard *guard = &sim->guard[node];
+    return pg_tree_alive(pg) && !pg->in_recovery && !pg->exiting &&
+           (pg->unmanaged || guard->deadline.lifted || guard->former.lifted);
+}
+
+static bool is_marked(const struct kv *kv)
+{
+    return kv->holder.exists && kv->holder.lifted && !kv->holder.released;
+}
+
+static void on_holder(struct sim *sim, int node, const struct kv *before)
+{
+    const struct kv *kv = store_now(sim);
+    if (is_marked(before) && !is_marked(kv))
+        judge(sim, node, IRREVERSIBLE_CLEAR_MARK,
+              runs_unfenced(sim, before->holder.owner) ? "a primary runs without a deadline"
+                                                       : NULL);
+    if (kv->holder.released && before->leader.exists && !kv->leader.exists)
+        judge(sim, node, IRREVERSIBLE_RELEASE,
+              pg_writable(&sim->pg[node]) ? "its server accepts writes" : NULL);
+}
+
+/* Without /sync the position is not kept up to date, and says nothing. */
+static void on_confirmed_deleted(struct sim *sim, int node, const struct kv *before)
+{
+    const struct pg *pg = &sim->pg[node];
+    bool lacks =
+        before->sync.exists && !before->leader.loss_accepted &&
+        sim->evidence[node].failover_rev <= before->leader.deleted &&
+        !wal_contains(sim, pg->branch, pg->flush, before->confirmed.branch, before->confirmed.lsn);
+    judge(sim, node, IRREVERSIBLE_DROP_CONFIRMED,
+          lacks && check_keeps_commits(sim) ? "it lacks that position, and no loss was accepted"
+                                            : NULL);
+}
+
+void evidence_for_txn(struct sim *sim, const struct request *request, const struct kv *before)
+{
+    const struct kv *kv = store_now(sim);
+    int node = node_index(request->txn->self);
+    if (request->node == NODE_NONE) { /* an operator */
+        if (kv->failover.mod == kv->rev && node == NODE_NONE && kv->failover.candidate != NODE_NONE)
+            sim->evidence[kv->failover.candidate].failover_rev = kv->rev;
+        return;
+    }
+    if (request->purpose == FOR_STEP(STEP_TAKE_KEY))
+        on_take(sim, request, before);
+    if (kv->holder.mod == kv->rev)
+        on_holder(sim, node, before);
+    if (before->confirmed.exists && !kv->confirmed.exists)
+        on_confirmed_deleted(sim, node, before);
+}
+
+/* ---- promotion -------------------------------------------------------------------------- */
+
+/* The last primary's acknowledged commits may be in the archive. */
+static bool lacks_last_commits(const struct sim *sim, int node)
+{
+    const struct pg *pg = &sim->pg[node];
+    int last = sim->n_branches - 1;
+    lsn_t acked = sim->branch[last].acked;
+    return acked != LSN_NONE && !wal_contains(sim, pg->branch, pg->flush, last, acked);
+}
+
+/* I1, L4, S1, S4 and S7 are checked when the server begins to accept writes (check.c). */
+void evidence_for_promotion(struct sim *sim, int node)
+{
+    struct evidence *evidence = &sim->evidence[node];
+    bool other = sim->last_leader != node && !sim->restored && !check_is_thawing(sim, node);
+    judge(sim, node, IRREVERSIBLE_PROMOTE, other ? "another member has acquired the key" : NULL);
+    if (sim->pg[node].without_archive)
+        judge(sim, node, IRREVERSIBLE_SKIP_ARCHIVE,
+              !evidence->vouched && !evidence->loss_accepted && lacks_last_commits(sim, node)
+                  ? "it lacks acknowledged commits, and no loss was accepted"
+                  : NULL);
+    evidence->loss_accepted = false;
+}
+
+/* ---- data ------------------------------------------------------------------------------- */
+
+static bool has_diverged(const struct sim *sim, int node)
+{
+    const struct pg *pg = &sim->pg[node];
+    return !wal_contains(sim, sim->evidence[node].leader_branch, WAL_END, pg->branch, pg->flush);
+}
+
+/* What applies to every action that gives up WAL in order to follow the leader on `kept`. */
+static const char *objection_to_discard(const struct sim *sim, int node, int kept)
+{
+    const struct pg *pg = &sim->pg[node];
+    if (pg->unmanaged)
+        return "a server that was started by hand runs on the data";
+    if (!sim->evidence[node].reached)
+        return "the leader has not responded as a primary";
+    for (int b = 0; check_keeps_commits(sim) && b < sim->n_branches; b++) {
+        lsn_t acked = sim->branch[b].acked;
+        if (acked != LSN_NONE && wal_contains(sim, pg->branch, pg->flush, b, acked) &&
+            !wal_contains(sim, kept, WAL_END, b, acked))
+            return "it has an acknowledged commit that the leader lacks";
+    }
+    return NULL;
+}
+
+void evidence_for_trim(struct sim *sim, int node, lsn_t end)
+{
+    const struct pg *pg = &sim->pg[node];
+    int leader = sim->evidence[node].leader_branch;
+    const char *objection = objection_to_discard(sim, node, leader);
+    if (objection == NULL && wal_common(sim, pg->branch, pg->flush, leader, WAL_END) > end)
+        objection = "the leader has that WAL too";
+    judge(sim, node, IRREVERSIBLE_TRIM, objection);
+}
+
+void evidence_for_rewind(struct sim *sim, int node, int source)
+{
+    judge(sim, node, IRREVERSIBLE_REWIND, objection_to_discard(sim, node, sim->pg[source].branch));
+}
+
+void evidence_for_recovery(struct sim *sim, int node)
+{
+    const char *objection = objection_to_discard(sim, node, sim->evidence[node].leader_branch);
+    if (objection == NULL && !sim->pg[node].was_primary && !has_diverged(sim, node))
+        objection = "it is a standby that has not diverged";
+    judge(sim, node, IRREVERSIBLE_RECOVER, objection);
+}
+
+static const char *objection_to_removal(const struct sim *sim, int node, bool deletes)
+{
+    const struct pg *pg = &sim->pg[node];
+    const char *objection = objection_to_discard(sim, node, sim->evidence[node].leader_branch);
+    if (objection != NULL || sim->evidence[node].reinit)
+        return objection;
+    if (pg->dir != DATA_DIR_VALID || !(pg->torn || has_diverged(sim, node)))
+        return "it has not diverged, and no reinit was requested";
+    if (deletes && sim->rewind && !sim_deletes_after_failed_rewind(sim))
+        return "no setting allows it";
+    return NULL;
+}
+
+void evidence_for_removal(struct sim *sim, int node, bool deletes)
+{
+    if (sim->pg[node].dir != DATA_DIR_EMPTY)
+        judge(sim, node, deletes ? IRREVERSIBLE_DELETE : IRREVERSIBLE_SET_ASIDE,
+              objection_to_removal(sim, node, deletes));
+}
+
+void evidence_for_clone(struct sim *sim, int node)
+{
+    enum data_dir dir = sim->pg[node].dir;
+    judge(sim, node, IRREVERSIBLE_CLONE,
+          dir != DATA_DIR_EMPTY && dir != DATA_DIR_FRESH ? "its directory is not empty" : NULL);
+}
+
+void evidence_for_initdb(struct sim *sim, int node)
+{
+    bool data = false;
+    for (int i = 0; i < sim->n; i++)
+        data |= sim->pg[i].dir == DATA_DIR_VALID;
+    judge(sim, node, IRREVERSIBLE_INITDB, data ? "a member has data" : NULL);
 }

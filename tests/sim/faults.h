@@ -53,6 +53,10 @@ void host_up(struct sim *sim, int host);
 fault_begin_fn fault_keepalives_lost, fault_promised_revoked, fault_member_returns;
 fault_end_fn fault_requests_arrive;
 
+/* sources.c, replay.c, unmanaged.c */
+fault_begin_fn fault_sources, fault_replay_lags, fault_backlog_past_fork, fault_started_by_hand;
+fault_end_fn fault_sources_end, fault_replay_resumes;
+
 /* stall.c */
 fault_begin_fn fault_stalled;
 fault_end_fn fault_stall_ends;
@@ -75,6 +79,6 @@ fault_begin_fn fault_checkpointer_busy, fault_disk_lost, fault_disk_bad, fault_s
 fault_begin_fn fault_failover, fault_key_deleted, fault_pause, fault_orders, fault_reinit_in_growth;
 fault_end_fn fault_sync_back, fault_untagged, fault_sync_on, fault_failsafe_on, fault_ttl_back;
 fault_end_fn fault_store_accepted;
-fault_begin_fn fault_demoted, fault_early_failover;
-fault_end_fn fault_promoted;
+fault_begin_fn fault_demoted, fault_early_failover, fault_starts_fail;
+fault_end_fn fault_promoted, fault_starts_succeed;
 fault_end_fn fault_disk_fast, fault_resume, fault_disk_mended;

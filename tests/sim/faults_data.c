@@ -26,6 +26,25 @@ bool fault_backend_hung(struct sim *sim, struct fault *fault)
     return true;
 }
 
+/* A bad setting, or an error during recovery. The server crashes or is restarted now. */
+bool fault_starts_fail(struct sim *sim, struct fault *fault)
+{
+    struct pg *pg = &sim->pg[fault->target];
+    if (pg->start != START_SUCCEEDS)
+        return false;
+    pg->start = rng_chance(&sim->rng, 500) ? START_FAILS_AT_ONCE : START_FAILS_IN_RECOVERY;
+    if (rng_chance(&sim->rng, 500))
+        (void)fault_postmaster_killed(sim, fault);
+    else if (sim->node[fault->target].alive)
+        node_send(sim, fault->target, &(struct machine_event){ .kind = MACHINE_RESTART });
+    return true;
+}
+
+void fault_starts_succeed(struct sim *sim, const struct fault *fault)
+{
+    sim->pg[fault->target].start = START_SUCCEEDS;
+}
+
 bool fault_slow_disk(struct sim *sim, struct fault *fault)
 {
     sim->pg[fault->target].slow_us = rng_tail(&sim->rng, MS(20), SECONDS(3));
@@ -195,7 +214,8 @@ void fault_untagged(struct sim *sim, const struct fault *fault)
 bool fault_lifted(const struct sim *sim)
 {
     for (int i = 0; i < sim->n; i++)
-        if ((sim->guard[i].deadline.lifted || sim->guard[i].former.lifted) &&
+        if ((sim->guard[i].deadline.lifted || sim->guard[i].former.lifted ||
+             (sim->pg[i].unmanaged && !sim->pg[i].in_recovery)) &&
             pg_tree_alive(&sim->pg[i]))
             return true;
     return false;

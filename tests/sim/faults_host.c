@@ -247,8 +247,8 @@ bool fault_guard_killed(struct sim *sim, struct fault *fault)
 {
     int i = fault->target;
     /* With the sidecar gone at the same time nobody is left to end what the guard started. */
-    if (!sim->guard[i].alive || !sim->node[i].alive || sim->host[i].frozen[PROC_GUARD] ||
-        sim->host[i].frozen[PROC_SIDECAR])
+    if (!sim->guard[i].alive || !sim->node[i].alive || sim->pg[i].unmanaged ||
+        sim->host[i].frozen[PROC_GUARD] || sim->host[i].frozen[PROC_SIDECAR])
         return false;
     guard_left(sim, i);
     sim->guard[i].alive = false;
@@ -312,8 +312,8 @@ bool fault_two_guards(struct sim *sim, struct fault *fault)
 {
     int i = fault->target;
     if (!sim->guard[i].alive || sim->guard[i].stop.requested || sim->guard[i].blind ||
-        !sim->node[i].alive || !sim->pg[i].postmaster || sim->host[i].frozen[PROC_GUARD] ||
-        sim->host[i].frozen[PROC_SIDECAR])
+        !sim->node[i].alive || !sim->pg[i].postmaster || sim->pg[i].unmanaged ||
+        sim->host[i].frozen[PROC_GUARD] || sim->host[i].frozen[PROC_SIDECAR])
         return false;
     guard_second(sim, i);
     sidecar_crash(sim, i, rng_tail(&sim->rng, MS(100), SECONDS(3)));

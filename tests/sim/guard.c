@@ -10,6 +10,11 @@ static int64_t true_us_until(const struct sim *sim, int host, struct mono at)
     return local_ms <= 0 ? 0 : MS(local_ms) - MS(local_ms) * sim->host[host].ppm / 1000000 + 1;
 }
 
+bool guard_has_child(const struct sim *sim, int node)
+{
+    return pg_tree_alive(&sim->pg[node]) && !sim->pg[node].unmanaged && !sim->guard[node].blind;
+}
+
 /* The last word is the present one. */
 void guard_heard(struct sim *sim, int i)
 {
@@ -18,7 +23,7 @@ void guard_heard(struct sim *sim, int i)
     if (!node->alive || !node->guard_connected)
         return;
     const struct pg *pg = &sim->pg[i];
-    bool gone = !pg_tree_alive(pg) || guard->blind;
+    bool gone = !pg_tree_alive(pg) || guard->blind || pg->unmanaged;
     node->guard_seen = (struct guard_view){
         .connected = guard->alive,
         .tree_alive = !gone,
@@ -44,7 +49,9 @@ void guard_tell(struct sim *sim, int node)
     if (!sim->guard[node].alive || !sim->node[node].alive)
         return;
     struct event event = { .fn = on_status, .host = node, .proc = PROC_SIDECAR };
-    sim_at(sim, rng_range(&sim->rng, 50, 400), &event);
+    int64_t late_us = source_delay_us(sim, node, SOURCE_GUARD);
+    if (late_us >= 0)
+        sim_at(sim, late_us + rng_range(&sim->rng, 50, 400), &event);
 }
 
 /* L3: the clock first. */
@@ -149,7 +156,7 @@ static enum stop_step due(struct sim *sim, int node, bool etcd)
         .now = node_clock(sim, node),
         .connected = guard->connected,
         .since = guard->since,
-        .child = !etcd && pg_tree_alive(&sim->pg[node]) && !guard->blind,
+        .child = !etcd && guard_has_child(sim, node),
         .etcd = etcd,
     };
     return stop_step(etcd ? &guard->etcd_stop : &guard->stop, &facts);

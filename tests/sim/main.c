@@ -62,45 +62,6 @@ static void print_failure(struct sim *sim, uint64_t seed, const struct focus *fo
 
 /* ---- totals ----------------------------------------------------------------------------- */
 
-static void print_totals(const struct counters *counters)
-{
-    (void)printf("faults\n");
-    for (int i = 0; fault_name(i) != NULL; i++)
-        (void)printf("  %12llu  %s\n", (unsigned long long)counters->fault[i], fault_name(i));
-    (void)printf("rules\n");
-    for (size_t i = 0; decide_rule_name(i) != NULL; i++)
-        (void)printf("  %12llu  %s\n", (unsigned long long)counters->rule[i], decide_rule_name(i));
-    (void)printf("steps\n");
-    for (int i = 0; i < STEP_MAX; i++)
-        (void)printf("  %12llu  %s\n", (unsigned long long)counters->step[i],
-                     step_name((enum step_kind)i));
-}
-
-/* A rule or a step that no seed takes is not proven by any. */
-static int print_untaken(const struct counters *counters)
-{
-    int n = 0;
-    for (size_t i = 0; decide_rule_name(i) != NULL; i++) {
-        if (counters->rule[i] != 0)
-            continue;
-        (void)printf("FAIL rule never taken: %s\n", decide_rule_name(i));
-        n++;
-    }
-    for (int i = 0; i < STEP_MAX; i++) {
-        if (counters->step[i] != 0)
-            continue;
-        (void)printf("FAIL step never taken: %s\n", step_name((enum step_kind)i));
-        n++;
-    }
-    for (int i = 0; fault_name(i) != NULL; i++) {
-        if (counters->fault[i] != 0)
-            continue;
-        (void)printf("FAIL fault never begun: %s\n", fault_name(i));
-        n++;
-    }
-    return n;
-}
-
 static void print_formation(const struct formation_counts *counts)
 {
     (void)printf("formation of etcd: %llu lives; %llu founded, %llu joined, %llu added, %llu "
@@ -143,7 +104,7 @@ static int judge(const struct counters *counters, uint64_t seeds, uint64_t tame)
                      COVERAGE_SEEDS);
         return 0;
     }
-    int n = print_untaken(counters);
+    int n = counters_print_missing(counters);
     if (counters->leader_changes < seeds) {
         (void)printf("FAIL less than one leader change per seed\n");
         n++;
@@ -206,7 +167,7 @@ static int run_seeds(struct sim *sim, const struct options *options)
             (void)printf("seed %llu broke %s: %s\n", (unsigned long long)seed, sim->broken,
                          sim->broken_why);
     }
-    print_totals(&sim->counters);
+    counters_print(&sim->counters);
     print_formation(&sim->counters.formation);
     print_sums(&sim->counters, passed + failed, seconds_now() - began);
     int complaints = common ? judge(&sim->counters, passed + failed, tame) : 0;

@@ -112,6 +112,18 @@ static void answer_stall(struct sim *sim, int i)
         node_send(sim, i, &(struct machine_event){ .kind = MACHINE_REINIT });
 }
 
+/* As postgres/restore_watch.c. An operator accepts the loss when a promotion stays blocked. */
+static void follow_archive(struct sim *sim, int i)
+{
+    struct node *node = &sim->node[i];
+    const struct pg_view *pg = &node->view.pg;
+    bool needed = promotion_needs_archive(&node->view);
+    if (needed || (pg->state == PG_UP && (pg->streaming || !pg->in_recovery)))
+        node->bypasses_archive = false;
+    if (needed && pg->restore_stalled_ms > 0)
+        node_send(sim, i, &(struct machine_event){ .kind = MACHINE_ACCEPT_LOSS });
+}
+
 static void on_cycle(struct sim *sim, const struct event *event)
 {
     int i = event->host;
@@ -122,8 +134,7 @@ static void on_cycle(struct sim *sim, const struct event *event)
     node->cycle_at_us = 0;
     sim->counters.cycles++;
     const struct machine_event observed = observe_fill(sim, i);
-    if (node->view.pg.restore_stalled_ms > 0 && promotion_needs_archive(&node->view))
-        node_send(sim, i, &(struct machine_event){ .kind = MACHINE_ACCEPT_LOSS }); /* an operator */
+    follow_archive(sim, i);
     node_send(sim, i, &observed);
     keeper_after_cycle(sim, i);
     tell_decision(sim, i, decision);
@@ -155,6 +166,7 @@ static void init_view(struct sim *sim, int i)
     machine_init(&node->machine, view, node_clock(sim, i), 0);
     memcpy(view->self, names[i], sizeof("n1"));
     view->tags = tags_default();
+    put_name(view->tags.replicatefrom, sim_replicatefrom(sim, i));
     view->policy = (struct policy){
         .ttl_ms = sim->ttl_ms,
         .sync_on = sim->sync_on,
@@ -164,7 +176,7 @@ static void init_view(struct sim *sim, int i)
         .max_lag_on_syncnode = -1,
         .use_rewind = sim->rewind,
         .clone_on_divergence = true,
-        .clone_on_rewind_failure = sim->seed % 4 != 1,
+        .clone_on_rewind_failure = sim_deletes_after_failed_rewind(sim),
         .auto_reclone = true,
         .primary_start_timeout_ms = 300000,
         .may_bootstrap = true,

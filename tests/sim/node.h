@@ -21,6 +21,7 @@ struct runner {
     uint32_t op;    /* tells late answers from the present operation's */
     uint32_t frame; /* the operation whose frame the guard has not answered; 0: none */
     int64_t began_us;
+    int peer; /* that the plan's decision names */
     bool accepts_loss;
 };
 
@@ -73,11 +74,15 @@ struct node {
     int64_t seen_us;
     struct mono moving_at; /* the last probe that did not find commits stalled */
     struct mono seen_at;
+    int64_t read_of_us; /* 1 + the time of the stop after which the data directory was read */
+    enum fact unmanaged;
+    int64_t search_at_us; /* the next search for such a server */
+    bool surveyed;
     struct follower followers[LIMIT_MEMBERS];
     struct wal_boundaries boundaries;
 
     bool wants_out;        /* nosync was asked for by a plan */
-    bool bypasses_archive; /* at the next start */
+    bool bypasses_archive; /* until the server streams or is a primary */
     bool pending_reload;
     int slots_known;
     struct kv_member published, publishing_now;

@@ -15,7 +15,15 @@ void observe_no_leader(struct sim *sim, int node, int64_t rev);
 void observe_heard(struct sim *sim, int node, int64_t sent_us, int64_t rev);
 void observe_resync(struct sim *sim, int node);
 void observe_poll(struct sim *sim, int node);
+void put_name(char to[LIMIT_NAME], int node);
+void put_set(struct names *to, node_set set);
+void put_timeline(const struct sim *sim, struct timeline *to, int branch);
 node_set set_of(const struct names *names);
+
+/* observe_pg.c */
+void observe_pg(struct sim *sim, int node);
+/* A step has just stopped every unmanaged server. */
+void observe_no_unmanaged(struct sim *sim, int node);
 
 /* failsafe.c */
 void failsafe_start(struct sim *sim, int node);

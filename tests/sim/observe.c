@@ -2,18 +2,16 @@
  * last word, what peers answered. */
 #include <string.h>
 
-#include "base/text.h"
-#include "sidecar/core/remote.h"
 #include "sidecar/core/vote.h"
 #include "tests/sim/sim.h"
 
-static void put_name(char to[LIMIT_NAME], int node)
+void put_name(char to[LIMIT_NAME], int node)
 {
     const char *name = node_name(node);
     memcpy(to, name, strlen(name) + 1);
 }
 
-static void put_set(struct names *to, node_set set)
+void put_set(struct names *to, node_set set)
 {
     to->n = 0;
     for (int i = 0; i < DATA_MAX; i++)
@@ -21,7 +19,7 @@ static void put_set(struct names *to, node_set set)
             put_name(to->name[to->n++], i);
 }
 
-static void put_timeline(const struct sim *sim, struct timeline *to, int branch)
+void put_timeline(const struct sim *sim, struct timeline *to, int branch)
 {
     if (branch < 0) {
         to->tli = 0;
@@ -183,13 +181,17 @@ static void ask_holder(struct sim *sim, int i)
     if (!holder_expiry_needs_query(&node->expiry, &node->view.store) || node->holder_asking ||
         sim->now_us - node->holder_asked_us < MS(100))
         return;
+    int64_t late_us = source_delay_us(sim, i, SOURCE_HOLDER_LEASE);
+    if (late_us < 0)
+        return;
     node->holder_asking = true;
     node->holder_asked_rev = kv->holder.mod;
     struct request request = { .kind = REQ_TTL,
                                .node = i,
                                .member = (int)rng_range(&sim->rng, 0, ETCD_MEMBERS - 1),
                                .lease = kv->holder.lease,
-                               .timeout_us = MS(500),
+                               .late_us = late_us,
+                               .timeout_us = MS(node->view.policy.ttl_ms / 4),
                                .done = on_ttl,
                                .ctx = kv->holder.lease };
     store_send(sim, &request);
@@ -215,6 +217,7 @@ static void fill_peer(struct sim *sim, int i, int p, struct peer *peer)
     peer->member.replay_lsn = member->replayed;
     peer->member.timeline = member->timeline;
     peer->member.tags.clonefrom = p == sim_clonefrom(sim);
+    put_name(peer->member.tags.replicatefrom, sim_replicatefrom(sim, p));
     peer->member.tags.nosync = member->nosync;
     peer->member.tags.sync_priority = sim->seed % 4 == 3 ? 1 + p % 3 : 1;
     peer->member.tags.nofailover = member->nofailover;
@@ -269,14 +272,19 @@ static void fill_keys(struct sim *sim, int i)
             fill_peer(sim, i, p, &store->peers[store->n_peers++]);
 }
 
-static void fill_survey(const struct sim *sim, int i, struct store_view *store)
+static void fill_survey(struct sim *sim, int i, struct store_view *store)
 {
+    enum reading reading = sim_moved(sim) ? source_read(sim, i, SOURCE_SURVEY) : READING_FRESH;
+    if (reading == READING_LATE && sim->node[i].surveyed)
+        return;
+    sim->node[i].surveyed = true;
     put_name(store->with_data, NODE_NONE);
     put_name(store->unsaid, NODE_NONE);
     for (int p = 0; sim_moved(sim) && p < sim->n; p++) {
         if (p == i)
             continue;
-        if (!sim_lives(sim, p, PROC_SIDECAR) || !sim->node[p].alive || !link_up(sim, i, p))
+        if (reading != READING_FRESH || !sim_lives(sim, p, PROC_SIDECAR) || !sim->node[p].alive ||
+            !link_up(sim, i, p))
             put_name(store->unsaid, p);
         else if (sim->pg[p].dir == DATA_DIR_VALID)
             put_name(store->with_data, p);
@@ -332,145 +340,6 @@ static void fill_store(struct sim *sim, int i)
     ask_holder(sim, i);
 }
 
-/* ---- Postgres ------------------------------------------------------------------------- */
-
-static void fill_senders(struct sim *sim, int i, struct pg_view *view)
-{
-    struct node *node = &sim->node[i];
-    const struct pg *pg = &node->seen;
-    node_set chosen = pg->state == PG_UP ? repl_chosen(sim, i, &pg->ssn) : 0;
-    view->n_walsenders = 0;
-    for (int s = 0; s < sim->n; s++) {
-        const struct sender *sender = &pg->sender[s];
-        if (!sender->connected || pg->state != PG_UP)
-            continue;
-        struct walsender *row = &view->walsenders[view->n_walsenders++];
-        put_name(row->name, s);
-        row->streaming = sender->flush != LSN_NONE;
-        row->only_one = true;
-        row->holds_slot = true;
-        row->sync_priority = repl_priority(sender, s);
-        row->sync = chosen >> s & 1;
-        row->flush = row->replay = sender->flush;
-        /* On some connections the standby has also flushed a part of the next record. */
-        if (sender->conn % 3 == 0 && sender->flush != LSN_NONE && sender->flush < pg->flush)
-            row->flush += RECORD / 2;
-        /* Replay lags in every fourth second. Commits that wait for replay are not modelled. */
-        if (sim->now_us / SECONDS(1) % 4 == 0 && pg->n_waiters == 0 && sender->flush != LSN_NONE)
-            row->replay = RECORD;
-    }
-}
-
-/* Another guard's server: its socket is not ours, and pg_controldata is not run without the lock (G3). */
-static void see_the_volume(struct pg *seen)
-{
-    if (seen->state == PG_DOWN)
-        return;
-    seen->state = PG_DOWN;
-    seen->clean_stop = seen->was_primary = false;
-    seen->branch = -1;
-    seen->flush = seen->control = LSN_NONE;
-    seen->system_id = 0;
-    seen->connected = false;
-    seen->n_waiters = 0;
-    seen->torn = false;
-}
-
-static void probe(struct sim *sim, int i)
-{
-    struct node *node = &sim->node[i];
-    const struct pg *pg = &sim->pg[i];
-    if (node->seen.n_waiters == 0 || pg->n_waiters == 0 || pg->flush != node->seen.flush)
-        node->moving_at = node->view.now;
-    node->view.pg.stalled_ms = mono_diff(node->view.now, node->moving_at);
-    node->seen = *pg;
-    node->seen_us = sim->now_us;
-    node->seen_at = node->view.now;
-    if (sim->guard[i].blind)
-        see_the_volume(&node->seen);
-}
-
-/* The sidecar forgets it as soon as it begins to set an upstream. */
-static lsn_t final_position(const struct sim *sim, int i)
-{
-    const struct node *node = &sim->node[i];
-    const struct pg *seen = &node->seen;
-    bool follows = seen->upstream != NODE_NONE || sim->pg[i].upstream != NODE_NONE ||
-                   run_action(&node->machine.run) == ACT_FOLLOW;
-    bool detached = seen->state == PG_UP && seen->in_recovery && !follows && !seen->connected;
-    return detached ? seen->flush : LSN_NONE;
-}
-
-static void fill_standby_cluster(struct node *node)
-{
-    struct pg_view *view = &node->view.pg;
-    if (node->seen.in_recovery && node->seen.follows_remote)
-        (void)text_copy(view->upstream, sizeof(view->upstream), REMOTE_NAME);
-}
-
-static void fill_replay(const struct sim *sim, const struct pg *pg, struct pg_view *view)
-{
-    bool up = pg->state == PG_UP;
-    view->streaming = pg->connected;
-    view->follow_stuck = pg->refused_us != 0 && sim->now_us - pg->refused_us > SECONDS(1);
-    view->replayed = up && pg->in_recovery ? pg->flush : LSN_NONE;
-    view->starved = view->follow_stuck;
-    view->upstream_check = view->starved ? UPSTREAM_SERVES : UPSTREAM_UNASKED;
-    view->restore_stalled_ms =
-        up && pg->restore_hung_us != 0 ? (sim->now_us - pg->restore_hung_us) / 1000 : 0;
-}
-
-static void fill_pg(struct sim *sim, int i)
-{
-    struct node *node = &sim->node[i];
-    struct pg_view *view = &node->view.pg;
-    /* A probe takes its time: now and then the view is a little behind. */
-    if (node->seen_us == 0 || sim->now_us - node->seen_us > MS(150) || !rng_chance(&sim->rng, 150))
-        probe(sim, i);
-    const struct pg *pg = &node->seen;
-    bool up = pg->state == PG_UP;
-    view->state = pg->state;
-    view->unmanaged = pg->state == PG_DOWN ? FACT_FALSE : FACT_UNKNOWN;
-    bool looked_at = node->tool == 0 && sim->now_us - pg->since_us > MS(25);
-    view->dir = looked_at || pg->state != PG_DOWN ? pg->dir : DATA_DIR_UNKNOWN;
-    view->system_id = pg->system_id;
-    view->in_recovery = pg->in_recovery;
-    put_timeline(sim, &view->timeline, pg->branch);
-    view->position = up ? pg->flush : pg->control;
-    view->clean_stop = pg->clean_stop;
-    view->was_primary = pg->was_primary;
-    view->rewinding = pg->torn;
-    view->wal_read = node->wal_read && !up && node->wal_read_of_us == pg->since_us;
-    view->wal_whole = view->wal_read ? node->wal_whole : LSN_NONE;
-    view->end_sought = pg->state == PG_DOWN && node->end_sought_of_us == pg->since_us;
-    view->ends_by = view->end_sought ? node->ends_by : LSN_NONE;
-    view->continues_at = view->end_sought ? node->continues_at : LSN_NONE;
-    bool watched = pg->state == PG_STOPPING && node->watches_shutdown;
-    view->shutdown_at = watched && pg->shut_down ? pg->control : LSN_NONE;
-    if (pg->state == PG_DOWN)
-        node->watches_shutdown = false;
-    view->start_failures = pg->start_failures;
-    view->state_since = (struct mono){ node->view.now.ms - (sim->now_us - pg->since_us) / 1000 };
-    put_name(view->upstream, pg->in_recovery ? pg->upstream : NODE_NONE);
-    fill_standby_cluster(node);
-    fill_replay(sim, pg, view);
-    view->ssn = pg->ssn.kind;
-    put_set(&view->ssn_names, pg->ssn.kind == SSN_NAMES ? pg->ssn.names : 0);
-    view->ssn_disk = pg->ssn_disk.kind;
-    put_set(&view->ssn_disk_names, pg->ssn_disk.kind == SSN_NAMES ? pg->ssn_disk.names : 0);
-    view->ssn_any = pg->ssn.any;
-    view->ssn_disk_any = pg->ssn_disk.any;
-    view->final_position = final_position(sim, i);
-    view->waiters = (unsigned)pg->n_waiters;
-    fill_senders(sim, i, view);
-    if (node->seen_us == sim->now_us)
-        followers_see(node->followers, view, node->seen_at);
-    followers_fill(node->followers, view, node->seen_at, &node->view);
-    view->checkpointed = pg->checkpointed;
-    view->pending_reload = node->pending_reload;
-    view->slots_differ = node->slots_known != sim->n && up && !pg->in_recovery;
-}
-
 /* ---- peers ---------------------------------------------------------------------------- */
 
 static void on_peer_answer(struct sim *sim, const struct event *event)
@@ -501,8 +370,12 @@ static void on_peer_asked(struct sim *sim, const struct event *event)
                             .proc = PROC_SIDECAR,
                             .arg = { self, event->arg[1],
                                      pg->in_recovery | (votes ? vote.revision << 1 : 0),
-                                     (int64_t)(votes ? vote.position : pg->flush) } };
-    net_send(sim, self, &answer);
+                                     (int64_t)(votes ? vote.position : pg_position(pg)) } };
+    int64_t late_us = source_delay_us(sim, asker, SOURCE_PEERS);
+    if (late_us == 0)
+        net_send(sim, self, &answer);
+    else if (late_us > 0 && link_up(sim, self, asker))
+        sim_at(sim, late_us, &answer);
 }
 
 void observe_poll(struct sim *sim, int i)
@@ -560,7 +433,7 @@ struct machine_event observe_fill(struct sim *sim, int i)
     }
     view->tags.nofailover = sim->no_failover[i];
     fill_store(sim, i);
-    fill_pg(sim, i);
+    observe_pg(sim, i);
     view->policy.pre_promote = view->policy.before_stop = !sim->quiet && sim->seed % 8 == 3;
     view->guard.watchdog_failed =
         sim->healed_us == 0 && sim->seed % 16 == 5 && (sim->now_us / SECONDS(9) + i) % 4 == 3;

@@ -21,16 +21,15 @@ bool check_acked(struct sim *sim, int node, lsn_t lsn); /* false: it is not coun
 void check_sync(struct sim *sim);                       /* /sync or somebody's WAL has changed */
 void check_published(struct sim *sim);                  /* pgvigil/confirmed was written */
 void check_thawed(struct sim *sim, int host);
+bool check_is_thawing(const struct sim *sim, int node); /* the exception of I1 */
+bool check_keeps_commits(const struct sim *sim); /* no acknowledged commit may have been lost */
 void check_tick(struct sim *sim);
 void check_demoted(struct sim *sim, int node); /* since its lease runs out */
 void check_stopped(struct sim *sim, int node); /* the grace of its stop is over */
 void check_forgive(struct sim *sim, int node); /* a person accepted what this node lacks */
 
-/* evidence.c: I2. Each is called when the action takes effect. */
-void evidence_note_failover(struct sim *sim, const struct request *request);
-void evidence_for_take(struct sim *sim, const struct request *request);
-
 /* guard.c */
+bool guard_has_child(const struct sim *sim, int node);
 void guard_offer(struct sim *sim, int node, struct mono at, struct guard_cookie cookie);
 void guard_arm(struct sim *sim, int node);
 void guard_tree_gone(struct sim *sim, int node);

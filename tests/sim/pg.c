@@ -143,13 +143,19 @@ static void on_committed(struct sim *sim, const struct event *event)
         pg->waiter[pg->n_waiters++] = lsn;
 }
 
-lsn_t pg_commit(struct sim *sim, int node)
+void pg_write_record(struct sim *sim, int node)
 {
     struct pg *pg = &sim->pg[node];
     pg->flush += RECORD;
     for (int i = 0; i < sim->n; i++)
         if (pg->sender[i].connected)
             repl_send(sim, node, i);
+}
+
+lsn_t pg_commit(struct sim *sim, int node)
+{
+    struct pg *pg = &sim->pg[node];
+    pg_write_record(sim, node);
     pg_event(sim, node, rng_range(&sim->rng, 50, 400), on_committed, (int64_t)pg->flush);
     return pg->flush;
 }
@@ -194,13 +200,17 @@ static void on_promoted(struct sim *sim, const struct event *event)
     if (!pg->promoting || !pg->postmaster)
         return;
     check_promoting(sim, node);
+    evidence_for_promotion(sim, node);
+    for (int i = 0; i < sim->n; i++)
+        sim->counters.situation[SITUATION_CASCADE_PROMOTED] +=
+            pg->sender[i].connected && sim_replicatefrom(sim, i) == node;
+    pg->backlog = 0;
     pg->promoting = false;
     pg->in_recovery = false;
     pg->control = pg->flush;
     pg->branch = branch_new(sim, pg->branch, pg->flush, pg->system_id);
     pg->flush += RECORD;
     pg->was_primary = true;
-    pg->standby_signal = false;
     pg->checkpointed = false;
     memset(pg->sender, 0, sizeof(pg->sender));
     sim->counters.promotions++;
@@ -226,7 +236,8 @@ void pg_promote(struct sim *sim, int node)
     }
     if (!pg->blockers_ended && rng_chance(&sim->rng, 100))
         takes += rng_range(&sim->rng, SECONDS(1), SECONDS(20));
-    pg_event(sim, node, takes, on_promoted, 0);
+    sim->counters.situation[SITUATION_BACKLOG_AT_PROMOTION] += pg->backlog > 0;
+    pg_event(sim, node, takes + replay_remaining_us(pg), on_promoted, 0);
 }
 
 /* ---- starts --------------------------------------------------------------------------- */
@@ -248,6 +259,10 @@ static void on_recovered(struct sim *sim, const struct event *event)
     struct pg *pg = &sim->pg[node];
     if (pg->state != PG_STARTING || !pg->postmaster)
         return;
+    if (pg->start != START_SUCCEEDS) {
+        pg_dead(sim, node);
+        return;
+    }
     pg->recovered = true;
     if (pg->in_recovery) {
         pg_standby_consistent(sim, node);
@@ -263,10 +278,17 @@ void pg_begin_recovery(struct sim *sim, int node, bool clean)
 {
     struct pg *pg = &sim->pg[node];
     pg->recovered = false;
+    replay_begin(pg);
+    sim->counters.situation[SITUATION_BACKLOG_AT_START] += pg->backlog > 0;
     pg_move(sim, node, PG_STARTING);
     int64_t takes =
         clean ? rng_tail(&sim->rng, MS(80), MS(700)) : rng_tail(&sim->rng, MS(150), SECONDS(5));
     pg_event(sim, node, takes, on_recovered, 0);
+}
+
+static void on_start_failed(struct sim *sim, const struct event *event)
+{
+    pg_dead(sim, event->host);
 }
 
 void pg_start(struct sim *sim, int node, bool as_primary)
@@ -279,16 +301,18 @@ void pg_start(struct sim *sim, int node, bool as_primary)
     pg->postmaster = true;
     pg->backends = false;
     pg->in_recovery = !as_primary;
-    pg->was_primary = as_primary;
-    pg->standby_signal = !as_primary;
-    pg->clean_stop = false;
+    pg->starts++;
+    if (pg->start != START_FAILS_AT_ONCE) { /* else the control file stays as it is */
+        pg->was_primary = as_primary;
+        pg->clean_stop = false;
+    }
     pg->stop_told = false;
     pg->promoting = false;
     pg->checkpointed = false;
     pg->blockers_ended = false;
     pg->restore_hung_us = 0;
     pg->without_archive = sim->node[node].bypasses_archive;
-    sim->node[node].bypasses_archive = false;
+    pg->replaying = pg->start != START_FAILS_AT_ONCE;
     pg->hung = rng_chance(&sim->rng, 20);
     pg->ssn = pg->ssn_disk;
     pg->flag = pg->ssn.kind != SSN_EMPTY;
@@ -298,7 +322,13 @@ void pg_start(struct sim *sim, int node, bool as_primary)
     pg->probe_waits = false;
     memset(pg->sender, 0, sizeof(pg->sender));
     say_line(sim, node, "postgres: started as %s", as_primary ? "primary" : "standby");
-    pg_begin_recovery(sim, node, clean);
+    if (pg->start != START_FAILS_AT_ONCE) {
+        pg_begin_recovery(sim, node, clean);
+        return;
+    }
+    pg->recovered = false;
+    pg_move(sim, node, PG_STARTING);
+    pg_event(sim, node, rng_range(&sim->rng, MS(5), MS(50)), on_start_failed, 0);
 }
 
 /* ---- synchronous_standby_names -------------------------------------------------------- */
@@ -336,7 +366,7 @@ void pg_reload(struct sim *sim, int node)
         return;
     pg_event(sim, node, rng_range(&sim->rng, 300, MS(8)), on_reload_postmaster, 0);
     for (int i = 0; i < sim->n; i++) {
-        if (!pg->sender[i].connected)
+        if (i == node) /* a WAL sender that starts before the postmaster reloads is signalled too */
             continue;
         int64_t late = rng_chance(&sim->rng, 30) ? SECONDS(2) : MS(25);
         pg_event(sim, node, rng_range(&sim->rng, MS(8), late + MS(8)), on_reload_sender, i);
@@ -355,6 +385,8 @@ void pg_set_ssn(struct sim *sim, int node, struct ssn ssn)
 
 void pg_tick(struct sim *sim)
 {
-    for (int i = 0; i < sim->n; i++)
+    for (int i = 0; i < sim->n; i++) {
+        replay_tick(sim, i);
         repl_tick(sim, i);
+    }
 }

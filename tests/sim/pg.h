@@ -28,12 +28,16 @@ struct ssn {
     int any; /* the k of "ANY k"; 0: all names */
 };
 
+enum replay_pace { REPLAY_KEEPS_UP, REPLAY_IS_SLOW, REPLAY_IS_PAUSED, REPLAY_IS_DELAYED };
+enum start_result { START_SUCCEEDS, START_FAILS_AT_ONCE, START_FAILS_IN_RECOVERY };
+
 /* A walsender on the primary, for the standby of that index. */
 struct sender {
     bool connected;
     uint32_t conn;
     bool inflight;
     lsn_t flush;
+    bool has_backlog;
     int64_t heard_us;  /* its last answer */
     bool overlooked;   /* that answer came too early to count */
     struct ssn ssn;    /* as this process has read it */
@@ -48,14 +52,18 @@ struct pg {
     int branch;
     lsn_t flush;
     lsn_t control; /* position that the control file tells */
-    bool clean_stop, was_primary, standby_signal;
+    bool clean_stop, was_primary;
     lsn_t min_recovery; /* not consistent before */
     bool torn;          /* pg_rewind was cut short */
     bool lost;          /* the volume was lost or set back by a fault since it was last whole */
     struct ssn ssn_disk;
+    enum start_result start;
+    enum replay_pace replay;
 
     /* The processes. */
     enum pg_state state;
+    uint32_t starts;
+    bool unmanaged;  /* started by hand, so not the guard's child */
     bool postmaster; /* lives */
     bool backends;   /* client backends may run */
     bool in_recovery;
@@ -76,6 +84,7 @@ struct pg {
     int64_t slow_us;    /* each flush takes that much longer */
     int64_t stalled_us; /* since when the postmaster is stopped, or the disk hangs; 0: neither */
     bool disk_hangs;
+    bool replaying; /* this start got as far as recovery */
     bool recovered;
 
     /* As primary. */
@@ -87,6 +96,8 @@ struct pg {
     bool probe_waits;
 
     /* As standby. */
+    lsn_t backlog;     /* flushed, and not replayed */
+    bool has_streamed; /* since its start */
     int upstream;
     bool follows_remote; /* of a standby cluster, in place of an upstream */
     bool connected;
@@ -119,10 +130,15 @@ void pg_postmaster_crash(struct sim *sim, int node);
 void pg_backend_crash(struct sim *sim, int node);
 void pg_promote(struct sim *sim, int node);
 void pg_set_ssn(struct sim *sim, int node, struct ssn ssn); /* on disk, and the reload */
-lsn_t pg_commit(struct sim *sim, int node);                 /* one commit at `on` */
+void pg_write_record(struct sim *sim, int node);
+lsn_t pg_commit(struct sim *sim, int node); /* one commit at `on` */
 void pg_reload(struct sim *sim, int node);
 void pg_cancel_waiters(struct sim *sim, int node);
 void pg_disconnect(struct sim *sim, int node); /* standby: its receiver ends */
+
+/* replay.c */
+lsn_t pg_replayed(const struct pg *pg);
+lsn_t pg_position(const struct pg *pg); /* as the running server reports it */
 
 /* repl.c: WAL from primaries to standbys. */
 void repl_send(struct sim *sim, int primary, int standby);

@@ -8,3 +8,9 @@ void pg_move(struct sim *sim, int node, enum pg_state state);
 void pg_begin_recovery(struct sim *sim, int node, bool clean);
 void pg_standby_consistent(struct sim *sim, int node);
 void pg_release_waiters(struct sim *sim, int node, lsn_t up_to);
+
+/* replay.c */
+void replay_begin(struct pg *pg); /* at the start of recovery */
+void replay_received(struct pg *pg, lsn_t flush);
+void replay_tick(struct sim *sim, int node);
+int64_t replay_remaining_us(const struct pg *pg);

@@ -8,15 +8,21 @@ void pg_dead(struct sim *sim, int node)
     struct pg *pg = &sim->pg[node];
     if (pg->state == PG_DOWN)
         return;
+    bool unmanaged = pg->unmanaged;
     sim_kill_proc(sim, node, PROC_POSTGRES);
     pg->exiting = pg->shut_down = false;
     pg->stalled_us = 0;
-    if (!pg->clean_stop && pg->in_recovery) {
+    if (!pg->clean_stop && pg->in_recovery && pg->replaying) {
         lsn_t behind = (lsn_t)rng_range(&sim->rng, 0, 3) * RECORD;
-        pg->control = pg->flush > behind ? pg->flush - behind : pg->flush;
+        if (pg_replayed(pg) > pg->control + behind)
+            pg->control = pg_replayed(pg) - behind;
     }
-    if (pg->state == PG_STARTING && !pg->stop_told)
-        pg->start_failures++;
+    if (pg->state == PG_STARTING && !pg->stop_told && !unmanaged) {
+        sim->counters.situation[SITUATION_START_FAILED]++;
+        sim->counters.situation[SITUATION_THIRD_START_FAILED] += ++pg->start_failures == 3;
+    }
+    pg->backlog = 0;
+    pg->unmanaged = false;
     pg->postmaster = false;
     pg->backends = false;
     pg->stop_told = false;
@@ -28,7 +34,7 @@ void pg_dead(struct sim *sim, int node)
     pg_move(sim, node, PG_DOWN);
     say_line(sim, node, "postgres: nothing of it runs%s",
              pg->clean_stop ? ", stopped cleanly" : "");
-    if (sim->guard[node].alive)
+    if (sim->guard[node].alive && !unmanaged)
         guard_tree_gone(sim, node);
     else if (sim->guard[node].apart)
         node_wake(sim, node);
@@ -154,7 +160,7 @@ static void on_senders(struct sim *sim, const struct event *event)
 static void on_shutdown_checkpoint(struct sim *sim, const struct event *event)
 {
     struct pg *pg = &sim->pg[event->host];
-    pg->control = pg->flush;
+    pg->control = pg_replayed(pg);
     if (pg->in_recovery) {
         stopped(sim, event->host);
         return;

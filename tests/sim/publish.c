@@ -4,9 +4,8 @@
 #include "sidecar/core/remote.h"
 #include "tests/sim/sim.h"
 
-static void fill_state(const struct node *node, struct kv_member *member)
+static void fill_state(const struct node *node, const struct pg *pg, struct kv_member *member)
 {
-    const struct pg *pg = &node->seen;
     member->role =
         pg->in_recovery || pg->state == PG_DOWN ? MEMBER_ROLE_REPLICA : MEMBER_ROLE_PRIMARY;
     if (remote_self_leads(&node->view))
@@ -32,9 +31,10 @@ static void fill_state(const struct node *node, struct kv_member *member)
 static struct kv_member member_now(const struct sim *sim, int i)
 {
     const struct node *node = &sim->node[i];
-    const struct pg *pg = &node->seen;
+    const struct pg *pg =
+        node->view.pg.unmanaged_primary != FACT_UNKNOWN ? &sim->pg[i] : &node->seen;
     struct kv_member member = { .exists = true, .lease = node->keeper.lease.id };
-    fill_state(node, &member);
+    fill_state(node, pg, &member);
     struct member shown = { .pause = false };
     machine_show(&node->machine, &shown);
     member.nosync = node->wants_out;
@@ -48,9 +48,9 @@ static struct kv_member member_now(const struct sim *sim, int i)
         return member;
     member.timeline = pg->branch < 0 ? 0 : sim->branch[pg->branch].timeline.tli;
     member.streaming = pg->in_recovery && pg->connected;
-    member.location = pg->flush;
-    member.received = pg->in_recovery ? pg->flush : LSN_NONE;
-    member.replayed = member.received;
+    member.location = pg_position(pg);
+    member.received = pg->in_recovery ? member.location : LSN_NONE;
+    member.replayed = pg->in_recovery ? pg_replayed(pg) : LSN_NONE;
     return member;
 }
 

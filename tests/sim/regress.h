@@ -48,6 +48,8 @@ static const struct {
     { 16590, NULL, "a word of a member that had not looked at its disk" },
     { 99668, NULL, "a guard killed in a stop left the etcd of its node down for good" },
     { 33276, NULL, "the operator counted an accept on a frozen node as done" },
+    { 6408, NULL, "a stopping node released the key beside a primary that was started by hand" },
+    { 7481, NULL, "a search of the WAL that had no result was never repeated" },
     { 99, "two-processes", "a removed standby released a commit that a remaining one lacked (S2)" },
 };
 

@@ -10,7 +10,7 @@ static bool both_ways(const struct sim *sim, int a, int b)
 
 static bool standby_receives(const struct pg *pg)
 {
-    return pg->postmaster && pg->in_recovery && !pg->promoting && !pg->stop_told &&
+    return pg->postmaster && pg->in_recovery && pg->replaying && !pg->promoting && !pg->stop_told &&
            (pg->state == PG_UP || pg->state == PG_STARTING);
 }
 
@@ -105,6 +105,7 @@ static void on_ack(struct sim *sim, const struct event *event)
     /* On every other connection the first answer finds the walsender catching up, when it releases nobody. */
     sender->overlooked = sender->flush == LSN_NONE && sender->conn % 2 == 0;
     sender->flush = (lsn_t)event->arg[2];
+    sender->has_backlog = event->arg[3] != 0;
     if (pg_tree_alive(pg) && !sender->overlooked)
         repl_release(sim, primary, standby);
     if (sender->flush < pg->flush)
@@ -126,7 +127,7 @@ static void on_answer(struct sim *sim, const struct event *event)
     struct event ack = { .fn = on_ack,
                          .host = primary,
                          .proc = PROC_POSTGRES,
-                         .arg = { standby, pg->conn, (int64_t)pg->flush } };
+                         .arg = { standby, pg->conn, (int64_t)pg->flush, pg->backlog > 0 } };
     sim_at(sim, rng_range(&sim->rng, 150, 900) + rng_tail(&sim->rng, 0, sim->delay_us), &ack);
 }
 
@@ -142,11 +143,12 @@ static void on_wal(struct sim *sim, const struct event *event)
         sim_at(sim, MS(500), &answer);
         return;
     }
-    lsn_t flush = (lsn_t)event->arg[2];
-    if (flush > pg->flush)
-        pg->flush = flush;
-    if (pg->lost && pg->flush >= sim->pg[event->arg[0]].flush)
+    const struct pg *up = &sim->pg[event->arg[0]];
+    replay_received(pg, (lsn_t)event->arg[2]);
+    if (pg->lost && pg->flush >= up->flush && (!up->in_recovery || (up->connected && !up->lost)))
         pg->lost = false; /* set back, and has caught up again */
+    for (int i = 0; i < sim->n; i++)
+        repl_send(sim, standby, i);
     pg_standby_consistent(sim, standby);
     on_answer(sim, &answer);
 }
@@ -210,15 +212,16 @@ static bool accepts(struct sim *sim, int primary, int standby)
     return false;
 }
 
+/* The WAL receiver starts only when replay has reached the end of the local WAL. */
 static void connect_standby(struct sim *sim, int standby)
 {
     struct pg *pg = &sim->pg[standby];
     int primary = pg->upstream;
-    if (primary == NODE_NONE || primary == standby || sim->now_us < pg->retry_us)
+    if (primary == NODE_NONE || primary == standby || sim->now_us < pg->retry_us || pg->backlog > 0)
         return;
     pg->retry_us = sim->now_us + MS(200);
     struct pg *up = &sim->pg[primary];
-    if (up->state != PG_UP || !up->postmaster || up->in_recovery || up->sender[standby].connected ||
+    if (up->state != PG_UP || !up->postmaster || up->sender[standby].connected ||
         !both_ways(sim, standby, primary) || !sim_lives(sim, primary, PROC_POSTGRES))
         return;
     if (!accepts(sim, primary, standby)) {
@@ -228,6 +231,11 @@ static void connect_standby(struct sim *sim, int standby)
     }
     pg->refused_us = 0;
     pg->without_archive = false;
+    pg->has_streamed = true;
+    if (pg->branch != up->branch) /* its own standbys reconnect for the new timeline */
+        memset(pg->sender, 0, sizeof(pg->sender));
+    sim->counters.situation[SITUATION_CASCADE] +=
+        up->in_recovery && sim_replicatefrom(sim, standby) == primary;
     pg->branch = up->branch;
     pg->conn++;
     pg->connected = true;

@@ -31,6 +31,8 @@ void runner_cancel(struct sim *sim, int i)
 static void end_step(struct sim *sim, int i, const struct ended *end)
 {
     runner_cancel(sim, i);
+    if (end->plan == OUTCOME_COMPLETED && end->action == ACT_RECLONE)
+        sim->evidence[i].reinit = false;
     if (end->plan == OUTCOME_FAILED)
         say_line(sim, i, "plan: %s stopped at \"%s\"", action_name(end->action),
                  step_name(end->kind));
@@ -45,6 +47,8 @@ static void begin_plan(struct sim *sim, int i)
     struct runner *runner = &node->runner;
     const struct decision *decision = &node->machine.decision;
     runner->began_us = sim->now_us;
+    runner->peer = node_index(decision->peer);
+    sim->evidence[i].reached = false;
     runner->accepts_loss = decision->accepts_loss;
     step_store_plan_began(sim, i);
     say_line(sim, i, "plan: %s%s", action_name(decision->action),
@@ -85,6 +89,7 @@ void node_send(struct sim *sim, int i, const struct machine_event *event)
 {
     struct node *node = &sim->node[i];
     const struct effects effects = machine_step(&node->machine, event);
+    evidence_note_event(sim, i, event);
     if (effects.guard_silent)
         say_line(sim, i, "guard: silent -> renewal is suspended");
     if (effects.write_record)

@@ -176,7 +176,8 @@ static void reset(struct sim *sim)
     sim->quiet = false;
     sim->healed_us = 0;
     sim->last_leader = NODE_NONE;
-    sim->evidence = (struct evidence){ 0 };
+    memset(sim->evidence, 0, sizeof(sim->evidence));
+    memset(sim->source, 0, sizeof(sim->source));
     sim->forgiven_mod = 0;
     sim->loss_forgiven = false;
     sim->broken = NULL;

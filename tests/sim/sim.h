@@ -6,6 +6,8 @@
 
 #include "guard/deadline.h"
 #include "guard/stop.h"
+#include "tests/sim/counters.h"
+#include "tests/sim/evidence.h"
 #include "tests/sim/focus.h"
 #include "tests/sim/formation.h"
 #include "tests/sim/node.h"
@@ -13,13 +15,14 @@
 #include "tests/sim/pooler.h"
 #include "tests/sim/queue.h"
 #include "tests/sim/rng.h"
+#include "tests/sim/sources.h"
 #include "tests/sim/store.h"
 #include "tests/sim/store_model.h"
 
 enum { GHOSTS_MAX = 16 };
 enum { WITNESS = DATA_MAX, HOSTS = DATA_MAX + 1 };
 enum { FORMATION_EVERY = 10 }; /* seeds */
-enum { RULES_MAX = 96, FAULTS_MAX = 64, TRACE_LINES = 3000, TRACE_LINE = 200 };
+enum { TRACE_LINES = 3000, TRACE_LINE = 200 };
 
 #define MS(n) ((int64_t)(n) * 1000)
 #define SECONDS(n) ((int64_t)(n) * 1000000)
@@ -47,20 +50,6 @@ struct guard {
     /* G3: another guard's tree runs on this PGDATA, under that guard's deadline. */
     bool blind;
     struct deadline former;
-};
-
-struct counters {
-    uint64_t fault[FAULTS_MAX];
-    uint64_t rule[RULES_MAX];
-    uint64_t step[STEP_MAX];
-    struct formation_counts formation;
-    uint64_t rounds, lifts, retakes; /* L6, L8 */
-    uint64_t forgiven, leader_changes, promotions, acked, events, cycles;
-};
-
-/* What operators have asked for (evidence.c). */
-struct evidence {
-    int64_t failover_rev[DATA_MAX]; /* of the last request for a failover to this node */
 };
 
 struct sim {
@@ -108,7 +97,8 @@ struct sim {
     bool loss_forgiven;
     int64_t forgiven_mod; /* of `confirmed`, which a person gave up */
     int last_leader;
-    struct evidence evidence;
+    struct evidence evidence[DATA_MAX];
+    struct source_fault source[DATA_MAX][SOURCE_MAX];
     const char *broken; /* the invariant, NULL: none */
     char broken_why[256];
     struct counters counters;
@@ -132,6 +122,19 @@ static inline int sim_sync_count(const struct sim *sim)
 static inline bool sim_cannot_vote(const struct sim *sim, int node)
 {
     return sim->seed % 13 == 0 && node == 1;
+}
+static inline bool sim_deletes_after_failed_rewind(const struct sim *sim)
+{
+    return sim->seed % 4 != 1;
+}
+/* The tag replicatefrom, in three runs of 17: the last node follows the one before it, all nodes form a chain, or
+ * the last two name each other. */
+static inline int sim_replicatefrom(const struct sim *sim, int node)
+{
+    uint64_t shape = sim->seed % 17;
+    if (sim->n < 3 || shape > 2 || (shape != 1 && node < sim->n - 1 - (shape == 2)))
+        return NODE_NONE;
+    return shape == 2 && node == sim->n - 2 ? node + 1 : node - 1;
 }
 /* What `config` says there. */
 static inline int64_t sim_ttl_ms(const struct sim *sim, const struct kv *kv)

@@ -18,7 +18,7 @@ static bool may_change(const struct sim *sim, int i)
 {
     if (sim->guard[i].blind)
         return false;
-    return !pg_tree_alive(&sim->pg[i]);
+    return !guard_has_child(sim, i);
 }
 
 /* What the sidecar does before it sends the frame. */
@@ -26,6 +26,8 @@ static enum outcome write_standby(struct sim *sim, int i, const struct step *ste
 {
     struct pg *pg = &sim->pg[i];
     if (!may_change(sim, i) || pg->torn || pg->dir != DATA_DIR_VALID)
+        return REFUSED;
+    if (pg->unmanaged) /* its lock file stops the new postmaster */
         return REFUSED;
     pg->ssn_disk = (struct ssn){ .kind = SSN_EMPTY };
     pg->follows_remote = remote_is_named(step->name);
@@ -36,7 +38,7 @@ static enum outcome write_standby(struct sim *sim, int i, const struct step *ste
 static enum outcome write_primary(struct sim *sim, int i, const struct step *step)
 {
     struct pg *pg = &sim->pg[i];
-    if (!may_change(sim, i) || pg->torn || pg->dir != DATA_DIR_VALID ||
+    if (!may_change(sim, i) || pg->torn || pg->dir != DATA_DIR_VALID || pg->unmanaged ||
         !sim->node[i].keeper.lease.owns_key)
         return REFUSED;
     pg->ssn_disk =
@@ -72,7 +74,7 @@ static enum outcome guard_does(struct sim *sim, int i, enum step_kind kind,
         return deadline_lift(&sim->guard[i].deadline, node_clock(sim, i), cookie) == DEADLINE_OK
                    ? DONE
                    : REFUSED;
-    bool child = !sim->guard[i].blind;
+    bool child = guard_has_child(sim, i);
     if (kind == STEP_STOP_FAST && child)
         pg_stop_fast(sim, i);
     else if (kind == STEP_KILL_TREE && child)
@@ -175,6 +177,7 @@ static enum outcome adopt_new(struct sim *sim, int i, const struct step *step)
         return DONE;
     if (!pg->fresh)
         return REFUSED;
+    evidence_for_initdb(sim, i);
     whole(pg, branch_new(sim, -1, LSN_NONE, pg->system_id), FIRST_LSN);
     pg->was_primary = true;
     pg->clean_stop = true;
@@ -218,7 +221,10 @@ static struct pg *source(struct sim *sim, int i, const char *name)
 
 static enum outcome reach_leader(struct sim *sim, int i, const struct step *step)
 {
-    return source(sim, i, step->name) != NULL ? DONE : AWAY;
+    if (source(sim, i, step->name) == NULL)
+        return AWAY;
+    evidence_note_leader(sim, i, node_index(step->name));
+    return DONE;
 }
 
 static enum outcome base_backup(struct sim *sim, int i, const struct step *step)
@@ -228,7 +234,8 @@ static enum outcome base_backup(struct sim *sim, int i, const struct step *step)
     if (from == NULL || !may_change(sim, i))
         return REFUSED;
     check_replaced(sim, i);
-    whole(pg, from->branch, from->flush);
+    evidence_for_clone(sim, i);
+    whole(pg, from->branch, pg_replayed(from));
     pg->system_id = from->system_id;
     pg->was_primary = false;
     pg->clean_stop = false;
@@ -239,11 +246,11 @@ static enum outcome base_backup(struct sim *sim, int i, const struct step *step)
 static enum outcome remove_data(struct sim *sim, int i, const struct step *step)
 {
     struct pg *pg = &sim->pg[i];
-    (void)step;
     if (!may_change(sim, i))
         return REFUSED;
     check_replaced(sim, i);
     check_leader_lived(sim, i);
+    evidence_for_removal(sim, i, step->kind == STEP_REMOVE_DATA);
     pg->dir = DATA_DIR_EMPTY;
     pg->branch = -1;
     pg->flush = pg->control = LSN_NONE;
@@ -260,10 +267,17 @@ static enum outcome rewind_to(struct sim *sim, int i, const struct step *step)
         return AWAY;
     if (!may_change(sim, i) || rng_chance(&sim->rng, 20))
         return REFUSED;
+    if (!pg->clean_stop && !step->recovers) { /* --no-ensure-shutdown */
+        pg->torn = false;
+        return REFUSED;
+    }
+    if (!pg->clean_stop)
+        evidence_for_recovery(sim, i);
     bool needed = !wal_contains(sim, from->branch, from->flush, pg->branch, pg->flush);
     pg->torn = false;
     if (!needed)
         return DONE;
+    evidence_for_rewind(sim, i, node_index(step->name));
     lsn_t common = wal_common(sim, pg->branch, pg->flush, from->branch, from->flush);
     say_line(sim, i, "pg_rewind: from %llu back to %llu", (unsigned long long)pg->flush,
              (unsigned long long)common);
@@ -284,10 +298,13 @@ static enum outcome read_wal(struct sim *sim, int i, const struct step *step)
     (void)step;
     if (pg_tree_alive(pg))
         return REFUSED;
+    enum reading reading = source_read(sim, i, SOURCE_WAL_FILES);
+    if (reading == READING_LATE)
+        return AGAIN;
     lsn_t confirmed = node->view.store.confirmed_lsn;
     node->wal_read = true;
     node->wal_read_of_us = pg->since_us;
-    node->wal_whole = pg->flush >= confirmed ? confirmed : LSN_NONE;
+    node->wal_whole = reading == READING_FRESH && pg->flush >= confirmed ? confirmed : LSN_NONE;
     return DONE;
 }
 
@@ -296,9 +313,13 @@ static enum outcome seek_end(struct sim *sim, int i, const struct step *step)
     const struct pg *pg = &sim->pg[i];
     if (pg_tree_alive(pg))
         return REFUSED;
+    enum reading reading = source_read(sim, i, SOURCE_WAL_FILES);
+    if (reading == READING_LATE)
+        return AGAIN;
+    bool read = reading == READING_FRESH;
     sim->node[i].end_sought_of_us = pg->since_us;
-    sim->node[i].ends_by = pg->flush <= step->lsn ? step->lsn : LSN_NONE;
-    sim->node[i].continues_at = pg->flush > step->lsn ? step->lsn : LSN_NONE;
+    sim->node[i].ends_by = read && pg->flush <= step->lsn ? step->lsn : LSN_NONE;
+    sim->node[i].continues_at = read && pg->flush > step->lsn ? step->lsn : LSN_NONE;
     return DONE;
 }
 
@@ -308,6 +329,7 @@ static enum outcome trim_wal(struct sim *sim, int i, const struct step *step)
     if (!may_change(sim, i) || pg->was_primary || pg->control > step->lsn)
         return REFUSED;
     check_replaced(sim, i);
+    evidence_for_trim(sim, i, step->lsn);
     pg->flush = pg->flush < step->lsn ? pg->flush : step->lsn;
     sim->node[i].end_sought_of_us = 0;
     check_sync(sim);
@@ -321,6 +343,7 @@ static enum outcome recover(struct sim *sim, int i, const struct step *step)
     (void)step;
     if (!may_change(sim, i) || pg->torn || pg->dir != DATA_DIR_VALID)
         return REFUSED;
+    evidence_for_recovery(sim, i);
     pg->control = pg->flush;
     pg->flush += RECORD;
     pg->clean_stop = true;
@@ -332,6 +355,25 @@ static enum outcome stop_fast(struct sim *sim, int i, const struct step *step)
 {
     sim->node[i].watches_shutdown |= step->until_inert;
     return DONE;
+}
+
+/* A fast shutdown, and an immediate one after 20 s. */
+static enum outcome stop_unmanaged(struct sim *sim, int i, const struct step *step)
+{
+    const struct pg *pg = &sim->pg[i];
+    (void)step;
+    if (!may_change(sim, i) || source_read(sim, i, SOURCE_UNMANAGED) == READING_UNKNOWN)
+        return REFUSED;
+    if (!pg->unmanaged) {
+        observe_no_unmanaged(sim, i);
+        return DONE;
+    }
+    sim->counters.situation[SITUATION_UNMANAGED_STOPPED] += !pg->stop_told;
+    if (sim->now_us - sim->node[i].runner.began_us > SECONDS(20))
+        pg_kill_tree(sim, i);
+    else if (!sim->host[i].frozen[PROC_POSTGRES])
+        pg_stop_fast(sim, i);
+    return AGAIN;
 }
 
 /* ---- a running server ------------------------------------------------------------------ */
@@ -377,7 +419,9 @@ static enum outcome checkpoint(struct sim *sim, int i, const struct step *step)
     (void)step;
     if (pg->state != PG_UP || !pg->postmaster)
         return REFUSED;
-    pg->control = pg->flush;
+    pg->control = pg_replayed(pg);
+    if (!pg->in_recovery)
+        pg_write_record(sim, i);
     pg->checkpointed = true;
     return DONE;
 }
@@ -446,6 +490,7 @@ static enum outcome reload(struct sim *sim, int i, const struct step *step)
 {
     (void)step;
     sim->node[i].pending_reload = false;
+    sim->pg[i].without_archive &= sim->node[i].bypasses_archive;
     if (sim->pg[i].state == PG_UP || sim->pg[i].state == PG_STARTING)
         pg_reload(sim, i);
     return DONE;
@@ -480,7 +525,7 @@ static const struct {
 } table[STEP_MAX] = {
     [STEP_STOP_FAST] = { stop_fast, 0, 1 },
     [STEP_KILL_TREE] = { nothing, 0, 1 },
-    [STEP_STOP_UNMANAGED] = { nothing, 2, 20 },
+    [STEP_STOP_UNMANAGED] = { stop_unmanaged, 2, 20 },
     [STEP_HANDED_OVER] = { nothing, 0, 1 },
     [STEP_GUARD_LIFT] = { nothing, 0, 1 },
     [STEP_START_STANDBY] = { write_standby, 3, 60 },
@@ -527,7 +572,7 @@ static bool by_tool(enum step_kind kind)
 {
     return kind == STEP_BASE_BACKUP || kind == STEP_REWIND || kind == STEP_INITDB ||
            kind == STEP_READ_WAL || kind == STEP_REACH_LEADER || kind == STEP_SEEK_END ||
-           kind == STEP_RECOVER;
+           kind == STEP_RECOVER || kind == STEP_STOP_UNMANAGED;
 }
 
 static void on_op(struct sim *sim, const struct event *event)

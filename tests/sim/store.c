@@ -129,12 +129,16 @@ void store_watch_send(struct sim *sim, int to)
     node->watch_rev = sim->store.member[node->watch].rev;
     if (node->watch_coming || !link_up(sim, store_host(node->watch), to))
         return;
+    int64_t late_us = source_delay_us(sim, to, SOURCE_WATCH);
+    if (late_us < 0)
+        return;
     node->watch_coming = true;
     struct event event = {
         .fn = on_watch, .host = to, .proc = PROC_SIDECAR, .arg = { node->watch_rev, node->watch }
     };
     /* One stream: delayed, never lost. */
-    sim_at(sim, rng_range(&sim->rng, 150, 900) + rng_tail(&sim->rng, 0, sim->delay_us), &event);
+    sim_at(sim, late_us + rng_range(&sim->rng, 150, 900) + rng_tail(&sim->rng, 0, sim->delay_us),
+           &event);
 }
 
 /* ---- the leader executes -------------------------------------------------------------- */

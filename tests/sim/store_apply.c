@@ -218,16 +218,12 @@ static void check_write(struct sim *sim, const struct request *request,
     if (write->deletes)
         return;
     if (write->key == TXN_LEADER) {
-        if (request->purpose == FOR_STEP(STEP_TAKE_KEY)) {
-            evidence_for_take(sim, request);
+        if (request->purpose == FOR_STEP(STEP_TAKE_KEY))
             check_taken(sim, request);
-        }
         check_key(sim);
     }
     if (write->key == TXN_CONFIRMED)
         check_published(sim);
-    if (write->key == TXN_FAILOVER)
-        evidence_note_failover(sim, request);
     if (write->key == TXN_SYNC) {
         if (store_now(sim)->leader.loss_accepted && request->purpose == FOR_STEP(STEP_WRITE_SYNC))
             check_forgive(sim, request->node);
@@ -250,6 +246,7 @@ enum err_code store_apply(struct sim *sim, const struct request *request)
             return ERR_NOT_FOUND;
     if (txn->n_writes == 0)
         return ERR_OK;
+    const struct kv *before = store_now(sim);
     struct kv *kv = next(sim);
     for (size_t at = 0; at < txn->n_writes; at++) {
         if (txn->writes[at].deletes)
@@ -257,6 +254,7 @@ enum err_code store_apply(struct sim *sim, const struct request *request)
         else
             put(kv, request, &txn->writes[at]);
     }
+    evidence_for_txn(sim, request, before);
     for (size_t at = 0; at < txn->n_writes; at++)
         check_write(sim, request, &txn->writes[at]);
     return ERR_OK;

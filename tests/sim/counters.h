@@ -1,0 +1,38 @@
+#pragma once
+/* What the seeds have exercised. A run of many seeds fails if a count stays at zero. */
+#include <stdint.h>
+
+#include "tests/sim/evidence.h"
+#include "tests/sim/formation.h"
+#include "tests/sim/sources.h"
+
+enum { RULES_MAX = 96, FAULTS_MAX = 96 };
+
+#define SITUATIONS(X)                                                                              \
+    X(START_FAILED, "a start failed")                                                              \
+    X(THIRD_START_FAILED, "a third start in a row failed")                                         \
+    X(BACKLOG_AT_PROMOTION, "a promotion had to replay a backlog")                                 \
+    X(BACKLOG_AT_START, "a standby started with a backlog")                                        \
+    X(CASCADE, "a standby followed its tag replicatefrom")                                         \
+    X(CASCADE_PROMOTED, "a cascading standby's upstream was promoted")                             \
+    X(UNMANAGED_STANDBY, "a standby was started by hand")                                          \
+    X(UNMANAGED_PRIMARY, "a primary was started by hand")                                          \
+    X(UNMANAGED_STOPPED, "the sidecar stopped such a server")
+#define SITUATION_ENUM(name, text) SITUATION_##name,
+enum situation { SITUATIONS(SITUATION_ENUM) SITUATION_MAX };
+
+struct counters {
+    uint64_t fault[FAULTS_MAX];
+    uint64_t rule[RULES_MAX];
+    uint64_t step[STEP_MAX];
+    uint64_t situation[SITUATION_MAX];
+    uint64_t irreversible[IRREVERSIBLE_MAX];
+    uint64_t impaired[SOURCE_MAX]; /* readings that were late or unknown */
+    struct formation_counts formation;
+    uint64_t rounds, lifts, retakes; /* L6, L8 */
+    uint64_t forgiven, leader_changes, promotions, acked, events, cycles;
+};
+
+void counters_print(const struct counters *counters);
+/* Prints a line for each count that is zero, and returns their number. */
+int counters_print_missing(const struct counters *counters);

@@ -1,0 +1,256 @@
+/* The local PostgreSQL in the view, from readings that may be late or missing (sources.h). */
+#include "base/text.h"
+#include "sidecar/core/remote.h"
+#include "tests/sim/sim.h"
+
+enum { SEARCH_EVERY_MS = 1000, FIRST_SEARCH_MS = 200 };
+
+/* ---- readings ------------------------------------------------------------------------- */
+
+/* Another guard's server: its socket is not ours, and pg_controldata is not run without the lock (G3). */
+static void see_the_volume(struct pg *seen)
+{
+    seen->clean_stop = seen->was_primary = false;
+    seen->branch = -1;
+    seen->flush = seen->control = LSN_NONE;
+    seen->system_id = 0;
+    seen->connected = false;
+    seen->torn = false;
+}
+
+static bool is_running(enum pg_state state)
+{
+    return state == PG_STARTING || state == PG_UP;
+}
+
+/* The guard reports that its child has ended or was replaced. Only a session shows anything else. */
+static bool guard_has_news(const struct sim *sim, int i)
+{
+    const struct pg *pg = &sim->pg[i], *seen = &sim->node[i].seen;
+    return !is_running(pg->state) || !is_running(seen->state) || pg->starts != seen->starts;
+}
+
+static void take_reading(struct sim *sim, int i)
+{
+    struct node *node = &sim->node[i];
+    const struct pg *pg = &sim->pg[i];
+    int64_t down_since_us = node->seen.state == PG_DOWN ? node->seen.since_us : sim->now_us;
+    if (node->seen.n_waiters == 0 || pg->n_waiters == 0 || pg->flush != node->seen.flush)
+        node->moving_at = node->view.now;
+    node->view.pg.stalled_ms = mono_diff(node->view.now, node->moving_at);
+    node->seen = *pg;
+    node->seen_us = sim->now_us;
+    node->seen_at = node->view.now;
+    if (!pg_tree_alive(pg) || guard_has_child(sim, i))
+        return;
+    node->seen.state = PG_DOWN;
+    node->seen.n_waiters = 0;
+    if (sim->guard[i].blind)
+        see_the_volume(&node->seen);
+    else
+        node->seen.since_us = down_since_us;
+}
+
+static void probe(struct sim *sim, int i)
+{
+    struct node *node = &sim->node[i];
+    enum reading reading = source_read(sim, i, SOURCE_SQL);
+    /* The server's state changes only together with the guard's report. */
+    if (node->guard_seen.tree_alive != guard_has_child(sim, i) && node->guard_seen.connected &&
+        source_is_impaired(sim, i, SOURCE_GUARD) && sim->guard[i].alive)
+        return;
+    if (reading == READING_FRESH || guard_has_news(sim, i))
+        take_reading(sim, i);
+    else if (reading == READING_LATE)
+        return;
+    if (reading != READING_FRESH && node->seen.state == PG_UP) {
+        node->seen.state = PG_STARTING;
+        node->seen.since_us = sim->now_us;
+    }
+}
+
+void observe_no_unmanaged(struct sim *sim, int i)
+{
+    sim->node[i].unmanaged = FACT_FALSE;
+}
+
+/* As postgres/unmanaged.c: a server that was found counts as running until a search finds none. */
+static void search_unmanaged(struct sim *sim, int i)
+{
+    struct node *node = &sim->node[i];
+    if (node->seen.state != PG_DOWN) {
+        node->unmanaged = FACT_UNKNOWN;
+        node->search_at_us = sim->now_us + MS(FIRST_SEARCH_MS);
+    }
+    if (sim->now_us < node->search_at_us)
+        return;
+    node->search_at_us = sim->now_us + MS(SEARCH_EVERY_MS);
+    enum reading reading = source_read(sim, i, SOURCE_UNMANAGED);
+    if (reading == READING_FRESH)
+        node->unmanaged = fact_of(sim->pg[i].unmanaged);
+    else if (reading == READING_UNKNOWN && node->unmanaged == FACT_FALSE)
+        node->unmanaged = FACT_UNKNOWN;
+}
+
+/* A stopped server's directory is read once after each change. */
+static bool directory_is_read(struct sim *sim, int i)
+{
+    struct node *node = &sim->node[i];
+    if (node->seen.state != PG_DOWN)
+        return true;
+    if (node->tool != 0 || sim->now_us - node->seen.since_us <= MS(25))
+        return false;
+    if (node->read_of_us != node->seen.since_us + 1 &&
+        source_read(sim, i, SOURCE_DATA_DIR) == READING_FRESH)
+        node->read_of_us = node->seen.since_us + 1;
+    return node->read_of_us == node->seen.since_us + 1;
+}
+
+/* ---- the view ------------------------------------------------------------------------- */
+
+static void fill_senders(struct sim *sim, int i, struct pg_view *view)
+{
+    const struct pg *pg = &sim->node[i].seen;
+    node_set chosen = pg->state == PG_UP ? repl_chosen(sim, i, &pg->ssn) : 0;
+    view->n_walsenders = 0;
+    for (int s = 0; s < sim->n; s++) {
+        const struct sender *sender = &pg->sender[s];
+        if (!sender->connected || pg->state != PG_UP)
+            continue;
+        struct walsender *row = &view->walsenders[view->n_walsenders++];
+        put_name(row->name, s);
+        row->streaming = sender->flush != LSN_NONE;
+        row->only_one = true;
+        row->holds_slot = true;
+        row->sync_priority = repl_priority(sender, s);
+        row->sync = chosen >> s & 1;
+        row->flush = row->replay = sender->flush;
+        /* On some connections the standby has also flushed a part of the next record. */
+        if (sender->conn % 3 == 0 && sender->flush != LSN_NONE && sender->flush < pg->flush)
+            row->flush += RECORD / 2;
+        /* Any backlog stands for megabytes. Commits that wait for replay are not modelled. */
+        if (sender->has_backlog)
+            row->replay = RECORD;
+    }
+}
+
+/* The sidecar forgets it as soon as it begins to set an upstream. */
+static lsn_t final_position(const struct sim *sim, int i)
+{
+    const struct node *node = &sim->node[i];
+    const struct pg *seen = &node->seen;
+    bool follows = seen->upstream != NODE_NONE || sim->pg[i].upstream != NODE_NONE ||
+                   run_action(&node->machine.run) == ACT_FOLLOW;
+    bool detached = seen->state == PG_UP && seen->in_recovery && !follows && !seen->connected;
+    return detached && seen->backlog == 0 ? seen->flush : LSN_NONE;
+}
+
+static enum replay_wait replay_wait(const struct pg *pg)
+{
+    if (pg->backlog == 0)
+        return pg->restore_hung_us != 0 ? REPLAY_RESTORING : REPLAY_AWAITS_WAL;
+    if (pg->replay == REPLAY_IS_PAUSED && !pg->promoting)
+        return REPLAY_PAUSED;
+    return pg->replay == REPLAY_IS_DELAYED && !pg->promoting ? REPLAY_DELAYED : REPLAY_UNKNOWN;
+}
+
+/* A late result stays as it is in the view. */
+static void fill_replay(struct sim *sim, int i, struct pg_view *view)
+{
+    const struct pg *pg = &sim->node[i].seen;
+    bool standby = pg->state == PG_UP && pg->in_recovery;
+    view->streaming = pg->connected;
+    view->follow_stuck =
+        standby && pg->refused_us != 0 && sim->now_us - pg->refused_us > SECONDS(1);
+    view->replayed = standby ? pg_replayed(pg) : LSN_NONE;
+    view->replay_wait = standby ? replay_wait(pg) : REPLAY_UNKNOWN;
+    view->wal_exhausted = view->replay_wait == REPLAY_AWAITS_WAL;
+    view->starved = view->follow_stuck && view->wal_exhausted;
+    enum reading reading = view->starved ? source_read(sim, i, SOURCE_UPSTREAM) : READING_UNKNOWN;
+    if (reading != READING_LATE)
+        view->upstream_check = reading == READING_FRESH ? UPSTREAM_SERVES : UPSTREAM_UNASKED;
+    bool hung = standby && pg->restore_hung_us != 0;
+    reading = hung ? source_read(sim, i, SOURCE_RESTORE) : READING_UNKNOWN;
+    if (reading != READING_LATE)
+        view->restore_stalled_ms =
+            reading == READING_FRESH ? (sim->now_us - pg->restore_hung_us) / 1000 : 0;
+    view->archive_skipped = pg->state != PG_DOWN && pg->without_archive && pg->in_recovery;
+}
+
+static void fill_data(struct sim *sim, int i, struct pg_view *view)
+{
+    static const struct pg unread = { .dir = DATA_DIR_UNKNOWN, .branch = -1 };
+    const struct node *node = &sim->node[i];
+    const struct pg *pg = directory_is_read(sim, i) ? &node->seen : &unread;
+    view->dir = pg->dir;
+    view->system_id = pg->system_id;
+    put_timeline(sim, &view->timeline, pg->branch);
+    view->position = pg->state == PG_UP ? pg_position(pg) : pg->control;
+    view->clean_stop = pg->clean_stop;
+    view->was_primary = pg->was_primary;
+    view->rewinding = pg->torn;
+    bool down = pg->state == PG_DOWN && pg != &unread;
+    view->wal_read = down && node->wal_read && node->wal_read_of_us == pg->since_us;
+    view->wal_whole = view->wal_read ? node->wal_whole : LSN_NONE;
+    view->end_sought = down && node->end_sought_of_us == pg->since_us;
+    view->ends_by = view->end_sought ? node->ends_by : LSN_NONE;
+    view->continues_at = view->end_sought ? node->continues_at : LSN_NONE;
+}
+
+static void fill_unmanaged(struct sim *sim, int i, struct pg_view *view)
+{
+    const struct pg *pg = &sim->pg[i];
+    search_unmanaged(sim, i);
+    view->unmanaged = sim->node[i].unmanaged;
+    bool answers = view->unmanaged == FACT_TRUE && pg->state == PG_UP &&
+                   !source_is_impaired(sim, i, SOURCE_SQL);
+    view->unmanaged_primary = answers ? fact_of(!pg->in_recovery) : FACT_UNKNOWN;
+    if (view->state == PG_DOWN)
+        view->streaming = answers && pg->connected;
+}
+
+static void fill_sync(const struct pg *pg, struct pg_view *view, const struct ssn *on_disk)
+{
+    view->ssn = pg->ssn.kind;
+    put_set(&view->ssn_names, pg->ssn.kind == SSN_NAMES ? pg->ssn.names : 0);
+    view->ssn_any = pg->ssn.any;
+    view->ssn_disk = on_disk->kind;
+    put_set(&view->ssn_disk_names, on_disk->kind == SSN_NAMES ? on_disk->names : 0);
+    view->ssn_disk_any = on_disk->any;
+    view->waiters = (unsigned)pg->n_waiters;
+}
+
+void observe_pg(struct sim *sim, int i)
+{
+    struct node *node = &sim->node[i];
+    struct pg_view *view = &node->view.pg;
+    /* A probe takes its time: now and then the view is a little behind. */
+    if (node->seen_us == 0 || sim->now_us - node->seen_us > MS(150) || !rng_chance(&sim->rng, 150))
+        probe(sim, i);
+    const struct pg *pg = &node->seen;
+    const struct pg *files = &sim->pg[i]; /* the sidecar knows what it has written */
+    view->state = pg->state;
+    view->in_recovery = pg->in_recovery;
+    fill_data(sim, i, view);
+    bool watched = pg->state == PG_STOPPING && node->watches_shutdown;
+    view->shutdown_at = watched && pg->shut_down ? pg->control : LSN_NONE;
+    if (pg->state == PG_DOWN)
+        node->watches_shutdown = false;
+    view->start_failures = pg->start_failures;
+    view->state_since = (struct mono){ node->view.now.ms - (sim->now_us - pg->since_us) / 1000 };
+    put_name(view->upstream, pg->in_recovery ? files->upstream : NODE_NONE);
+    if (pg->in_recovery && files->follows_remote)
+        (void)text_copy(view->upstream, sizeof(view->upstream), REMOTE_NAME);
+    fill_replay(sim, i, view);
+    fill_unmanaged(sim, i, view);
+    fill_sync(pg, view, &files->ssn_disk);
+    view->final_position = final_position(sim, i);
+    fill_senders(sim, i, view);
+    if (node->seen_us == sim->now_us)
+        followers_see(node->followers, view, node->seen_at);
+    followers_fill(node->followers, view, node->seen_at, &node->view);
+    view->checkpointed = pg->checkpointed;
+    view->pending_reload =
+        node->pending_reload || (view->archive_skipped && !node->bypasses_archive);
+    view->slots_differ = node->slots_known != sim->n && pg->state == PG_UP && !pg->in_recovery;
+}

@@ -1,0 +1,107 @@
+/* A standby's replay backlog: WAL that it has flushed and not yet replayed. */
+#include "tests/sim/faults.h"
+#include "tests/sim/pg_internal.h"
+
+enum { CATCH_UP_RECORDS = 20 }; /* in each tick */
+
+lsn_t pg_replayed(const struct pg *pg)
+{
+    return pg->flush - pg->backlog;
+}
+
+/* After a start, a standby knows nothing of the WAL that it has not replayed until it streams again. */
+lsn_t pg_position(const struct pg *pg)
+{
+    return pg->has_streamed ? pg->flush : pg_replayed(pg);
+}
+
+/* A pause or a delay applies only once the standby is consistent. */
+static bool lags(const struct pg *pg)
+{
+    return pg->replay != REPLAY_KEEPS_UP && pg->state == PG_UP;
+}
+
+void replay_received(struct pg *pg, lsn_t flush)
+{
+    if (flush <= pg->flush)
+        return;
+    if (lags(pg) || pg->backlog > 0)
+        pg->backlog += flush - pg->flush;
+    pg->flush = flush;
+}
+
+void replay_begin(struct pg *pg)
+{
+    lsn_t consistent = pg->control > pg->min_recovery ? pg->control : pg->min_recovery;
+    bool behind = pg->in_recovery && pg->replay != REPLAY_KEEPS_UP && consistent < pg->flush;
+    pg->backlog = behind ? pg->flush - consistent : 0;
+    pg->has_streamed = false;
+}
+
+int64_t replay_remaining_us(const struct pg *pg)
+{
+    return (int64_t)(pg->backlog / RECORD) * MS(100) / CATCH_UP_RECORDS;
+}
+
+void replay_tick(struct sim *sim, int node)
+{
+    struct pg *pg = &sim->pg[node];
+    if (pg->backlog == 0 || !pg->postmaster || pg->stop_told ||
+        !sim_lives(sim, node, PROC_POSTGRES))
+        return;
+    lsn_t step = (lsn_t)CATCH_UP_RECORDS * RECORD;
+    if (lags(pg) && !pg->promoting)
+        step = pg->replay == REPLAY_IS_SLOW && sim->now_us / MS(100) % 10 == 0 ? RECORD : 0;
+    pg->backlog -= step < pg->backlog ? step : pg->backlog;
+}
+
+/* a: the nodes. A primary is affected once it is a standby. */
+bool fault_replay_lags(struct sim *sim, struct fault *fault)
+{
+    fault->a = rng_range(&sim->rng, 1, (1 << sim->n) - 1);
+    for (int i = 0; i < sim->n; i++)
+        if (fault->a >> i & 1)
+            sim->pg[i].replay =
+                (enum replay_pace)rng_range(&sim->rng, REPLAY_IS_SLOW, REPLAY_IS_DELAYED);
+    return true;
+}
+
+void fault_replay_resumes(struct sim *sim, const struct fault *fault)
+{
+    for (int i = 0; i < sim->n; i++)
+        if (fault->a >> i & 1)
+            sim->pg[i].replay = REPLAY_KEEPS_UP;
+}
+
+/* arg: the primary, the standby. */
+static void on_reconnected(struct sim *sim, const struct event *event)
+{
+    fault_cut_standby(sim, (int)event->arg[1], -1);
+}
+
+static void on_primary_killed(struct sim *sim, const struct event *event)
+{
+    struct event reconnected = *event;
+    reconnected.fn = on_reconnected;
+    (void)fault_postmaster_killed(sim, &(struct fault){ .target = (int)event->arg[0] });
+    sim_at(sim, MS(500), &reconnected);
+}
+
+/* Commits that were never acknowledged reach only a delayed standby outside /sync. */
+bool fault_backlog_past_fork(struct sim *sim, struct fault *fault)
+{
+    const struct kv *kv = store_now(sim);
+    if (!kv->leader.exists || !kv->sync.exists || __builtin_popcount(kv->sync.standbys) != 1)
+        return false;
+    int standby = __builtin_ctz(kv->sync.standbys);
+    fault->a = ((1 << sim->n) - 1) & ~kv->sync.standbys;
+    for (int i = 0; i < sim->n; i++)
+        if (fault->a >> i & 1)
+            sim->pg[i].replay = REPLAY_IS_DELAYED;
+    fault_cut_standby(sim, standby, 1);
+    struct event kill = { .fn = on_primary_killed,
+                          .host = HOST_NONE,
+                          .arg = { kv->leader.owner, standby } };
+    sim_at(sim, SECONDS(1), &kill);
+    return true;
+}
