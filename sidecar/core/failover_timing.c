@@ -3,7 +3,7 @@
 /* Where the deletion was not seen, a later revision takes its place. */
 static int64_t loss_revision(const struct store_view *store, struct key_progress progress)
 {
-    if (progress.leader_deleted_revision != 0)
+    if (progress.leader_deleted_revision > progress.renewed_revision)
         return progress.leader_deleted_revision;
     return store->holder.released ? store->holder.mod_revision : progress.revision;
 }
@@ -11,9 +11,11 @@ static int64_t loss_revision(const struct store_view *store, struct key_progress
 void failover_timing_see(struct failover_timing *timing, const struct store_view *store,
                          struct key_progress progress, struct mono now)
 {
+    /* A whole term of another leader can pass while the watch is down. */
+    bool missed = progress.renewed_revision > timing->leader_lost_revision;
     if (store->leader_exists)
         timing->leader_lost_revision = 0;
-    else if (timing->leader_lost_revision == 0 && progress.loaded)
+    else if ((timing->leader_lost_revision == 0 || missed) && progress.loaded)
         timing->leader_lost_revision = loss_revision(store, progress);
     if (store->failover.mod_revision != timing->request_revision)
         timing->request_seen_at = timing->read_once ? now : MONO_NEVER;

@@ -19,6 +19,7 @@ struct failover_timing {
 struct key_progress {
     bool loaded;
     int64_t revision;
+    int64_t renewed_revision;        /* of the renewal record (L7), which only a leader writes */
     int64_t leader_deleted_revision; /* at which the key was reported absent; 0: it was not */
 };
 

@@ -90,6 +90,7 @@ static void note_failover(struct cluster *cluster)
     const struct key_progress progress = {
         .loaded = cluster->state->loaded,
         .revision = cluster->state->revision,
+        .renewed_revision = etcd_table_revision(&cluster->state->table, KEY_RENEWED),
         .leader_deleted_revision = etcd_table_revision(&cluster->state->table, KEY_LEADER),
     };
     failover_timing_see(&cluster->failover, &cluster->words.view, progress, clock_mono());

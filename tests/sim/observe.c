@@ -50,7 +50,8 @@ static void keys_changed(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
     const struct kv *kv = &node->cache;
-    const struct key_progress progress = { node->loaded, kv->rev, node->leader_deleted };
+    const struct key_progress progress = { node->loaded, kv->rev, kv->renewed,
+                                           node->leader_deleted };
     struct store_view keys;
     keys.leader_exists = kv->leader.exists;
     keys.holder = holder_of(kv);

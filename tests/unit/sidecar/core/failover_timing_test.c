@@ -78,6 +78,21 @@ START_TEST(a_release_is_dated_by_the_holder_record)
 }
 END_TEST
 
+START_TEST(a_request_from_the_time_of_a_leader_that_was_never_seen_accepts_no_loss)
+{
+    store.leader_exists = false;
+    progress.leader_deleted_revision = 10;
+    see(10);
+    request(25);
+    progress.renewed_revision = 28;
+    see(31);
+    ck_assert(!store.failover.after_leader_loss);
+    request(32);
+    see(32);
+    ck_assert(store.failover.after_leader_loss);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/failover_timing");
@@ -86,6 +101,7 @@ int main(void)
     tcase_add_test(tests, a_request_must_follow_the_deletion_of_the_key);
     tcase_add_test(tests, a_new_process_does_not_know_when_either_happened);
     tcase_add_test(tests, a_release_is_dated_by_the_holder_record);
+    tcase_add_test(tests, a_request_from_the_time_of_a_leader_that_was_never_seen_accepts_no_loss);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
