@@ -53,11 +53,13 @@ bool pause_start_is_requested(const struct view *view)
 static bool gives_up_key(const struct view *view)
 {
     const struct lease_holder *holder = &view->store.holder;
+    /* A stopping node sends the release even if etcd has not responded lately. */
+    if (view->guard.stop_requested && view->lease.owns_key)
+        return true;
     if (!view->store.reachable || !holder->exists || holder->released ||
         holder->lease_id != view->lease.id)
         return false;
-    return view->guard.stop_requested || !view_self_leads(view) || !view_holds_lease(view) ||
-           view_failover_due(view);
+    return !view_self_leads(view) || !view_holds_lease(view) || view_failover_due(view);
 }
 
 /* L8: the holder record keeps the other members from racing. */

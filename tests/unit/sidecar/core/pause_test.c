@@ -100,6 +100,20 @@ START_TEST(unmanaged_primary_stops_before_the_key_goes)
 }
 END_TEST
 
+/* The release may arrive although etcd seems unreachable. */
+START_TEST(unmanaged_primary_stops_with_a_node_that_is_cut_off)
+{
+    struct view view;
+    started_by_hand(&view, true);
+    view.store.reachable = false;
+    view.guard.stop_requested = true;
+    DECIDES(&view, "stop-unmanaged", ACT_STOP_UNMANAGED);
+    view.lease.owns_key = false; /* the mark stays */
+    view.pg.state_since.ms = 0;
+    DECIDES(&view, "stopped", ACT_STOPPED);
+}
+END_TEST
+
 START_TEST(unmanaged_primary_outlives_etcd)
 {
     struct view view;
@@ -301,6 +315,7 @@ int main(void)
     tcase_add_test(tests, checks_before_the_key_is_released);
     tcase_add_test(tests, unmanaged_primary_bars_the_race_and_stays_leader);
     tcase_add_loop_test(tests, unmanaged_primary_stops_before_the_key_goes, 0, 4);
+    tcase_add_test(tests, unmanaged_primary_stops_with_a_node_that_is_cut_off);
     tcase_add_test(tests, unmanaged_primary_outlives_etcd);
     tcase_add_test(tests, unmanaged_standby);
     tcase_add_test(tests, a_failover_starts_only_its_own_members);
