@@ -7,6 +7,7 @@
 
 /* pg_rewind finds nothing to do between two different timelines of one number. */
 enum { REWINDS_MAX = 2 };
+enum { SEARCH_AGAIN_MS = 30000 };
 
 void text_into(char to[LIMIT_NAME], const char *from)
 {
@@ -103,12 +104,24 @@ enum history_verdict history_against_leader(const struct view *view)
     return verdict == HISTORY_UNKNOWN && view->memory.rewind_checked ? HISTORY_SAME : verdict;
 }
 
-bool history_needs_search(const struct view *view)
+static bool can_search(const struct view *view)
 {
     const struct timeline *leader = leader_timeline(view);
+    return leader != NULL && leader->tli > view->pg.timeline.tli && history_fork(view) != LSN_NONE;
+}
+
+/* I2: a search without a result, after a read error or a timeout, must not decide for ever. */
+static bool search_is_due_again(const struct view *view)
+{
+    struct mono last = view->memory.wal_searched_at;
+    return view->pg.end_sought && last.ms != 0 && mono_diff(view->now, last) >= SEARCH_AGAIN_MS &&
+           can_search(view);
+}
+
+bool history_needs_search(const struct view *view)
+{
     const struct pg_view *pg = &view->pg;
-    if (pg->end_sought || leader == NULL || leader->tli <= pg->timeline.tli ||
-        history_fork(view) == LSN_NONE)
+    if (pg->end_sought || !can_search(view))
         return false;
     enum history_verdict verdict = history_against_leader(view);
     return pg->was_primary ? verdict == HISTORY_UNKNOWN : verdict == HISTORY_SAME && may_trim(view);
@@ -121,10 +134,12 @@ static bool stay_out(const struct view *view, struct decision *decision,
 {
     bool asks = view->pg.state == PG_UP && view->pg.upstream[0] != '\0';
     bool in_vain = asks && verdict == HISTORY_DIVERGED;
+    enum action otherwise =
+        verdict == HISTORY_UNKNOWN && search_is_due_again(view) ? ACT_READ_WAL : ACT_WAIT;
     if (in_vain)
         decision->peer[0] = '\0';
     decision->needs_reinit = true;
-    return say(decision, in_vain ? ACT_FOLLOW : ACT_WAIT,
+    return say(decision, in_vain ? ACT_FOLLOW : otherwise,
                "cannot follow %s: timelines %s diverged and %s%s; run \"pgvigilctl reinit %s\"",
                view->store.leader, verdict == HISTORY_DIVERGED ? "have" : "may have", why,
                history_room_note(view), view->self);

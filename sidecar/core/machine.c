@@ -192,6 +192,8 @@ static void plan_ended(struct machine *machine, struct effects *effects)
         view->orders.restart = false;
     if (end->plan != OUTCOME_INTERRUPTED && end->action == ACT_REWIND)
         learn_from_rewind(&view->memory, end);
+    if (end->action == ACT_READ_WAL)
+        view->memory.wal_searched_at = view->now;
     /* ERR_REFUSED: the script was cut short because the promotion had become impossible. */
     if (end->plan == OUTCOME_FAILED && end->kind == STEP_PRE_PROMOTE &&
         end->failure.code != ERR_REFUSED)

@@ -143,6 +143,7 @@ struct memory {
     struct mono promised_until; /* L6: no race before: a primary asked, and was told yes; 0: none */
     char promised_to[LIMIT_NAME];
     struct mono promoted_at;           /* our own last promotion; 0: none */
+    struct mono wal_searched_at;       /* the end of the last ACT_READ_WAL; 0: none */
     struct mono pre_promote_failed_at; /* 0: never */
     struct mono grow_failed_at;        /* the last growth of the set that did not succeed */
     size_t n_late;

@@ -454,6 +454,7 @@ static const struct field memory_fields[] = {
     AT(struct memory, FIELD_MONO, promised_until),
     TEXT_AT(struct memory, promised_to),
     AT(struct memory, FIELD_MONO, promoted_at),
+    AT(struct memory, FIELD_MONO, wal_searched_at),
     AT(struct memory, FIELD_MONO, pre_promote_failed_at),
     AT(struct memory, FIELD_MONO, grow_failed_at),
     LIST_AT(struct memory, late, n_late, late_fields),

@@ -243,6 +243,29 @@ START_TEST(mends_after_the_checkpoint)
 }
 END_TEST
 
+START_TEST(a_search_without_a_result_is_repeated)
+{
+    struct view view;
+    leader_on_two(&view);
+    down(&view, true, false);
+    view.pg.position = VIEW_LSN - 100;
+    view.policy.use_rewind = false;
+    view.pg.end_sought = true;
+    DECIDES(&view, "rewind-stopped", ACT_WAIT);
+    view.memory.wal_searched_at = mono_add(view.now, -29999);
+    DECIDES(&view, "rewind-stopped", ACT_WAIT);
+    view.now.ms++;
+    ck_assert(DECIDES(&view, "rewind-stopped", ACT_READ_WAL).needs_reinit);
+    PLANS(&view, ACT_READ_WAL, "find end of WAL");
+    view.pg.continues_at = VIEW_LSN;
+    DECIDES(&view, "rewind-stopped", ACT_WAIT);
+    view.pg.continues_at = LSN_NONE;
+    view_edit_peer(&view, "b")->member.timeline = 3; /* of unknown content */
+    view.pg.state_since.ms = 0;
+    DECIDES(&view, "rewind-stopped", ACT_WAIT);
+}
+END_TEST
+
 START_TEST(mends_without_rewind)
 {
     struct view view;
@@ -329,6 +352,7 @@ int main(void)
     tcase_add_loop_test(tests, never_clones_for_an_unknown_history, 0, 2);
     tcase_add_test(tests, rewinds_that_do_not_help_count_as_failed);
     tcase_add_test(tests, mends_after_the_checkpoint);
+    tcase_add_test(tests, a_search_without_a_result_is_repeated);
     tcase_add_test(tests, mends_without_rewind);
     tcase_add_test(tests, mends_later);
     tcase_add_test(tests, mends_only_in_the_known_store);
