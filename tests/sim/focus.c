@@ -49,6 +49,10 @@ static const struct focus focuses[] = {
       .sync_off = true },
     { .name = "backlog-past-fork",
       .faults = { "delayed standbys get WAL that the next primary lacks" } },
+    /* A standby that is connected and confirms commits leaves a set of three. */
+    { .name = "sync-shrinks",
+      .faults = { "node stopped in order", "restart, reload or reinit asked for", "disk slow" },
+      .wide = true },
     { .name = "hung-disks", .faults = { "postmaster stopped or disk hung" } },
     { .name = "ttl-changes", .faults = { "ttl changed for a while" } },
     /* Nobody but the guard can end Postgres in time, and it was told of the longer lease. */

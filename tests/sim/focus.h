@@ -22,6 +22,7 @@ struct focus {
     const char *faults[FOCUS_FAULTS]; /* by name; most of a run's faults are of these */
     bool failsafe, sync_off;
     bool quorum; /* the run begins in quorum mode, with at least three data members */
+    bool wide;   /* five data members, three of them synchronous standbys */
     int ttl_ms;  /* 0: drawn as usual */
     /* etcd never ends a lease early, so the rules must hold without the trace of renewals. */
     bool exact_expiry;

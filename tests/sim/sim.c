@@ -217,6 +217,8 @@ void sim_init(struct sim *sim, uint64_t seed, const struct focus *focus)
         sim->failsafe |= sim->focus->failsafe;
         sim->sync_on = sim->sync_on && !sim->focus->sync_off;
         sim->quorum = sim->focus->quorum;
+        if (sim->focus->wide)
+            sim->n = DATA_MAX;
         if (sim->quorum && sim->n < 3)
             sim->n = 3 + (int)(seed % 2);
     }

@@ -116,6 +116,8 @@ static inline int sim_clonefrom(const struct sim *sim)
 /* synchronous_node_count begins as 2 or 3 in a third of the runs, whether or not there are that many standbys. */
 static inline int sim_sync_count(const struct sim *sim)
 {
+    if (sim->focus != NULL && sim->focus->wide)
+        return 3;
     return sim->seed % 3 != 0 ? 1 : 2 + (int)(sim->seed / 3 % 2);
 }
 /* In some runs one member is of a release that does not vote (S9). */
