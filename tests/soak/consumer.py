@@ -26,6 +26,8 @@ class Consumer:
 
     def _run(self) -> None:
         while not self.ending.wait(1):
+            if not self.workload.has_primary():
+                continue
             node = self.workload.primary
             try:
                 with contextlib.closing(psycopg2.connect(

@@ -65,6 +65,7 @@ class Trial:
 
     def _set_up(self) -> None:
         site = self.site
+        site.log("setting up")
         site.make()
         late = [node for node in site.nodes if node not in site.cluster.voters]  # these must not bootstrap the cluster
         for node in site.cluster.voters:

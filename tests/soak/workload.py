@@ -50,7 +50,7 @@ class Workload:
             self._spawn(self._write, functools.partial(Session, node))
             self._spawn(self._write_locally, functools.partial(Session, node, options="-c synchronous_commit=local"))
         for client in (self._write_bulk, self._change_schema, self._hold_transactions, self._prepare_transactions):
-            self._spawn(client, lambda: Session(self.primary, target_session_attrs="read-write"))
+            self._spawn(client, self._to_primary)
         if self.site.pooler:
             self._spawn(self._write, self.through_pooler)
 
@@ -59,6 +59,15 @@ class Workload:
         deadline = time.monotonic() + 70
         for thread in self.threads:
             thread.join(max(0, deadline - time.monotonic()))
+
+    def has_primary(self) -> bool:
+        """The other clients wait for this. Their logins would otherwise starve a machine with few cores."""
+        return bool(self.local_acks) and time.monotonic() - self.local_acks[-1].at < 1
+
+    def _to_primary(self) -> Session:
+        if not self.has_primary():
+            raise psycopg2.OperationalError("no member is writable")
+        return Session(self.primary, target_session_attrs="read-write")
 
     def through_pooler(self) -> Session:
         return Session(self.site.pooler, user=APP, password=APP_PASSWORD)
@@ -74,7 +83,7 @@ class Workload:
                         while not self.ending.is_set():
                             client(session, dice)
                 except psycopg2.Error:
-                    self.ending.wait(0.25)
+                    self.ending.wait(0.5)
         self.threads.append(threading.Thread(target=run, daemon=True))
         self.threads[-1].start()
 
@@ -84,7 +93,7 @@ class Workload:
         return Ack(row, sent, time.monotonic(), session.node.name, int(file[:8], 16), int(lsn))
 
     def _is_writable(self, session: Session) -> bool:
-        self.ending.wait(0.1)
+        self.ending.wait(0.2)
         return not session.value("select pg_is_in_recovery()", timeout=60)
 
     def _write(self, session: Session, _: random.Random) -> None:
