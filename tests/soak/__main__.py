@@ -16,11 +16,10 @@ from lab.cluster import IMAGE
 from .configuration import draw_configuration
 from .deployment import LATEST_RELEASE
 from .history import Finding
-from .schedule import draw_schedule, draw_upgrade
+from .schedule import draw_schedule, draw_upgrade, short_seed
 from .trial import Trial
 
-ROUNDS = 8
-SHORT_SEED, SHORT_ROUNDS = 1, 3
+ROUNDS, SHORT_ROUNDS = 8, 2
 
 
 def positive(text: str) -> int:
@@ -43,7 +42,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--keep", action="store_true", help="stop at the first failure and leave its cluster running")
     options = parser.parse_args()
     if options.short:
-        options.seed, options.rounds = options.seed or SHORT_SEED, SHORT_ROUNDS
+        options.seed, options.rounds = options.seed or short_seed(), SHORT_ROUNDS
     if not (options.seeds or options.minutes):
         options.seeds, options.minutes = (1, None) if options.seed else (None, 60)
     if options.print:

@@ -1,9 +1,10 @@
 """The rounds of faults and actions that a seed draws. They depend on nothing that happens during the run."""
+import itertools
 import random
 from typing import NamedTuple
 
 from . import actions, faults  # noqa: F401 (they fill KINDS)
-from .configuration import Configuration
+from .configuration import Configuration, draw_configuration
 from .kinds import KINDS, Kind
 
 
@@ -47,6 +48,17 @@ def draw_schedule(seed: int, configuration: Configuration, rounds: int) -> list[
     possible = [kind for _, kind in sorted(KINDS.items()) if kind.weight and kind.needs(configuration)]
     kinds = dice.sample(possible, len(possible) // 2)
     return [draw_round(dice, kinds, configuration.ttl) for _ in range(rounds)]
+
+
+def short_seed() -> int:
+    """The first seed of a small cluster that reaches all five checks, and loses its primary in the first round."""
+    def fits(seed: int) -> bool:
+        drawn = draw_configuration(seed)
+        first = draw_schedule(seed, drawn, 1)[0][0]
+        return ((drawn.members, drawn.ttl, drawn.mode, drawn.archive) == (2, 5, "on", "backups")
+                and drawn.logical_slot and drawn.wal_mb_per_s <= 3 and not drawn.upgrade
+                and (first.kind, first.target) == ("node lost", "primary") and first.duration_s > drawn.ttl)
+    return next(filter(fits, itertools.count(1)))
 
 
 def draw_upgrade(seed: int, machines: list[str]) -> list[list[Step]]:
