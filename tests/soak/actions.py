@@ -5,11 +5,12 @@ import random
 import re
 from collections.abc import Iterator
 
-from lab.cluster import BIN, Node
+from lab.cluster import BIN, Node, Timeout
 from lab.docker import CommandFailed
 
 from .configuration import MODES, mode_settings
 from .deployment import PGDATA, ROLES, Site
+from .history import Finding
 from .kinds import ANY_MEMBER, CLUSTER, insist, kind
 
 
@@ -24,7 +25,10 @@ def attempt(site: Site, *argv: str, timeout: float = 60) -> str:
 
 
 def edit_config(site: Site, *argv: str) -> None:
-    insist(f"edit-config {' '.join(argv)}", lambda: site.ctl("edit-config", "--force", "-q", *argv))
+    try:
+        insist(f"edit-config {' '.join(argv)}", lambda: site.ctl("edit-config", "--force", "-q", *argv))
+    except Timeout as error:
+        raise Finding(2, f"a valid setting cannot be changed: {error}. Alarms: {site.alarms() or 'none'}") from None
 
 
 @kind("switchover", targets=("standby",), weight=2, planned=True)
