@@ -182,7 +182,7 @@ class Site:
         This is called all the time, and nsenter needs a fraction of the CPU time of "docker exec"."""
         held = list(self.held)
         faulty = {resource.partition(" ")[0] for resource in held}
-        for node in sorted(self.nodes[::-1], key=lambda node: node.name in faulty):
+        for node in sorted(self.nodes, key=lambda node: (node.name in faulty, not node.witness)):
             if f"{node} power" not in held and live_process(pid := self.pids[node]):
                 return str(run("nsenter", f"--target={pid}", "--mount", "--net", "--pid", "-S999", "-G999",
                                "env", "-i", "PATH=/usr/local/bin:/usr/bin", *argv, **more))
