@@ -102,19 +102,22 @@ def forbidden_loss(lost: Sequence[Ack], acks: Sequence[Ack], *, asynchronous_sin
     return None
 
 
-def reason_to_replace(node: str, round_: Round, promoted_at: Sequence[float], rewind: bool) -> str | None:
-    """Why this member may have needed a new clone in this round; None if it cannot have."""
+def reason_to_replace(node: str, round_: Round, promoted_at: Sequence[float], *, primary: str, may_rewind: bool,
+                      rewound: bool) -> str | None:
+    """Why this member may have needed a new clone in this round; None if it cannot have.
+    rewound: pg_rewind has run on it."""
     if round_.had(("reinit", "volume lost"), node):
         return "it was asked for"
     if round_.had(("disk full",)):
         return "a full disk releases slots"
     if not promoted_at:
         return None
-    if not rewind:
+    if not may_rewind:
         return "pg_rewind is off"
-    if len(promoted_at) > 1 or any(event.disrupts and event.began > promoted_at[0] - 1 for event in round_.events):
+    disrupted = any(event.disrupts and event.began > promoted_at[0] - 1 for event in round_.events)
+    if rewound and (disrupted or len(promoted_at) > 1):
         return "pg_rewind may have been interrupted"
-    if round_.had(("reinit", "volume lost")):
+    if round_.had(("reinit", "volume lost"), primary):
         return "the new primary may be a new clone, which lacks older WAL"
     return None
 

@@ -111,7 +111,7 @@ class Trial:
         self.remedies += len(healing.remedies)
         self._check_rows(primary, planned=len(steps) == 1 and KINDS[steps[0].kind].planned)
         self.copied_until = marker.sent
-        self._check_replacements()
+        self._check_replacements(primary)
         self._check_slot(primary)
 
     def _follow_up_mistakes(self) -> None:
@@ -197,14 +197,15 @@ class Trial:
     def _promotions(self) -> list[float]:
         return history.promotions(list(self.workload.local_acks), self.site.round.began)
 
-    def _check_replacements(self) -> None:
+    def _check_replacements(self, primary: Node) -> None:
         for node, before in self.identities.items():
             self.identities[node] = wait_for(f"the data of {node}", lambda n=node: self.site.data_identity(n), 120, 1)
             if self.identities[node] == before:
                 continue
             self.site.round.replaced.add(node.name)
-            reason = history.reason_to_replace(node.name, self.site.round, self._promotions(),
-                                               self.configuration.rewind)
+            output = node.logs(since=f"{time.monotonic() - self.site.round.began:.0f}s")
+            reason = history.reason_to_replace(node.name, self.site.round, self._promotions(), primary=primary.name,
+                                               may_rewind=self.configuration.rewind, rewound="pg_rewind: " in output)
             if not reason:
                 raise Finding(4, f"the data directory of {node} was replaced without need")
             self.site.log(f"{node} was cloned again: {reason}")

@@ -71,10 +71,19 @@ class TestLoss:
     ([Event("node lost", "n1", 0, 12, True), Event("backup", "w", 14, 15, False)], [10], True, False),
     ([Event("reinit", "n1", 0, 1, True)], [], True, True),
     ([Event("reinit", "n2", 0, 1, True)], [], True, False),
+    ([Event("reinit", "n2", 0, 1, True)], [10], True, True),
+    ([Event("reinit", "n3", 0, 1, True)], [10], True, False),
     ([Event("disk full", "n2", 0, 1, True)], [], True, True),
 ])
 def test_need_for_a_new_clone(events, promoted_at, rewind, needed):
-    assert bool(history.reason_to_replace("n1", Round(0, {"on"}, events), promoted_at, rewind)) == needed
+    round_ = Round(0, {"on"}, events)
+    reason = history.reason_to_replace("n1", round_, promoted_at, primary="n2", may_rewind=rewind, rewound=rewind)
+    assert bool(reason) == needed
+
+
+def test_a_rewind_that_never_ran_was_not_interrupted():
+    round_ = Round(0, {"on"}, [Event("node lost", "n1", 0, 12, True), Event("restart", "n2", 14, 15, True)])
+    assert not history.reason_to_replace("n3", round_, [10], primary="n2", may_rewind=True, rewound=False)
 
 
 def test_doctor_may_be_wrong_only_for_the_delay():
