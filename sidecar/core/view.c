@@ -177,7 +177,8 @@ bool view_peer_is_ready(const struct view *view, const struct peer *peer)
         return false;
     if (sync_in_force(&view->store.sync))
         return names_has(&view->store.sync.standbys, member->name);
-    if (view_is_primary(view) && !member->streaming) /* a handover must lose nothing */
+    /* A handover must lose nothing. Nobody can stream from a server that is still starting. */
+    if (view_is_primary(view) && view->pg.state != PG_STARTING && !member->streaming)
         return false;
     return view->store.optime == LSN_NONE ||
            member->receive_lsn + (lsn_t)view->policy.max_lag_on_failover >= view->store.optime;

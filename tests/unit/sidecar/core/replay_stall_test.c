@@ -326,6 +326,19 @@ START_TEST(a_running_primary_does_not_hand_over_to_a_cut_off_standby)
 }
 END_TEST
 
+START_TEST(a_primary_that_starts_for_too_long_gives_way_to_a_standby_that_cannot_stream)
+{
+    view_of_leader(&view);
+    view.store.sync = (struct sync_state){ .exists = false };
+    view.store.confirmed_exists = view.policy.sync_on = false;
+    view.policy.primary_start_timeout_ms = 300000;
+    view.pg.state = PG_STARTING;
+    view.pg.state_since = mono_add(view.now, -301000);
+    view_edit_peer(&view, "b")->member.streaming = false;
+    DECIDES(&view, "starting", ACT_RELEASE);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/replay_stall");
@@ -350,6 +363,7 @@ int main(void)
     tcase_add_test(tests, a_hung_restore_command_is_no_broken_replay);
     tcase_add_test(tests, a_cut_off_standby_that_rejects_its_own_wal_is_no_candidate);
     tcase_add_test(tests, a_running_primary_does_not_hand_over_to_a_cut_off_standby);
+    tcase_add_test(tests, a_primary_that_starts_for_too_long_gives_way_to_a_standby_that_cannot_stream);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
