@@ -175,9 +175,15 @@ bool replay_bars_promotion(const struct view *view)
            !sync_names(&view->store.sync, view->self);
 }
 
+/* H1: a stalled leader sends no WAL, and a failover is the way to replace it. */
+static bool leader_can_send(const struct view *view)
+{
+    return view_leader_is_primary(view) && !view_peer(view, view->store.leader)->member.stalled;
+}
+
 bool replay_bars_handover(const struct view *view)
 {
-    return replay_bars_promotion(view) || (replay_is_broken(view) && view_leader_is_primary(view) &&
+    return replay_bars_promotion(view) || (replay_is_broken(view) && leader_can_send(view) &&
                                            !sync_names(&view->store.sync, view->self));
 }
 

@@ -339,6 +339,15 @@ START_TEST(a_primary_that_starts_for_too_long_gives_way_to_a_standby_that_cannot
 }
 END_TEST
 
+START_TEST(a_standby_of_a_stalled_leader_may_be_asked_to_take_over)
+{
+    cut_off();
+    ck_assert(replay_bars_handover(&view));
+    view_edit_peer(&view, "b")->member.stalled = true;
+    ck_assert(!replay_bars_handover(&view));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/replay_stall");
@@ -364,6 +373,7 @@ int main(void)
     tcase_add_test(tests, a_cut_off_standby_that_rejects_its_own_wal_is_no_candidate);
     tcase_add_test(tests, a_running_primary_does_not_hand_over_to_a_cut_off_standby);
     tcase_add_test(tests, a_primary_that_starts_for_too_long_gives_way_to_a_standby_that_cannot_stream);
+    tcase_add_test(tests, a_standby_of_a_stalled_leader_may_be_asked_to_take_over);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
