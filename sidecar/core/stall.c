@@ -5,7 +5,6 @@
 #include "sidecar/core/sync.h"
 
 enum {
-    SUSPECT_MS = 400,     /* below SYNC_RETURN_MS */
     TEST_WRITE_SYNCS = 7, /* calls of fsync in PostgreSQL's test write */
     VERIFIED_MS = 2000,   /* how long a passed test counts */
     TAKEOVER_MS = 2000,   /* from the kill to the end of renewals, plus a promotion */
@@ -78,11 +77,11 @@ struct stall_verdict stall_find(const struct view *view)
 bool stall_is_suspected(const struct view *view)
 {
     const struct stall_facts *facts = &view->pg.stall;
-    return mono_is_so_for(facts->wal_since, view->now, SUSPECT_MS) ||
-           mono_is_so_for(facts->connect_since, view->now, SUSPECT_MS) ||
-           mono_is_so_for(facts->disk_since, view->now, SUSPECT_MS) ||
+    return mono_is_so_for(facts->wal_since, view->now, STALL_SUSPECT_MS) ||
+           mono_is_so_for(facts->connect_since, view->now, STALL_SUSPECT_MS) ||
+           mono_is_so_for(facts->disk_since, view->now, STALL_SUSPECT_MS) ||
            (facts->clients_since.ms != 0 &&
-            mono_is_so_for(facts->fsync_since, view->now, SUSPECT_MS));
+            mono_is_so_for(facts->fsync_since, view->now, STALL_SUSPECT_MS));
 }
 
 /* If the processes cannot be killed, the lease has to expire (G1), and that

@@ -7,6 +7,8 @@
 #include "cluster/alarm.h"
 #include "sidecar/core/view.h"
 
+enum { STALL_SUSPECT_MS = 400 }; /* below SYNC_RETURN_MS */
+
 enum stall_cause {
     STALL_NONE,
     STALL_WAL,      /* nothing is committed, or flushed by a standby */

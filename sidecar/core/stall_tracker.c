@@ -2,6 +2,8 @@
 
 #include <stddef.h>
 
+#include "sidecar/core/stall.h"
+
 /* A working WAL sender or receiver exits when its peer is silent. One that is still there later is not
  * running, so the fault is on this member. */
 static void track_stream(struct stall_tracker *tracker, struct stall_facts *facts,
@@ -49,5 +51,5 @@ void stall_facts_discount(struct stall_facts *facts, struct mono resumed_at)
     };
     for (size_t i = 0; i < sizeof(waits) / sizeof(waits[0]); i++)
         if (waits[i]->ms != 0)
-            *waits[i] = mono_max(*waits[i], resumed_at);
+            *waits[i] = mono_max(*waits[i], mono_add(resumed_at, -STALL_SUSPECT_MS));
 }

@@ -31,5 +31,6 @@ void stall_track(struct stall_tracker *tracker, struct stall_facts *facts,
                  const struct stall_sample *sample, struct mono at, int64_t ttl_ms);
 /* There was progress, or the server is shutting down: earlier samples no longer count. */
 void stall_track_reset(struct stall_tracker *tracker, struct stall_facts *facts);
-/* The sidecar did not run until `resumed_at`, and could not have seen a test finish: every wait begins again. */
+/* The sidecar did not run until `resumed_at`, and could not have seen a test finish: every wait begins again.
+ * A suspicion stays, because it keeps the leader from removing its synchronous standby. */
 void stall_facts_discount(struct stall_facts *facts, struct mono resumed_at);

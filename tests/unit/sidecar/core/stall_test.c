@@ -317,6 +317,7 @@ START_TEST(time_in_which_the_sidecar_did_not_run_is_no_stall)
     view.pg.stall.connect_since = ago(3 * TTL);
     stall_facts_discount(&view.pg.stall, view.now);
     ck_assert_int_eq(stall_find(&view).cause, STALL_NONE);
+    ck_assert(stall_is_suspected(&view));
     ck_assert_int_eq(view.pg.stall.disk_since.ms, 0);
     view.now = mono_add(view.now, TTL);
     ck_assert(stall_find(&view).blocks);
