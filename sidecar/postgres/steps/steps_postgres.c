@@ -183,7 +183,7 @@ static const struct {
     [STEP_WRITE_CONF] = { .begin = pg_write_conf, .writes = true },
     [STEP_RELOAD] = { .begin = pg_reload },
     [STEP_SLOTS] = { .begin = pg_slots },
-    [STEP_READ_WAL] = { .begin = pg_read_wal },
+    [STEP_READ_WAL] = { .begin = pg_read_wal, .writes = true },
     [STEP_SEEK_END] = { .begin = pg_seek_end, .writes = true },
     [STEP_TRIM_WAL] = { .begin = pg_trim_wal, .writes = true },
 };
