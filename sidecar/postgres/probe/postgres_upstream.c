@@ -81,6 +81,8 @@ static void on_told(void *arg, const struct tool_result *result)
     if (tool_verdict(result, "psql", &err) == ERR_OK && bar != NULL && bar > result->output) {
         upstream->gone = bar[-1] == 't' && upstream->needs_wal ? upstream->next : LSN_NONE;
         judge_slot(postgres, bar + 1);
+    } else if (result->code == ERR_TIMEOUT) {
+        set_check(postgres, UPSTREAM_REFUSES, "it does not respond to a query");
     } else {
         log_debug("could not check the upstream's WAL: %s", err.text);
         set_check(postgres, UPSTREAM_SERVES, "");
