@@ -290,6 +290,9 @@ static void add_archive_wal(struct plan *plan, const struct view *view,
 static void plan_reclone(struct plan *plan, const struct view *view,
                          const struct decision *decision)
 {
+    /* In strict mode commits may block from here on, so the clone must be able to start. */
+    if (view->policy.sync_strict && names_has(&view->store.sync.standbys, view->self))
+        add_named(plan, STEP_REACH_LEADER, REACH_MS, decision->peer);
     add_leave_sync(plan, view, true);
     if (!remote_is_source(view) || view->policy.remote_streams)
         add_named(plan, STEP_REACH_LEADER, REACH_MS, decision->peer);

@@ -292,6 +292,10 @@ START_TEST(reclone)
           "ask to leave /sync, await leaving /sync, reach the leader:b, " STOP
           ", archive pending WAL:b, write data id, "
           "remove data, base backup:b, start standby:b");
+    view.policy.sync_strict = true;
+    PLANS(&view, ACT_RECLONE,
+          "reach the leader:b, ask to leave /sync, await leaving /sync, reach the leader:b, " STOP
+          ", archive pending WAL:b, write data id, remove data, base backup:b, start standby:b");
     view_of_stopped(&view);
     view.orders.reinit = true;
     PLANS(
