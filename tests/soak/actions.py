@@ -50,15 +50,15 @@ def node_stopped(site: Site, node: Node, _: random.Random) -> Iterator[str]:
 
 @kind("reinit", targets=("standby", "standby", "standby", "primary"), planned=True)
 def reinit(site: Site, node: Node, _: random.Random) -> Iterator[str]:
-    yield attempt(site, "reinit", "--force", node.name)
+    """With --wait, since the cluster looks whole until the standby has stopped."""
+    yield attempt(site, "reinit", "--force", "--wait", node.name)
 
 
 @contextlib.contextmanager
 def paused(site: Site) -> Iterator[bool]:
     """Yields whether every member has confirmed the pause."""
     try:
-        site.ctl("pause", "--wait", timeout=30)
-        confirmed = True
+        confirmed = "Warning" not in site.console("sh", "-c", "pgvigilctl pause --wait 2>&1", timeout=30)
     except CommandFailed:
         confirmed = False
     yield confirmed

@@ -23,10 +23,15 @@ class DoctorWatch:
     def __init__(self, site: Site, workload: Workload) -> None:
         self.site, self.workload = site, workload
         self.samples: list[Sample] = []
+        self.reports = 0
         self.newest: dict[str, int] = {}  # the newest probe row that each standby had in the previous sample
         self.ending = threading.Event()
         self.thread = threading.Thread(target=self._run, daemon=True)
         self.thread.start()
+
+    def check_ran(self) -> None:
+        """Otherwise check 5 could not have failed."""
+        assert self.thread.is_alive() and self.reports, "doctor has never reported; see doctor.log"
 
     def stop(self) -> None:
         self.ending.set()
@@ -48,6 +53,7 @@ class DoctorWatch:
             report = json.loads(self.site.console("pgvigilctl", "doctor", "-f", "json", check=False, timeout=15))
         except (CommandFailed, ValueError):
             return "no report"
+        self.reports += 1
         found = [f"{check['id']}/{each['code']} {each['member']}" for check in report["checks"]
                  for each in check["findings"]]
         return "" if report["status"] == "ok" else f"{report['status']}: {', '.join(found)}"

@@ -1,4 +1,5 @@
 """Check 2: waits until the cluster is whole, and meanwhile does what its alarms tell an operator to do."""
+import contextlib
 import json
 import re
 import shlex
@@ -66,7 +67,8 @@ class Healing:
             except (CommandFailed, psycopg2.Error) as error:
                 missing = str(error).strip()
             alarms = self.site.alarms()
-            self._follow(alarms)
+            with contextlib.suppress(psycopg2.Error):  # the remedy is tried again
+                self._follow(alarms)
             if time.monotonic() > self.deadline:
                 raise Finding(2, f"the cluster is not whole after {time.monotonic() - self.began:.0f} s: {missing}. "
                                  f"Alarms: {alarms or 'none'}. Remedies tried: {self.remedies or 'none'}")

@@ -35,6 +35,7 @@ class Event(NamedTuple):
     began: float
     ended: float
     disrupts: bool = False
+    planned: bool = True
 
 
 class Sample(NamedTuple):
@@ -114,12 +115,19 @@ def reason_to_replace(node: str, round_: Round, promoted_at: Sequence[float], *,
         return None
     if not may_rewind:
         return "pg_rewind is off"
-    disrupted = any(event.disrupts and event.began > promoted_at[0] - 1 for event in round_.events)
+    _, *later = sorted(event.began for event in round_.events if event.disrupts) or [0]  # the first is the cause
+    disrupted = any(began > promoted_at[0] - 1 for began in later)
     if rewound and (disrupted or len(promoted_at) > 1):
         return "pg_rewind may have been interrupted"
     if round_.had(("reinit", "volume lost"), primary):
         return "the new primary may be a new clone, which lacks older WAL"
     return None
+
+
+def may_lose_commits(round_: Round) -> bool:
+    """One planned step loses nothing in any mode. With a second one, the standby may be away."""
+    disrupting = [event for event in round_.events if event.disrupts]
+    return "off" in round_.modes and (len(disrupting) > 1 or not all(event.planned for event in round_.events))
 
 
 def false_all_clear(samples: Sequence[Sample], delay_s: float) -> str | None:

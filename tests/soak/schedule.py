@@ -51,7 +51,7 @@ def draw_schedule(seed: int, configuration: Configuration, rounds: int) -> list[
 
 
 def short_seed() -> int:
-    """The first seed of a small cluster that reaches all five checks, and loses its primary in the first round."""
+    """The first seed of a small cluster with backups and a logical slot that loses its primary in the first round."""
     def fits(seed: int) -> bool:
         drawn = draw_configuration(seed)
         first = draw_schedule(seed, drawn, 1)[0][0]

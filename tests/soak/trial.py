@@ -35,7 +35,7 @@ class Trial:
         self.identities: dict[Node, str] = {}
         self.copied_until = 0.0  # every member that can be promoted has the commits acknowledged before this
         self.given_up: set[int] = set()  # rows that an asynchronous failover was allowed to lose
-        self.remedies = 0
+        self.remedies = self.steps_taken = 0
 
     def run(self, rounds: list[list[Step]]) -> str:
         self._set_up()
@@ -46,8 +46,8 @@ class Trial:
         self._finish()
         assert self.doctor
         all_clear = sum(sample.doctor_ok for sample in self.doctor.samples)
-        return (f"{len(rounds)} rounds, timeline {self.workload.acks[-1].timeline}, {len(self.workload.acks)} rows "
-                f"({len(self.given_up)} lost asynchronously), {self.remedies} remedies, "
+        return (f"{len(rounds)} rounds, {self.steps_taken} steps, timeline {self.workload.acks[-1].timeline}, "
+                f"{len(self.workload.acks)} rows ({len(self.given_up)} lost asynchronously), {self.remedies} remedies, "
                 f"doctor found no problems in {all_clear} of {len(self.doctor.samples)} samples")
 
     def close(self, keep: bool) -> None:
@@ -109,10 +109,10 @@ class Trial:
             self._check_observations()
         site.log(f"whole after {time.monotonic() - ended:.0f} s; {primary} is the primary, timeline {marker.timeline}")
         self.remedies += len(healing.remedies)
-        self._check_rows(primary, planned=len(steps) == 1 and KINDS[steps[0].kind].planned)
-        self.copied_until = marker.sent
+        self._check_rows(primary)
         self._check_replacements(primary)
         self._check_slot(primary)
+        self.copied_until = marker.sent
 
     def _follow_up_mistakes(self) -> None:
         """A mistake that raises no alarm must not keep other settings from taking effect."""
@@ -155,10 +155,11 @@ class Trial:
             if applied:
                 raise
             site.log(f"{name} is skipped: {str(error).splitlines()[-1][-120:]}")
-            return
+        else:
+            site.round.events.append(Event(step.kind, node.name, began, time.monotonic(), kind.disrupts, kind.planned))
+            self.steps_taken += 1
         finally:
             site.held.discard(resource)
-            site.round.events.append(Event(step.kind, node.name, began, time.monotonic(), kind.disrupts))
 
     # --- the checks ---
 
@@ -180,11 +181,11 @@ class Trial:
         if text := history.false_all_clear(list(self.doctor.samples), doctor.delay_s(self.configuration.ttl)):
             raise Finding(5, text)
 
-    def _check_rows(self, primary: Node, planned: bool) -> None:
+    def _check_rows(self, primary: Node) -> None:
         acks, round_ = list(self.workload.acks), self.site.round
         absent = {ack.row for ack in acks} - ledger_of(primary) - self.given_up
         lost = [ack for ack in acks if ack.row in absent]
-        may_lose = "off" in round_.modes and not planned
+        may_lose = history.may_lose_commits(round_)
         # In pause and in failsafe mode, a leader keeps writing while it cannot publish its position.
         unbounded = self.configuration.failsafe or round_.had(("pause", "pg_ctl in pause"))
         if text := history.forbidden_loss(lost, acks, asynchronous_since=self.copied_until if may_lose else None,
@@ -217,7 +218,8 @@ class Trial:
             return
         if not (len(self._promotions()) > 1 or round_.replaced or primary is self.site.cascading):
             raise Finding(3, "the logical slot was lost, although every standby had a copy")
-        self.consumer.rows |= ledger_of(primary)
+        earlier = {ack.row for ack in list(self.workload.acks) if ack.at < self.copied_until}
+        self.consumer.rows |= ledger_of(primary) - earlier
 
     def _finish(self) -> None:
         site = self.site
@@ -229,6 +231,8 @@ class Trial:
         site.log("final checks")
         self._play([])
         assert self.doctor
+        self.doctor.check_ran()
+        self.workload.check_ran()
         self.doctor.stop()
         self.workload.stop()
         primary = self.workload.primary

@@ -1,4 +1,5 @@
 """Clients like those of a production database. They choose a server by asking PostgreSQL, never the sidecar."""
+import contextlib
 import functools
 import itertools
 import random
@@ -8,7 +9,7 @@ from collections.abc import Callable
 
 import psycopg2
 
-from lab.cluster import Node
+from lab.cluster import Node, Timeout, wait_for
 from lab.pooler import APP, APP_PASSWORD
 
 from .deployment import Site
@@ -44,6 +45,8 @@ class Workload:
         self.ids = itertools.count(1)
         self.ending = threading.Event()
         self.threads: list[threading.Thread] = []
+        self.succeeded: set[str] = set()  # kinds of clients
+        self.errors: dict[str, str] = {}  # the last one of each kind
 
     def start(self) -> None:
         for node in self.site.data:
@@ -53,6 +56,14 @@ class Workload:
             self._spawn(client, self._to_primary)
         if self.site.pooler:
             self._spawn(self._write, self.through_pooler)
+
+    def check_ran(self) -> None:
+        """The clients ignore errors, so a mistake in one of them would go unnoticed."""
+        assert all(thread.is_alive() for thread in self.threads), "a client has crashed"
+        with contextlib.suppress(Timeout):
+            wait_for("the clients", lambda: self.succeeded >= self.errors.keys(), 60, 0.5)
+        failing = {name: error for name, error in list(self.errors.items()) if name not in self.succeeded}
+        assert not failing, f"these clients never succeeded: {failing}"
 
     def stop(self) -> None:
         self.ending.set()
@@ -74,7 +85,8 @@ class Workload:
 
     def _spawn(self, client: Callable[[Session, random.Random], None], connect: Callable[[], Session]) -> None:
         """Calls `client` again and again, on a new connection after each error."""
-        dice = random.Random(f"client {self.seed} {len(self.threads)}")
+        dice, name = random.Random(f"client {self.seed} {len(self.threads)}"), client.__name__
+        self.errors[name] = "no response"
 
         def run() -> None:
             while not self.ending.is_set():
@@ -82,7 +94,9 @@ class Workload:
                     with connect() as session:
                         while not self.ending.is_set():
                             client(session, dice)
-                except psycopg2.Error:
+                            self.succeeded.add(name)
+                except psycopg2.Error as error:
+                    self.errors[name] = str(error)
                     self.ending.wait(0.5)
         self.threads.append(threading.Thread(target=run, daemon=True))
         self.threads[-1].start()

@@ -66,6 +66,7 @@ class TestLoss:
 @pytest.mark.parametrize(("events", "promoted_at", "rewind", "needed"), [
     ([Event("node lost", "n1", 0, 30, True)], [10], True, False),
     ([Event("node lost", "n1", 0, 30, True)], [10], False, True),
+    ([Event("postmaster killed", "n1", 0, 0.1, True)], [0.3], True, False),
     ([Event("restart", "n1", 0, 3, True)], [], False, False),
     ([Event("node lost", "n1", 0, 12, True), Event("restart", "n2", 14, 15, True)], [10], True, True),
     ([Event("node lost", "n1", 0, 12, True), Event("backup", "w", 14, 15, False)], [10], True, False),
@@ -84,6 +85,15 @@ def test_need_for_a_new_clone(events, promoted_at, rewind, needed):
 def test_a_rewind_that_never_ran_was_not_interrupted():
     round_ = Round(0, {"on"}, [Event("node lost", "n1", 0, 12, True), Event("restart", "n2", 14, 15, True)])
     assert not history.reason_to_replace("n3", round_, [10], primary="n2", may_rewind=True, rewound=False)
+
+
+def test_only_an_unplanned_asynchronous_round_may_lose_commits():
+    switchover, setting = Event("switchover", "n1", 0, 1, True, True), Event("setting changed", "w", 0, 1, False, True)
+    crash = Event("node lost", "n1", 0, 9, True, False)
+    assert not history.may_lose_commits(Round(0, {"off"}, [switchover, setting]))
+    assert history.may_lose_commits(Round(0, {"off"}, [switchover, switchover]))
+    assert history.may_lose_commits(Round(0, {"on", "off"}, [crash]))
+    assert not history.may_lose_commits(Round(0, {"on"}, [crash]))
 
 
 def test_doctor_may_be_wrong_only_for_the_delay():
