@@ -139,7 +139,7 @@ finish_stage() {
 	{ kill "$watcher" && wait "$watcher"; } 2>/dev/null
 
 	counted=$(sed -n 's/^\([0-9]*\) passed, \([0-9]*\) failed\(, \([0-9]*\) skipped\)\{0,1\}$/\1 \2 \4/p' "$log" | tail -n 1)
-	[[ $flags != *one* ]] || counted=
+	[[ " $flags " != *" one "* ]] || counted=
 	local p f s
 	read -r p f s <<<"${counted:-none}"
 	if [ "$p" = none ]; then
