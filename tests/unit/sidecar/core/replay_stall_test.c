@@ -372,7 +372,8 @@ int main(void)
     tcase_add_test(tests, a_hung_restore_command_is_no_broken_replay);
     tcase_add_test(tests, a_cut_off_standby_that_rejects_its_own_wal_is_no_candidate);
     tcase_add_test(tests, a_running_primary_does_not_hand_over_to_a_cut_off_standby);
-    tcase_add_test(tests, a_primary_that_starts_for_too_long_gives_way_to_a_standby_that_cannot_stream);
+    tcase_add_test(tests,
+                   a_primary_that_starts_for_too_long_gives_way_to_a_standby_that_cannot_stream);
     tcase_add_test(tests, a_standby_of_a_stalled_leader_may_be_asked_to_take_over);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
