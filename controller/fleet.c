@@ -275,7 +275,7 @@ static bool has_pod(const struct fleet *fleet, const char *name)
 static bool is_scaled_in(const struct fleet *fleet, const struct cluster_view *cluster,
                          const char *member)
 {
-    if (roll_ordinal(fleet->spec.options->release, member) < fleet->replicas ||
+    if (pod_ordinal(fleet->spec.options->release, member) < fleet->replicas ||
         has_pod(fleet, member) || strcmp(member, fleet->removed) == 0 ||
         strcmp(member, cluster->leader) == 0 || strlen(member) >= LIMIT_NAME)
         return false;
@@ -314,7 +314,7 @@ static void note_leaving(struct fleet *fleet)
 {
     const struct pods *pods = fleet->spec.pods;
     for (size_t i = 0; i < pods->n; i++)
-        if (roll_ordinal(fleet->spec.options->release, pods->pod[i].name) >= fleet->replicas)
+        if (pod_ordinal(fleet->spec.options->release, pods->pod[i].name) >= fleet->replicas)
             names_add(&fleet->leaving, pods->pod[i].name);
 }
 

@@ -1,5 +1,6 @@
 #include "controller/core/labels.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 const struct member *cluster_member(const struct cluster_view *cluster, const char *name)
@@ -8,6 +9,16 @@ const struct member *cluster_member(const struct cluster_view *cluster, const ch
         if (strcmp(cluster->members[i].name, name) == 0)
             return &cluster->members[i];
     return NULL;
+}
+
+int pod_ordinal(const char *set, const char *pod)
+{
+    size_t len = strlen(set);
+    if (strncmp(pod, set, len) != 0 || pod[len] != '-' || pod[len + 1] < '0' || pod[len + 1] > '9')
+        return -1;
+    char *end;
+    long ordinal = strtol(pod + len + 1, &end, 10);
+    return *end == '\0' && ordinal < 10000 ? (int)ordinal : -1;
 }
 
 const struct pod *pods_named(const struct pods *pods, const char *name)

@@ -5,7 +5,7 @@
 bool quorum_includes(const struct roll_view *view, const struct pod *pod)
 {
     return view->witness_exists && pod->component == COMPONENT_DATA &&
-           roll_ordinal(view->set, pod->name) < 2;
+           pod_ordinal(view->set, pod->name) < 2;
 }
 
 bool quorum_lacks(const struct roll_view *view, const struct pod *pod)
@@ -46,7 +46,7 @@ static bool is_witness_leaving(const struct roll_view *view)
 
 bool quorum_holds_without(const struct roll_view *view, const struct pod *pod)
 {
-    const char *other = roll_ordinal(view->set, pod->name) == 0 ? "1" : "0";
+    const char *other = pod_ordinal(view->set, pod->name) == 0 ? "1" : "0";
     return is_seen_voting(view, other) && is_seen_voting(view, "witness") &&
            !is_other_data_voter_leaving(view, pod);
 }

@@ -1,20 +1,9 @@
 #include "controller/core/roll.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "controller/core/labels.h"
 #include "controller/core/quorum.h"
-
-int roll_ordinal(const char *set, const char *pod)
-{
-    size_t len = strlen(set);
-    if (strncmp(pod, set, len) != 0 || pod[len] != '-' || pod[len + 1] < '0' || pod[len + 1] > '9')
-        return -1;
-    char *end;
-    long ordinal = strtol(pod + len + 1, &end, 10);
-    return *end == '\0' && ordinal < 10000 ? (int)ordinal : -1;
-}
 
 bool roll_is_outdated(const struct roll_view *view, const struct pod *pod)
 {

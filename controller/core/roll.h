@@ -87,6 +87,3 @@ const struct pod *roll_begin_anew(const struct roll_view *view);
 /* Who takes over: a ready standby of the newest revision, in synchronous mode one that /sync names; where it `stays`,
  * not on a cordoned node. NULL: nobody. */
 const struct pod *roll_successor(const struct roll_view *view, bool stays);
-
-/* The ordinal in "<set>-<n>"; -1: the name is not of that set. */
-int roll_ordinal(const char *set, const char *pod);

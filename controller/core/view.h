@@ -82,3 +82,5 @@ struct voters_view {
 const struct member *cluster_member(const struct cluster_view *cluster, const char *name);
 /* The pod of that name; NULL: none. */
 const struct pod *pods_named(const struct pods *pods, const char *name);
+/* The ordinal in "<set>-<n>"; -1: the name is not of that set. */
+int pod_ordinal(const char *set, const char *pod);

@@ -489,12 +489,12 @@ END_TEST
 
 START_TEST(ordinals)
 {
-    ck_assert_int_eq(roll_ordinal("db", "db-0"), 0);
-    ck_assert_int_eq(roll_ordinal("db", "db-12"), 12);
-    ck_assert_int_eq(roll_ordinal("db", "db-witness-5f"), -1);
-    ck_assert_int_eq(roll_ordinal("db", "db-1x"), -1);
-    ck_assert_int_eq(roll_ordinal("db", "other-1"), -1);
-    ck_assert_int_eq(roll_ordinal("db", "db"), -1);
+    ck_assert_int_eq(pod_ordinal("db", "db-0"), 0);
+    ck_assert_int_eq(pod_ordinal("db", "db-12"), 12);
+    ck_assert_int_eq(pod_ordinal("db", "db-witness-5f"), -1);
+    ck_assert_int_eq(pod_ordinal("db", "db-1x"), -1);
+    ck_assert_int_eq(pod_ordinal("db", "other-1"), -1);
+    ck_assert_int_eq(pod_ordinal("db", "db"), -1);
 }
 END_TEST
 
