@@ -66,7 +66,8 @@ const char *manual_restore_sign(const struct place *place)
         return "an unfinished pgBackRest restore";
     if (file_exists(place->post_bootstrap)) /* the work of bootstrap.method */
         return NULL;
-    if (exists_in(data, "recovery.signal"))
+    /* standby.signal overrides it. Patroni leaves both on a standby that pgBackRest has created. */
+    if (!standby && exists_in(data, "recovery.signal"))
         return "recovery.signal";
     if (was_rewound(place))
         return NULL;

@@ -215,6 +215,8 @@ static const struct {
     bool untouched;
 } restores[] = {
     { { "recovery.signal" }, "", true },
+    { { "recovery.signal", "standby.signal" }, "" },
+    { { "recovery.signal", "standby.signal" }, "recovery_target_lsn = '0/1'\n", true },
     { { "backup_label" }, "", true },
     { { "standby.signal" }, " Recovery_Target_Time='2026-01-01'", true },
     { { "standby.signal", "backup_label" },
