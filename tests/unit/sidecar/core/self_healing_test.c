@@ -59,7 +59,8 @@ START_TEST(missing_wal_keeps_the_data)
     view.policy.sync_strict = true;
     struct decision decision = DECIDES(&view, "rewind-running", ACT_RECLONE);
     struct plan plan = plan_make(&view, &decision);
-    ck_assert(plan.steps[1].kind == STEP_AWAIT_OUT && !plan.steps[1].optional);
+    ck_assert_int_eq(plan.steps[0].kind, STEP_REACH_LEADER);
+    ck_assert(plan.steps[2].kind == STEP_AWAIT_OUT && !plan.steps[2].optional);
     view.store.sync.standbys.n = 0;
     ck_assert(DECIDES(&view, "rewind-running", ACT_RECLONE).keeps_data);
     view.policy.clone_on_rewind_failure = true;
