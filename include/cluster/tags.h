@@ -25,5 +25,5 @@ struct tags {
 };
 
 struct tags tags_default(void);
-/* As if a person had written `nofailover: true`. There is always room for that tag. */
+/* As if the configuration had `nofailover: true`. There is always room for that tag. */
 void tags_forbid_failover(struct tags *tags);

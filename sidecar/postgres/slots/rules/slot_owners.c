@@ -226,8 +226,8 @@ static void add_drop_of_member(struct slot_plan *plan, const struct pg_slot_fact
         add_drop(plan, slot);
 }
 
-/* A lost slot keeps no WAL and nobody can stream with it: it goes, and the next round makes it anew. Not while
- * its member is away: what that one needs is gone, and a new slot would fill the disk once more. */
+/* A lost slot retains no WAL and cannot be used, so it is dropped and the next round recreates it. It stays while
+ * its member is absent: the WAL that the member needs is gone, and a new slot would fill the disk again. */
 void slots_plan(const struct slots *slots, struct mono now, const struct pg_facts *facts,
                 int64_t ttl_s, struct slot_plan *ret_plan)
 {

@@ -9,7 +9,7 @@ struct owner {
     bool there;           /* the member is, now, */
     bool seen;            /* … was since this process began, */
     struct mono known_at; /* last at; not seen: its slot was found in our file then */
-    bool gone;            /* for good, a person says */
+    bool gone;            /* an administrator has declared it permanently lost */
     bool pinned;          /* its slot is declared or ignored, and does not expire */
 };
 
