@@ -21,27 +21,27 @@ void child_init(struct child *child)
     *child = (struct child){ .verdict_fd = -1, .lock_fd = -1, .directory_fd = -1 };
 }
 
-/* Who has the lock, for a person: in a pod the host's name is the pod's. A file that does not take
- * it is no reason not to start. */
-static void lock_sign(int fd)
+/* Records the holder in the lock file for administrators; in a pod, the host name is the pod name.
+ * A failed write does not prevent the start. */
+static void lock_write_holder(int fd)
 {
     char host[HOLDER_MAX / 2] = "";
-    char words[HOLDER_MAX];
+    char holder_text[HOLDER_MAX];
     (void)gethostname(host, sizeof(host) - 1);
-    int len = snprintf(words, sizeof(words), "process %d of %s\n", (int)getpid(), host);
-    if (ftruncate(fd, 0) != 0 || pwrite(fd, words, (size_t)len, 0) != len)
+    int len = snprintf(holder_text, sizeof(holder_text), "process %d of %s\n", (int)getpid(), host);
+    if (ftruncate(fd, 0) != 0 || pwrite(fd, holder_text, (size_t)len, 0) != len)
         os_say("could not record the holder in the lock file: %s", strerror(errno));
 }
 
-/* What the holder has written, one line without surprises. */
-static const char *lock_holder(int fd, char words[HOLDER_MAX])
+/* Reads the holder's description from the lock file, up to the first unprintable character. */
+static const char *lock_read_holder(int fd, char holder_text[HOLDER_MAX])
 {
-    ssize_t got = pread(fd, words, HOLDER_MAX - 1, 0);
+    ssize_t got = pread(fd, holder_text, HOLDER_MAX - 1, 0);
     size_t len = 0;
-    while (got > 0 && len < (size_t)got && words[len] >= ' ' && words[len] <= '~')
+    while (got > 0 && len < (size_t)got && holder_text[len] >= ' ' && holder_text[len] <= '~')
         len++;
-    words[len] = 0;
-    return len > 0 ? words : "holder unknown";
+    holder_text[len] = 0;
+    return len > 0 ? holder_text : "holder unknown";
 }
 
 enum proto_code child_lock(struct child *child, const char *path, char *text, size_t size)
@@ -62,7 +62,7 @@ enum proto_code child_lock(struct child *child, const char *path, char *text, si
         char holder[HOLDER_MAX];
         (void)snprintf(text, size, "%s %s (%s)%s",
                        held ? "another guard or its child holds" : "cannot lock", path,
-                       held ? lock_holder(fd, holder) : strerror(why),
+                       held ? lock_read_holder(fd, holder) : strerror(why),
                        held ? "; only one guard may use this data directory" : "");
         close(fd);
         return held ? PROTO_REFUSED : PROTO_SYSTEM;
@@ -73,12 +73,12 @@ enum proto_code child_lock(struct child *child, const char *path, char *text, si
         close(fd);
         return PROTO_REFUSED;
     }
-    lock_sign(fd);
+    lock_write_holder(fd);
     child->lock_fd = fd;
     return PROTO_OK;
 }
 
-/* A directory that is missing, or on a file system without such locks, leaves only the lock file. */
+/* If the directory is missing or its file system lacks flock, only the lock file protects it. */
 enum proto_code child_lock_directory(struct child *child, const char *path, char *text, size_t size)
 {
     if (child->directory_fd >= 0 || path == NULL)
@@ -118,9 +118,9 @@ enum proto_code child_start(struct child *child, const struct child_program *pro
     return PROTO_OK;
 }
 
-static void child_pass(struct child *child, struct mono now)
+static void child_kill_pass(struct child *child, struct mono now)
 {
-    /* The child first: a dead postmaster starts no more backends. */
+    /* Kill the child first, so that the postmaster starts no more backends. */
     if (child->pid > 0) {
         (void)kill(child->pid, SIGKILL);
         proc_kill_head_start(child->pid);
@@ -138,7 +138,7 @@ void child_kill(struct child *child, struct mono now)
         return;
     child->state = PROTO_CHILD_DYING;
     child->sweep_wait_ms = SWEEP_FIRST_MS;
-    child_pass(child, now);
+    child_kill_pass(child, now);
 }
 
 void child_sweep(struct child *child, struct mono now)
@@ -146,7 +146,7 @@ void child_sweep(struct child *child, struct mono now)
     if (child->state != PROTO_CHILD_DYING)
         return;
     if (!mono_before(now, child->sweep_at))
-        child_pass(child, now);
+        child_kill_pass(child, now);
     if (!child->exiting && exiting_all_descendants()) {
         child->exiting = true;
         os_say("all remaining child processes are exiting");
@@ -162,7 +162,7 @@ bool child_reaped(struct child *child, int pid, int status, struct mono now)
     if (child->state == PROTO_CHILD_RUNNING) {
         child->state = PROTO_CHILD_DYING;
         child->sweep_wait_ms = SWEEP_FIRST_MS;
-        /* The caller goes on reaping; most often nothing is left and no pass is needed. */
+        /* The caller keeps reaping. Usually no descendant remains, and none has to be killed. */
         child->sweep_at = now;
     }
     return true;

@@ -1,7 +1,7 @@
 #pragma once
-/* The one child that the guard owns, and everything that it ever forked (G1, G3). The guard is a
- * child subreaper: whatever loses its parent becomes the guard's own child, so that "no child left"
- * is the kernel's word for "nothing of the tree is left". */
+/* Manages the guard's single child and all its descendants, called its tree (G1, G3). The guard is
+ * a child subreaper, so orphaned descendants become its own children. ECHILD from wait() therefore
+ * proves that the whole tree is gone. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -12,16 +12,16 @@
 struct child {
     enum proto_child state;
     int pid;
-    int exit_status;         /* wait status of the last one that is gone */
-    uint64_t children;       /* how many were started */
-    bool killed_by_deadline; /* the last one was */
-    int verdict_fd;          /* of a start that is not yet answered; -1: none */
-    uint32_t start_id;       /* the request to answer then */
-    int lock_fd;             /* G3; -1: not held */
-    int directory_fd;        /* the same for --lock-dir */
-    struct mono sweep_at;    /* the next pass of a dying tree */
+    int exit_status;         /* wait status of the last child that exited */
+    uint64_t children;       /* number of children started so far */
+    bool killed_by_deadline; /* the last child was killed at the fencing deadline */
+    int verdict_fd;          /* reports the exec result of an unanswered start request, or -1 */
+    uint32_t start_id;       /* id of that start request */
+    int lock_fd;             /* the locked lock file (G3), or -1 */
+    int directory_fd;        /* the locked --lock-dir directory, or -1 */
+    struct mono sweep_at;    /* when to send the next round of SIGKILLs to a dying tree */
     int64_t sweep_wait_ms;
-    bool exiting; /* DYING, and nothing of the tree can run code any more */
+    bool exiting; /* DYING, and no process of the tree can run code any more */
 };
 
 void child_init(struct child *child);
@@ -31,12 +31,13 @@ static inline bool child_can_run(const struct child *child)
     return child->state != PROTO_CHILD_NONE && !child->exiting;
 }
 
-/* G3: the lock is taken once and kept until the guard ends; child and tools inherit the open file,
- * so that it is held for as long as anything of them lives. The file says who has it, for the text
- * of the other's refusal. PROTO_REFUSED if somebody else has it. */
+/* Acquires the lock file and holds it until the guard exits (G3). The child and tools inherit the
+ * descriptor, so the lock is held as long as any of their processes exists. The file names the
+ * holder, for another guard's error message. Returns PROTO_REFUSED if the lock is already held
+ * elsewhere. */
 enum proto_code child_lock(struct child *child, const char *path, char *text, size_t size);
-/* G3 for a data directory that is a volume of its own: whoever else mounts it may not see the lock file.
- * Kept and inherited like that lock. `path` may be NULL. */
+/* Locks a data directory that is a volume of its own, because another container may mount it
+ * without seeing the lock file (G3). Held and inherited like the lock file. `path` may be NULL. */
 enum proto_code child_lock_directory(struct child *child, const char *path, char *text,
                                      size_t size);
 
@@ -45,15 +46,17 @@ struct child_program {
     char **env;
     const char *cwd;
 };
-/* Only in state NONE. Answers later, by verdict_fd. `log_fd` becomes its stderr; -1: ours. */
+/* Starts the child; the state must be NONE. The result of exec arrives later through a pipe
+ * (spawn.h). `log_fd` becomes the child's stderr; with -1 it inherits the guard's. */
 enum proto_code child_start(struct child *child, const struct child_program *program, int log_fd,
                             char *text, size_t size);
 
-/* Kills everything; the state is DYING until child_all_gone. A tool that runs goes with it. */
+/* Kills all descendants, including a running tool. The state is DYING until child_all_gone. */
 void child_kill(struct child *child, struct mono now);
-/* The next pass over a dying tree, if it is due, and a look at whether all of it is exiting. */
+/* For a dying tree, repeats the SIGKILLs if that is due, and checks whether all processes are
+ * exiting. */
 void child_sweep(struct child *child, struct mono now);
-/* `pid` was reaped. True if it was the child itself: its tree is dying from now on. */
+/* Call after reaping `pid`. Returns true if it was the child; the state is then DYING. */
 bool child_reaped(struct child *child, int pid, int status, struct mono now);
-/* The kernel says that no child is left. True if that ended a dying tree. */
+/* Call when wait() reports ECHILD. Returns true if the state changed from DYING to NONE. */
 bool child_all_gone(struct child *child);

@@ -23,15 +23,15 @@ bool deadline_check(struct deadline *deadline, struct mono now)
     return deadline->passed;
 }
 
-static bool is_bound(const struct deadline *deadline)
+static bool child_has_cookie(const struct deadline *deadline)
 {
     return deadline->child && !guard_cookie_none(deadline->cookie);
 }
 
 /* L7: a restarted sidecar takes a running child over only if its cookie agrees. */
-static bool is_foreign(const struct deadline *deadline, struct guard_cookie cookie)
+static bool is_foreign_cookie(const struct deadline *deadline, struct guard_cookie cookie)
 {
-    return is_bound(deadline) && !guard_cookie_equal(cookie, deadline->cookie) &&
+    return child_has_cookie(deadline) && !guard_cookie_equal(cookie, deadline->cookie) &&
            !deadline->named && !deadline->lifted;
 }
 
@@ -42,11 +42,12 @@ enum deadline_verdict deadline_offer(struct deadline *deadline, struct mono now,
         return DEADLINE_PASSED;
     if (guard_cookie_none(cookie))
         return DEADLINE_NO_COOKIE;
-    if (is_foreign(deadline, cookie))
+    if (is_foreign_cookie(deadline, cookie))
         return DEADLINE_FOREIGN;
     bool same = guard_cookie_equal(cookie, deadline->cookie);
-    bool bound = is_bound(deadline);
-    /* Only forward, for a new cookie as well: the present promise was for this very child. */
+    bool bound = child_has_cookie(deadline);
+    /* The deadline never moves back, even with a new cookie: the current one was set for this
+     * child. */
     deadline->at = deadline->has && (same || bound) ? mono_max(deadline->at, at) : at;
     deadline->has = true;
     deadline->lifted = false;
@@ -61,7 +62,7 @@ enum deadline_verdict deadline_lift(struct deadline *deadline, struct mono now,
     if (deadline_check(deadline, now))
         return DEADLINE_PASSED;
     bool named = !guard_cookie_none(cookie);
-    if (named && is_foreign(deadline, cookie))
+    if (named && is_foreign_cookie(deadline, cookie))
         return DEADLINE_FOREIGN;
     deadline->has = false;
     if (!deadline->child) {

@@ -1,23 +1,24 @@
 #pragma once
-/* The guard's deadline (L3, L7, L8): pure, no clock and no I/O; the guard and the simulation run it
- * as it is.
+/* The fencing deadline (L3, L7, L8). This module reads no clock and does no I/O, so the guard and
+ * the simulation run the same code.
  *
- * A deadline is the instant at which the guard kills. Who hands it over has already subtracted
- * the margin of L3 from the end of the lease. It is bound to the life of one child: it only
- * moves forward, and goes away only with the child's whole tree or by a lift (L8). One that
- * passed while a child was there is final until the tree is gone. Every call that takes `now`
- * looks at the clock before anything else, so that a message that was late is never believed. */
+ * The deadline is the instant at which the guard kills its child. The sidecar has already
+ * subtracted the margin of L3 from the end of the lease. The deadline applies to one child and only
+ * moves forward. It is removed only when the child's whole process tree is gone, or by a suspension
+ * (L8). If it passes while a child exists, that is final until the tree is gone. Every function
+ * that takes `now` checks for expiry first, so a delayed message cannot revive an expired
+ * deadline. */
 #include <stdbool.h>
 
 #include "base/instant.h"
 #include "guard/cookie.h"
 
 struct deadline {
-    bool child;  /* something of a child's tree may run */
-    bool has;    /* `at` holds */
-    bool lifted; /* L8: the child runs without a deadline until one is offered again */
-    bool passed; /* final: the tree must die */
-    bool named;  /* the sidecar that is connected has named `cookie` (L7: it knows who it is) */
+    bool child;  /* the child or one of its descendants may be running */
+    bool has;    /* a deadline is set, and `at` is valid */
+    bool lifted; /* the child runs without a deadline until a new one is set (L8) */
+    bool passed; /* expired with a child running; its tree must be killed */
+    bool named;  /* the connected sidecar has presented `cookie` (L7) */
     struct mono at;
     struct guard_cookie cookie;
 };
@@ -36,32 +37,34 @@ enum deadline_verdict { DEADLINE_VERDICTS(DEADLINE_ENUM) DEADLINE_MAX };
 
 const char *deadline_verdict_text(enum deadline_verdict verdict);
 
-/* On every wake-up, before any message is read (L3). True: the child's tree must be killed. Without
- * a child there is nothing to kill and the deadline just ends. */
+/* Call on every wake-up, before any message is read (L3). Returns true if the child's tree must be
+ * killed. Without a child, an expired deadline is simply cleared. */
 bool deadline_check(struct deadline *deadline, struct mono now);
 
-/* Moves the deadline to `at` unless that is earlier, and ends a lift. While a child is there
- * another cookie is taken only from a sidecar that has named the present one (it knows that the
- * key changed hands to itself), or after a lift. */
+/* Moves the deadline to `at` unless that is earlier, and ends a suspension. While a child runs
+ * under a cookie, a different cookie is accepted only during a suspension or from a sidecar that
+ * has presented the current one, which shows that it reacquired the leader key itself. */
 enum deadline_verdict deadline_offer(struct deadline *deadline, struct mono now, struct mono at,
                                      struct guard_cookie cookie);
 
-/* L8. Without a child: forgets the deadline. A cookie becomes the child's, on the same terms as with an
- * offer: the key may have been taken anew. None: it stays as it is. */
+/* Suspends the deadline (L8), or just clears it if there is no child. `cookie` replaces the child's
+ * cookie on the same conditions as in deadline_offer, because the leader key may have been
+ * reacquired. An all-zero cookie leaves the current one in place. */
 enum deadline_verdict deadline_lift(struct deadline *deadline, struct mono now,
                                     struct guard_cookie cookie);
 
-/* A child is about to be started; OK counts it as there. A primary needs a live deadline of its
- * cookie, and so does any child that names one. One that names none is not to become primary before
- * a deadline was offered to it: what was left over from before is dropped. */
+/* Call before starting a child; DEADLINE_OK records it as running. A primary, and any child that is
+ * started with a cookie, needs an unexpired deadline for that cookie. For a standby without a
+ * cookie any earlier deadline is dropped, so a new one must be set before it is promoted. */
 enum deadline_verdict deadline_start(struct deadline *deadline, struct mono now, bool primary,
                                      struct guard_cookie cookie);
 
-/* G1: nothing of the tree is left. */
+/* Call when the child and all its descendants are gone (G1). */
 void deadline_child_gone(struct deadline *deadline);
 
-/* Another sidecar is connected: it has to name the cookie before it may change it (L7). */
+/* Call when the sidecar connection changes. A new sidecar must present the current cookie before it
+ * may replace it (L7). */
 void deadline_new_sidecar(struct deadline *deadline);
 
-/* When deadline_check is due next; MONO_NEVER without one. */
+/* Returns when deadline_check is next due, or MONO_NEVER if no deadline is set. */
 struct mono deadline_next(const struct deadline *deadline);

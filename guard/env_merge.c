@@ -4,8 +4,8 @@
 
 #include "base/env_filter.h"
 
-/* The entry of that name among the first `n`, else a new entry. */
-static char **entry(struct env_merge *merge, size_t n, const char *variable)
+/* Returns the entry with the same name among the first `n`, or else appends a new one. */
+static char **find_or_add_entry(struct env_merge *merge, size_t n, const char *variable)
 {
     for (size_t i = 0; i < n; i++)
         if (env_same_name(variable, merge->item[i]))
@@ -14,10 +14,11 @@ static char **entry(struct env_merge *merge, size_t n, const char *variable)
     return &merge->item[merge->n++];
 }
 
-/* The first requested directory has PostgreSQL's programs and stays first. */
+/* Merges the guard's PATH into the requested one. The first requested directory contains
+ * PostgreSQL's programs and stays first. */
 static bool merge_path(struct env_merge *merge, char *own)
 {
-    char **path = entry(merge, merge->n, own);
+    char **path = find_or_add_entry(merge, merge->n, own);
     const char *directories = own + strlen("PATH=");
     if (*path == NULL)
         *path = own;
@@ -31,7 +32,7 @@ static bool merge_path(struct env_merge *merge, char *own)
     return true;
 }
 
-static bool inherit(struct env_merge *merge, char *const *own, bool tool)
+static bool inherit_variables(struct env_merge *merge, char *const *own, bool tool)
 {
     size_t defaults = merge->n;
     bool fits = true;
@@ -39,7 +40,7 @@ static bool inherit(struct env_merge *merge, char *const *own, bool tool)
         if (env_same_name("PATH=", *own))
             fits = merge_path(merge, *own);
         else if (env_is_inherited(*own, tool))
-            *entry(merge, defaults, *own) = *own;
+            *find_or_add_entry(merge, defaults, *own) = *own;
     }
     return fits && *own == NULL;
 }
@@ -51,9 +52,9 @@ bool env_merge(char *const *requested, char *const *own, struct env_merge *ret_m
     for (; *requested != NULL; requested++) {
         bool tool = strcmp(*requested, ENV_INHERIT_TOOL) == 0;
         if (tool || strcmp(*requested, ENV_INHERIT_SERVER) == 0)
-            fits = inherit(ret_merge, own, tool);
+            fits = inherit_variables(ret_merge, own, tool);
         else
-            *entry(ret_merge, ret_merge->n, *requested) = *requested;
+            *find_or_add_entry(ret_merge, ret_merge->n, *requested) = *requested;
     }
     ret_merge->item[ret_merge->n] = NULL;
     return fits;

@@ -13,5 +13,5 @@ struct env_merge {
     char path[ENV_PATH_MAX];
 };
 
-/* `requested` has at most PROTO_ENV_MAX entries. False: part of `own` did not fit. */
+/* `requested` has at most PROTO_ENV_MAX entries. Returns false if part of `own` did not fit. */
 bool env_merge(char *const *requested, char *const *own, struct env_merge *ret_merge);

@@ -9,14 +9,14 @@
 #include "guard/proc.h"
 
 enum {
-    LIST_MAX = 1 << 15, /* about 4,000 children; a larger tree is waited for */
+    LIST_MAX = 1 << 15, /* about 4,000 children; with more, the guard waits until they are reaped */
     STAT_MAX = 512,
     STAT_FLAGS = 9, /* fields of /proc/<pid>/stat, see proc(5) */
     STAT_THREADS = 20,
     PF_EXITING = 0x4,
 };
 
-/* The whole file as a string; false if it cannot be read or does not fit. */
+/* Reads the whole file as a string. Returns false if it cannot be read or does not fit. */
 static bool read_file(const char *path, char *text, size_t size)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -38,7 +38,8 @@ static bool read_children(long pid, char *text, size_t size)
     return read_file(path, text, size);
 }
 
-/* The second field is the name in parentheses, which may contain anything. 0: there is no such field. */
+/* Returns a numeric field of /proc/<pid>/stat, or 0 if it is missing. The second field is the
+ * command name in parentheses, which may contain any character. */
 static unsigned long stat_field(const char *stat, int field)
 {
     const char *at = strrchr(stat, ')');
@@ -47,7 +48,8 @@ static unsigned long stat_field(const char *stat, int field)
     return at != NULL ? strtoul(at, NULL, 10) : 0;
 }
 
-/* The flags are those of the main thread only. Children are read last: by then it cannot fork. */
+/* The flags describe only the main thread, so there must be no other. The list of children is read
+ * last, when the process can no longer fork. */
 static bool exits_without_children(long pid)
 {
     char path[64];

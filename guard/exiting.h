@@ -1,11 +1,11 @@
 #pragma once
-/* G1: proves that a dying tree can do nothing any more, before its processes can be reaped.
+/* Proves that killed processes can no longer run any code, before they can be reaped (G1).
  *
- * A killed process first unmaps its memory, which takes tens of milliseconds for each backend of a server
- * with large shared buffers. The kernel marks it as exiting before that, once it can no longer return
- * to user space. */
+ * A killed process first unmaps its memory, which takes tens of milliseconds for each backend of a
+ * server with large shared buffers. The kernel marks it as exiting before that, once it can no
+ * longer return to user space. */
 #include <stdbool.h>
 
-/* Is every descendant of this process exiting? False whenever /proc does not show that. Only for the
- * thread that reaps, and only in a child subreaper. */
+/* Returns true only if /proc shows that every descendant of this process is exiting. The caller
+ * must be a child subreaper, and must call from the thread that reaps. */
 bool exiting_all_descendants(void);

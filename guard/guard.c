@@ -15,16 +15,16 @@
 #include "guard/proc.h"
 #include "guard/spawn.h"
 
-/* Requests that are taken in one turn, each after a look at the clock. */
-enum { GUARD_TURN_REQUESTS = 16 };
+/* Maximum number of requests handled in one iteration of the main loop. */
+enum { REQUESTS_PER_ITERATION = 16 };
 
 enum { LOG_FLUSH_MS = 100 };
 
 enum wake {
     WAKE_SIGNAL,
     WAKE_TIMER,
-    WAKE_DOOR,
-    WAKE_NEWCOMER,
+    WAKE_LISTENER,
+    WAKE_HANDSHAKE,
     WAKE_SIDECAR,
     WAKE_CHILD,
     WAKE_TOOL,
@@ -75,7 +75,7 @@ static void guard_allow_log_flush(struct guard *guard, int status, struct mono n
         guard->child.sweep_at = mono_add(now, LOG_FLUSH_MS);
 }
 
-/* Pid 1 of a container or not: what loses its parent comes to us, and nobody else reaps it. */
+/* Reaps all exited children, including orphans that the guard inherited as subreaper. */
 static void guard_reap(struct guard *guard, struct mono now)
 {
     for (;;) {
@@ -107,9 +107,9 @@ static void guard_reap(struct guard *guard, struct mono now)
     }
 }
 
-/* What a tool left behind is ours to kill; beside a running child it cannot be told from what the
- * child left behind, and only the tool's process group went with it. */
-static void guard_end_tool_tree(struct guard *guard, struct mono now)
+/* Kills the descendants of a tool that has exited. While the child is running they cannot be told
+ * apart from its descendants, so only the tool's process group has been killed. */
+static void guard_kill_tool_descendants(struct guard *guard, struct mono now)
 {
     struct tool *tool = &guard->tool;
     if (!tool->active || tool->pid != 0 || tool->tree_gone)
@@ -165,12 +165,12 @@ void guard_enforce(struct guard *guard)
     }
     child_sweep(&guard->child, now);
     tool_check(&guard->tool, now);
-    guard_end_tool_tree(guard, now);
+    guard_kill_tool_descendants(guard, now);
     guard_enforce_stop(guard, now);
     watchdog_follow(&guard->watchdog, &guard->deadline, child_can_run(&guard->child), os_now());
 }
 
-static struct mono guard_next(const struct guard *guard)
+static struct mono guard_next_wakeup(const struct guard *guard)
 {
     struct mono now = os_now();
     const struct stop_facts facts = guard_stop_facts(guard, now);
@@ -191,10 +191,10 @@ static struct mono guard_next(const struct guard *guard)
 
 static void guard_set_timer(const struct guard *guard)
 {
-    struct mono next = guard_next(guard);
+    struct mono next = guard_next_wakeup(guard);
     struct itimerspec at = { 0 };
     if (next.ms != INT64_MAX) {
-        /* All zero would disarm. */
+        /* A zero value would disarm the timer. */
         int64_t ms = next.ms > 0 ? next.ms : 1;
         at.it_value.tv_sec = (time_t)(ms / 1000);
         at.it_value.tv_nsec = (long)(ms % 1000) * 1000000;
@@ -212,8 +212,8 @@ static void guard_wait(struct guard *guard, struct pollfd wakes[WAKE_MAX])
                             (server_wants_room(server) ? POLLOUT : 0));
     wakes[WAKE_SIGNAL] = (struct pollfd){ .fd = guard->signal_fd, .events = POLLIN };
     wakes[WAKE_TIMER] = (struct pollfd){ .fd = guard->timer_fd, .events = POLLIN };
-    wakes[WAKE_DOOR] = (struct pollfd){ .fd = server->listen_fd, .events = POLLIN };
-    wakes[WAKE_NEWCOMER] = (struct pollfd){ .fd = server->newcomer_fd, .events = POLLIN };
+    wakes[WAKE_LISTENER] = (struct pollfd){ .fd = server->listen_fd, .events = POLLIN };
+    wakes[WAKE_HANDSHAKE] = (struct pollfd){ .fd = server->newcomer_fd, .events = POLLIN };
     wakes[WAKE_SIDECAR] = (struct pollfd){ .fd = server->sidecar_fd, .events = sidecar };
     wakes[WAKE_CHILD] =
         (struct pollfd){ .fd = answer ? guard->child.verdict_fd : -1, .events = POLLIN };
@@ -225,7 +225,7 @@ static void guard_wait(struct guard *guard, struct pollfd wakes[WAKE_MAX])
         memset(wakes, 0, sizeof(*wakes) * WAKE_MAX);
 }
 
-static void guard_take_signals(struct guard *guard)
+static void guard_handle_signals(struct guard *guard)
 {
     struct signalfd_siginfo info;
     while (read(guard->signal_fd, &info, sizeof(info)) == (ssize_t)sizeof(info)) {
@@ -237,8 +237,10 @@ static void guard_take_signals(struct guard *guard)
     }
 }
 
-/* Whether what was started runs is known now, or still not. One place for a reply. */
-static void guard_answer_start(struct guard *guard, int *verdict_fd, uint32_t id, const char *what)
+/* Replies to a start or run request once the result of exec is known and the reply buffer is
+ * free. */
+static void guard_reply_to_start(struct guard *guard, int *verdict_fd, uint32_t id,
+                                 const char *what)
 {
     int why = 0;
     char text[PROTO_TEXT_MAX] = "";
@@ -257,39 +259,39 @@ static void guard_answer_start(struct guard *guard, int *verdict_fd, uint32_t id
         server_reply(&guard->server, id, verdict == SPAWN_RUNS ? PROTO_OK : PROTO_SYSTEM, text);
 }
 
-/* Is there still somebody to tell? */
+/* Returns true if the sidecar that started the tool is still connected. */
 static bool guard_tool_has_caller(const struct guard *guard)
 {
     return guard->server.sidecar_fd >= 0 && guard->tool.id != 0;
 }
 
-static void guard_move_output(struct guard *guard)
+static void guard_relay_tool_output(struct guard *guard)
 {
     struct server *server = &guard->server;
-    bool told = guard_tool_has_caller(guard);
-    if (!guard->tool.active || (told && server->chunk_len > 0))
+    bool has_caller = guard_tool_has_caller(guard);
+    if (!guard->tool.active || (has_caller && server->chunk_len > 0))
         return;
     size_t len = tool_read(&guard->tool, server_chunk_room(server), PROTO_CHUNK_MAX);
-    if (told && len > 0)
+    if (has_caller && len > 0)
         server_put_chunk(server, guard->tool.id, len);
 }
 
-/* Once all of its output is on its way. */
-static void guard_end_tool(struct guard *guard)
+/* Reports the tool's exit, after all its output has been sent. */
+static void guard_report_tool_exit(struct guard *guard)
 {
     struct server *server = &guard->server;
     struct tool *tool = &guard->tool;
-    bool told = guard_tool_has_caller(guard);
-    if (!tool_finished(tool) || (told && (server->chunk_len > 0 || server->exit_waits)))
+    bool has_caller = guard_tool_has_caller(guard);
+    if (!tool_finished(tool) || (has_caller && (server->chunk_len > 0 || server->exit_waits)))
         return;
     const struct proto_exit end = { .wait_status = tool->wait_status, .end = (int32_t)tool->end };
-    if (told)
+    if (has_caller)
         server_put_exit(server, tool->id, &end);
     tool_done(tool);
 }
 
-/* A sidecar left or another came: what was asked for on the old connection has nobody to hear of
- * it, and a tool runs for its caller only. */
+/* Called when a sidecar disconnects or is replaced. Requests from the old connection get no reply,
+ * and its tool is killed. */
 static void guard_sidecar_changed(struct guard *guard)
 {
     deadline_new_sidecar(&guard->deadline);
@@ -300,7 +302,7 @@ static void guard_sidecar_changed(struct guard *guard)
 }
 
 /* After a clean exit or a kill, the last FATAL message in the log is not the cause. */
-static bool guard_knows_failure(const struct guard *guard)
+static bool guard_has_failure_message(const struct guard *guard)
 {
     const struct child *child = &guard->child;
     int status = child->exit_status;
@@ -309,60 +311,60 @@ static bool guard_knows_failure(const struct guard *guard)
            guard->relay.last.child == child->children && guard->relay.last.text[0] != 0;
 }
 
-static void guard_tell(struct guard *guard)
+static void guard_send_updates(struct guard *guard)
 {
-    bool had = guard->server.sidecar_fd >= 0;
+    bool was_connected = guard->server.sidecar_fd >= 0;
     const struct proto_status status = guard_status_now(guard);
     server_flush(&guard->server, &status, os_now());
-    if (guard_knows_failure(guard))
+    if (guard_has_failure_message(guard))
         server_send_failure(&guard->server, &guard->relay.last, os_now());
-    if (had && guard->server.sidecar_fd < 0)
+    if (was_connected && guard->server.sidecar_fd < 0)
         guard_sidecar_changed(guard);
 }
 
-static void guard_take_requests(struct guard *guard)
+static void guard_handle_requests(struct guard *guard)
 {
     struct server *server = &guard->server;
-    for (int count = 0; count < GUARD_TURN_REQUESTS && server->sidecar_fd >= 0; count++) {
+    for (int count = 0; count < REQUESTS_PER_ITERATION && server->sidecar_fd >= 0; count++) {
         struct frame request;
         if (!server_receive(server, os_now(), &request)) {
             if (server->sidecar_fd < 0)
                 guard_sidecar_changed(guard);
             return;
         }
-        /* L3: the clock before the message, however long it lay there. */
+        /* Check the deadline first, however long the message was queued (L3). */
         guard_enforce(guard);
         guard_request(guard, &request);
-        guard_tell(guard);
+        guard_send_updates(guard);
     }
 }
 
-static void guard_turn(struct guard *guard)
+static void guard_run_iteration(struct guard *guard)
 {
     struct pollfd wakes[WAKE_MAX];
     struct server *server = &guard->server;
     guard_wait(guard, wakes);
     guard_enforce(guard);
     if (wakes[WAKE_SIGNAL].revents != 0)
-        guard_take_signals(guard);
+        guard_handle_signals(guard);
     if (wakes[WAKE_LOG].revents != 0)
         log_relay_collect(&guard->relay);
-    if (wakes[WAKE_DOOR].revents != 0)
+    if (wakes[WAKE_LISTENER].revents != 0)
         server_accept(server, os_now());
     const struct proto_status status = guard_status_now(guard);
     if (server_greet(server, &status, os_now()))
         guard_sidecar_changed(guard);
-    guard_answer_start(guard, &guard->child.verdict_fd, guard->child.start_id, "child");
-    guard_answer_start(guard, &guard->tool.verdict_fd, guard->tool.id, "tool");
-    guard_take_requests(guard);
-    guard_move_output(guard);
+    guard_reply_to_start(guard, &guard->child.verdict_fd, guard->child.start_id, "child");
+    guard_reply_to_start(guard, &guard->tool.verdict_fd, guard->tool.id, "tool");
+    guard_handle_requests(guard);
+    guard_relay_tool_output(guard);
     guard_enforce(guard);
-    guard_tell(guard);
-    guard_end_tool(guard);
-    guard_tell(guard);
+    guard_send_updates(guard);
+    guard_report_tool_exit(guard);
+    guard_send_updates(guard);
 }
 
-static bool guard_open_wakes(struct guard *guard)
+static bool guard_open_event_fds(struct guard *guard)
 {
     guard->signal_fd = os_signal_fd();
     guard->timer_fd = timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
@@ -376,7 +378,7 @@ int guard_main(struct guard *guard, const struct guard_options *options)
     child_init(&guard->child);
     tool_init(&guard->tool);
     os_shield();
-    if (prctl(PR_SET_CHILD_SUBREAPER, 1UL) != 0 || !guard_open_wakes(guard)) {
+    if (prctl(PR_SET_CHILD_SUBREAPER, 1UL) != 0 || !guard_open_event_fds(guard)) {
         os_say("could not set up process supervision: %s; exiting", strerror(errno));
         return 1;
     }
@@ -388,7 +390,7 @@ int guard_main(struct guard *guard, const struct guard_options *options)
         log_relay_start(&guard->relay);
     os_say("listening on %s; waiting for the sidecar", options->socket_path);
     while (!guard->done)
-        guard_turn(guard);
+        guard_run_iteration(guard);
     server_close(&guard->server);
     log_relay_drain(&guard->relay);
     os_say("shutdown complete");

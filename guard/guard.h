@@ -1,7 +1,7 @@
 #pragma once
-/* The guard: owns one child and everything that it forks, and kills it at the deadline with no help
- * from anyone (L3). One poll loop; on every wake-up the clock is compared before any message
- * is read. No policy but G1 to G4. Allocates nothing. */
+/* The guard owns one child and all its descendants, and kills them at the fencing deadline without
+ * depending on any other process (L3). It runs one poll loop and checks the clock on every wake-up
+ * before it reads any message. Its only other policies are G1 to G4. It allocates no memory. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -15,10 +15,10 @@
 
 struct guard_options {
     const char *socket_path;
-    const char *lock_path; /* G3; NULL only with no_deadline */
-    const char *lock_dir;  /* G3; may be NULL */
+    const char *lock_path; /* lock file (G3); may be NULL only with no_deadline */
+    const char *lock_dir;  /* data directory to lock as well (G3); may be NULL */
     bool no_deadline;      /* the child is etcd */
-    int64_t grace_ms;      /* G2: from the stop signal until somebody kills us */
+    int64_t grace_ms;      /* time from the stop signal until the guard is killed (G2) */
 };
 
 struct guard {
@@ -32,27 +32,30 @@ struct guard {
     struct watchdog watchdog;
     int signal_fd;
     int timer_fd;
-    bool fast_stop_sent; /* G2, to the child of now */
-    struct mono end_by;  /* an etcd that was told to end is killed then; MONO_NEVER: it was not */
+    bool fast_stop_sent; /* the current child was sent SIGINT (G2) */
+    struct mono end_by;  /* when to kill an etcd that was told to stop, or MONO_NEVER */
     bool done;
 };
 
-/* Runs until a stop has been carried out. Returns the exit status; says why when it is not 0. */
+/* Runs until a requested stop is complete. Returns the exit status, and logs the reason if it is
+ * not 0. */
 int guard_main(struct guard *guard, const struct guard_options *options);
 
-/* Compares the clock and does what is due: L3, G1, G2. Before each message. */
+/* Enforces the fencing deadline (L3), reaps and kills processes (G1), and advances a stop (G2).
+ * Call before handling each message. */
 void guard_enforce(struct guard *guard);
 
-/* Acts on one request of the sidecar and puts the reply. */
+/* Executes one request from the sidecar and queues the reply. */
 void guard_request(struct guard *guard, struct frame *request);
 
 struct proto_status guard_status_now(const struct guard *guard);
 
 enum { ETCD_END_MS = 5000 };
 
-/* To the running child; false: errno says why not. An etcd that is cut off from its peers may take a
- * minute to end: whoever tells it to, it is killed after 5 s, which costs no data. */
+/* Signals the running child; returns false and sets errno on failure. An etcd that is cut off from
+ * its peers can take a minute to exit, so it is killed 5 s after any SIGTERM or SIGINT. That loses
+ * no data. */
 bool guard_signal_child(struct guard *guard, int signum);
 
-/* A stop signal, or the sidecar's word for one. */
+/* Begins a stop, after a stop signal or a PROTO_STOP request. */
 void guard_stop_requested(struct guard *guard, const char *why);

@@ -25,8 +25,9 @@ struct job {
 };
 _Static_assert(sizeof(struct job) <= PIPE_BUF, "a job is written atomically");
 
-/* Whole lines of up to PIPE_BUF, so that other writers to the same log do not split them. */
-static void forward(const char *bytes, size_t len)
+/* Writes whole lines of up to PIPE_BUF bytes, so that other writers to the log do not split
+ * them. */
+static void write_to_stderr(const char *bytes, size_t len)
 {
     while (len > 0) {
         const char *end = len > PIPE_BUF ? memrchr(bytes, '\n', PIPE_BUF) : NULL;
@@ -48,7 +49,7 @@ static bool written_since(int fd, struct timespec since)
                                                : info.st_mtim.tv_nsec >= since.tv_nsec;
 }
 
-/* Reads the end of a file if this postmaster wrote it. The result is terminated. */
+/* Reads the end of a file if this postmaster wrote it. The result is NUL-terminated. */
 static size_t read_tail(const struct job *job, const char *name, char buffer[BUFFER_BYTES])
 {
     char path[2 * LIMIT_PATH];
@@ -84,7 +85,7 @@ static void run_job(const struct job *job, struct proto_failure *ret_result)
     ssize_t got = 0;
     while ((got = read(job->fd, buffer, sizeof(buffer))) > 0) {
         log_scan_feed(&scan, buffer, (size_t)got);
-        forward(buffer, (size_t)got);
+        write_to_stderr(buffer, (size_t)got);
     }
     close(job->fd);
     if (scan.failure[0] == 0)

@@ -19,7 +19,8 @@ struct log_relay {
 
 /* Call once, with signals blocked. If it fails, children write to the guard's stderr directly. */
 void log_relay_start(struct log_relay *relay);
-/* The stderr for child number `child`; the caller closes it. -1: use the guard's. */
+/* Returns the descriptor to use as stderr for child number `child`; the caller closes it. Returns
+ * -1 if the child should inherit the guard's stderr. */
 int log_relay_open(struct log_relay *relay, uint64_t child, char *const *argv);
 /* Readable when log_relay_collect has work; -1 if no result is expected. */
 int log_relay_fd(const struct log_relay *relay);

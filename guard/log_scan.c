@@ -108,7 +108,7 @@ static bool has_severity(const struct message *message, const char *severity)
     return strcmp(message->severity, severity) == 0;
 }
 
-static void take_failure(struct log_scan *scan, const struct message *message)
+static void record_failure(struct log_scan *scan, const struct message *message)
 {
     if (scan->final || contains_any(message->text, session_errors))
         return;
@@ -122,10 +122,11 @@ static void take_failure(struct log_scan *scan, const struct message *message)
     scan->continued = scan->failure;
 }
 
-static void take_log(struct log_scan *scan, const struct message *message)
+static void record_log_message(struct log_scan *scan, const struct message *message)
 {
-    static const char *const fresh[] = { "starting PostgreSQL ", "is ready to accept", NULL };
-    if (contains_any(message->text, fresh)) {
+    static const char *const startup_messages[] = { "starting PostgreSQL ", "is ready to accept",
+                                                    NULL };
+    if (contains_any(message->text, startup_messages)) {
         scan->failure[0] = 0;
         scan->final = false;
     }
@@ -147,7 +148,7 @@ static bool is_explanation(const struct message *message)
            (has_severity(message, "CONTEXT") && strncmp(message->text, "line ", 5) == 0);
 }
 
-static void take_line(struct log_scan *scan)
+static void process_line(struct log_scan *scan)
 {
     struct message message;
     scan->line[scan->len] = 0;
@@ -168,16 +169,16 @@ static void take_line(struct log_scan *scan)
     }
     scan->continued = NULL;
     if (has_severity(&message, "FATAL") || has_severity(&message, "PANIC"))
-        take_failure(scan, &message);
+        record_failure(scan, &message);
     else if (has_severity(&message, "LOG"))
-        take_log(scan, &message);
+        record_log_message(scan, &message);
 }
 
 void log_scan_feed(struct log_scan *scan, const char *bytes, size_t len)
 {
     for (size_t i = 0; i < len; i++) {
         if (bytes[i] == '\n')
-            take_line(scan);
+            process_line(scan);
         else if (scan->len < sizeof(scan->line) - 1)
             scan->line[scan->len++] = bytes[i];
     }
@@ -185,6 +186,6 @@ void log_scan_feed(struct log_scan *scan, const char *bytes, size_t len)
 
 const char *log_scan_finish(struct log_scan *scan)
 {
-    take_line(scan);
+    process_line(scan);
     return scan->logging ? scan->failure : scan->plain;
 }

@@ -1,4 +1,4 @@
-/* pgvigil-guard: parse, run. See guard.h and supervise.h for what it does. */
+/* Entry point and command line of pgvigil-guard. guard.h and supervise.h describe its modes. */
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -17,7 +17,7 @@
 
 enum { USAGE_ERROR = 2, GRACE_S = 30, GRACE_S_MAX = 86400 };
 
-/* A supervisor hands its budget down: the guards below it are stopped when it is. */
+/* Passes the supervisor's grace period to the guards below it, which stop when it does. */
 static const char grace_variable[] = "PGVIGIL_GRACE";
 
 static const char usage[] =
@@ -43,7 +43,7 @@ struct options {
     bool supervise;
 };
 
-/* The guard itself, whole: nothing is allocated after the start. */
+/* All state of the guard. Nothing is allocated after startup. */
 static struct guard the_guard;
 
 static bool parse_grace(const char *text, int64_t *ret_ms)
@@ -66,15 +66,15 @@ static int64_t inherited_grace(void)
     return grace_ms;
 }
 
-static void hand_grace_down(int64_t grace_ms)
+static void export_grace(int64_t grace_ms)
 {
     char seconds[16];
     (void)snprintf(seconds, sizeof(seconds), "%d", (int)(grace_ms / 1000));
     (void)setenv(grace_variable, seconds, 1);
 }
 
-/* One option and its value; returns how many words that were, 0: not understood. */
-static int parse_option(struct options *options, char **words)
+/* Parses one option. Returns the number of arguments consumed, or 0 if it is invalid. */
+static int parse_option(struct options *options, char **args)
 {
     const struct {
         const char *name;
@@ -84,28 +84,28 @@ static int parse_option(struct options *options, char **words)
                   { "--lock-dir", &options->guard.lock_dir },
                   { "--status", &options->observe } };
     for (unsigned index = 0; index < sizeof(texts) / sizeof(texts[0]); index++)
-        if (strcmp(words[0], texts[index].name) == 0 && words[1] != NULL) {
-            *texts[index].value = words[1];
+        if (strcmp(args[0], texts[index].name) == 0 && args[1] != NULL) {
+            *texts[index].value = args[1];
             return 2;
         }
-    if (strcmp(words[0], "--grace") == 0 && words[1] != NULL)
-        return parse_grace(words[1], &options->guard.grace_ms) ? 2 : 0;
-    options->guard.no_deadline |= strcmp(words[0], "--no-deadline") == 0;
-    options->supervise |= strcmp(words[0], "--supervise") == 0;
-    return strcmp(words[0], "--no-deadline") == 0 || strcmp(words[0], "--supervise") == 0 ? 1 : 0;
+    if (strcmp(args[0], "--grace") == 0 && args[1] != NULL)
+        return parse_grace(args[1], &options->guard.grace_ms) ? 2 : 0;
+    options->guard.no_deadline |= strcmp(args[0], "--no-deadline") == 0;
+    options->supervise |= strcmp(args[0], "--supervise") == 0;
+    return strcmp(args[0], "--no-deadline") == 0 || strcmp(args[0], "--supervise") == 0 ? 1 : 0;
 }
 
-static bool parse(struct options *options, char **words)
+static bool parse_arguments(struct options *options, char **args)
 {
-    while (*words != NULL && strcmp(*words, "--") != 0) {
-        int taken = parse_option(options, words);
-        if (taken == 0) {
-            (void)fprintf(stderr, "pgvigil-guard: invalid or incomplete option: %s\n", *words);
+    while (*args != NULL && strcmp(*args, "--") != 0) {
+        int consumed = parse_option(options, args);
+        if (consumed == 0) {
+            (void)fprintf(stderr, "pgvigil-guard: invalid or incomplete option: %s\n", *args);
             return false;
         }
-        words += taken;
+        args += consumed;
     }
-    options->command = *words != NULL && words[1] != NULL ? words + 1 : NULL;
+    options->command = *args != NULL && args[1] != NULL ? args + 1 : NULL;
     if (options->observe != NULL)
         return true;
     for (int count = 0; options->command != NULL && options->command[count] != NULL; count++)
@@ -119,7 +119,7 @@ static bool parse(struct options *options, char **words)
            (options->guard.lock_path != NULL || options->guard.no_deadline);
 }
 
-/* A child's standard input, output and error must not become our sockets. */
+/* Opens /dev/null on closed standard descriptors, so that a child never inherits a socket there. */
 static void open_standard_files(void)
 {
     int fd = open("/dev/null", O_RDWR); /* NOLINT(android-cloexec-open): the child has them too */
@@ -138,7 +138,7 @@ int main(int argc, char **argv)
     if (argc == 2 && strcmp(argv[1], "--help") == 0)
         return fputs(usage, stdout) < 0;
     open_standard_files();
-    if (argc < 1 || !parse(&options, argv + 1)) {
+    if (argc < 1 || !parse_arguments(&options, argv + 1)) {
         (void)fputs(usage, stderr);
         return USAGE_ERROR;
     }
@@ -146,7 +146,7 @@ int main(int argc, char **argv)
         return observe_main(options.observe);
     say_open(options.supervise ? "supervise" : options.guard.no_deadline ? "etcd guard" : "guard");
     if (options.supervise) {
-        hand_grace_down(options.guard.grace_ms);
+        export_grace(options.guard.grace_ms);
         const struct supervise_options supervise = { .argv = options.command,
                                                      .env = environ,
                                                      .grace_ms = options.guard.grace_ms };

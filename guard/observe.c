@@ -10,7 +10,7 @@
 #include "guard/frame.h"
 #include "guard/os.h"
 
-enum { OBSERVE_S = 2 };
+enum { OBSERVE_TIMEOUT_S = 2 };
 
 static void print_status(const struct proto_status *status)
 {
@@ -46,7 +46,7 @@ int observe_main(const char *path)
     }
     memcpy(address.sun_path, path, len + 1);
     int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
-    const struct timeval patience = { .tv_sec = OBSERVE_S };
+    const struct timeval timeout = { .tv_sec = OBSERVE_TIMEOUT_S };
     char buffer[512];
     struct frame_out hello = frame_begin(buffer, sizeof(buffer), PROTO_VERSION, PROTO_OBSERVE, 1);
     size_t size = frame_end(&hello);
@@ -54,7 +54,7 @@ int observe_main(const char *path)
     struct proto_status status;
     ssize_t got = -1;
     if (fd >= 0 && connect(fd, (struct sockaddr *)&address, sizeof(address)) == 0 &&
-        setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience)) == 0 &&
+        setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)) == 0 &&
         send(fd, buffer, size, MSG_NOSIGNAL) == (ssize_t)size)
         got = recv(fd, buffer, sizeof(buffer), 0);
     if (got <= 0 || !frame_parse(buffer, (size_t)got, &answer) ||

@@ -19,24 +19,24 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { SAY_LINE_MAX = 640, OOM_TEXT_MAX = 16 };
+enum { LOG_LINE_BYTES = 640, OOM_TEXT_MAX = 16 };
 
-/* The log and what a child gets back: written once at the start, as a program's log level is. */
+/* The log destination and the oom_score_adj to restore in children. Set once at startup. */
 static struct {
-    const char *who;
+    const char *program;
     int fd;
     bool fd_is_socket;
     bool fd_may_block;
     char oom_score_adj[OOM_TEXT_MAX];
-} os = { .who = "guard", .fd = STDERR_FILENO, .fd_may_block = true };
+} os = { .program = "guard", .fd = STDERR_FILENO, .fd_may_block = true };
 
 int os_signal_fd(void)
 {
-    static const int taken[] = { SIGCHLD, SIGHUP, SIGTERM, SIGINT, SIGQUIT, GUARD_SIGRTMIN_3 };
+    static const int handled[] = { SIGCHLD, SIGHUP, SIGTERM, SIGINT, SIGQUIT, GUARD_SIGRTMIN_3 };
     sigset_t signals;
     sigemptyset(&signals);
-    for (unsigned index = 0; index < sizeof(taken) / sizeof(taken[0]); index++)
-        sigaddset(&signals, taken[index]);
+    for (unsigned index = 0; index < sizeof(handled) / sizeof(handled[0]); index++)
+        sigaddset(&signals, handled[index]);
     if (sigprocmask(SIG_BLOCK, &signals, NULL) != 0)
         return -1;
     return signalfd(-1, &signals, SFD_NONBLOCK | SFD_CLOEXEC);
@@ -59,7 +59,7 @@ static bool os_write_text(const char *path, const char *text)
     return written > 0;
 }
 
-static void os_shield_from_memory_killer(void)
+static void os_disable_oom_kill(void)
 {
     int fd = open("/proc/self/oom_score_adj", O_RDONLY | O_CLOEXEC);
     if (fd < 0)
@@ -78,10 +78,10 @@ void os_unshield_child(void)
 
 void os_shield(void)
 {
-    os_shield_from_memory_killer();
+    os_disable_oom_kill();
     (void)mlockall(MCL_CURRENT);
     (void)prctl(PR_SET_TIMERSLACK, 1UL);
-    /* By the system call: musl's function of that name only returns ENOSYS. */
+    /* Use the system call directly, because musl's sched_setscheduler() only returns ENOSYS. */
     struct sched_param param = { .sched_priority = 1 };
     if (syscall(SYS_sched_setscheduler, 0, SCHED_RR | SCHED_RESET_ON_FORK, &param) == 0)
         return;
@@ -90,15 +90,15 @@ void os_shield(void)
         (void)setpriority(PRIO_PROCESS, 0, -20);
 }
 
-void say_open(const char *who)
+void say_open(const char *program)
 {
-    os.who = who;
+    os.program = program;
     struct stat at;
     os.fd_is_socket = fstat(STDERR_FILENO, &at) == 0 && S_ISSOCK(at.st_mode);
     if (os.fd_is_socket)
         return;
-    /* An open file description of our own: O_NONBLOCK on the one that the child shares would make
-     * Postgres lose lines. */
+    /* Reopen stderr to get a separate open file description. Setting O_NONBLOCK on the one that the
+     * child shares would make PostgreSQL lose log lines. */
     int fd = open("/proc/self/fd/2", O_WRONLY | O_APPEND | O_NONBLOCK | O_CLOEXEC | O_NOCTTY);
     if (fd < 0)
         return;
@@ -106,7 +106,7 @@ void say_open(const char *who)
     os.fd_may_block = false;
 }
 
-static void say_write(const char *line, size_t len)
+static void write_log_line(const char *line, size_t len)
 {
     if (os.fd_is_socket) {
         (void)send(os.fd, line, len, MSG_DONTWAIT | MSG_NOSIGNAL);
@@ -126,10 +126,10 @@ void os_say(const char *format, ...)
     (void)clock_gettime(CLOCK_REALTIME, &now);
     struct tm parts;
     (void)gmtime_r(&now.tv_sec, &parts);
-    char line[SAY_LINE_MAX];
+    char line[LOG_LINE_BYTES];
     size_t len = strftime(line, sizeof(line), "%Y-%m-%dT%H:%M:%S", &parts);
     len += (size_t)snprintf(line + len, sizeof(line) - len,
-                            ".%03dZ INFO  %s: ", (int)(now.tv_nsec / 1000000), os.who);
+                            ".%03dZ INFO  %s: ", (int)(now.tv_nsec / 1000000), os.program);
     va_list args;
     va_start(args, format);
     int more = vsnprintf(line + len, sizeof(line) - len, format, args);
@@ -138,6 +138,6 @@ void os_say(const char *format, ...)
     if (len > sizeof(line) - 1)
         len = sizeof(line) - 1;
     line[len] = '\n';
-    say_write(line, len + 1);
+    write_log_line(line, len + 1);
     errno = saved;
 }

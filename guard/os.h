@@ -1,27 +1,27 @@
 #pragma once
-/* What the guard wants from the system for itself: the clock, its log line, and protection from
- * being starved, paged out or chosen by the memory killer. */
+/* Operating system services for the guard itself: the clock, logging, and protection from CPU
+ * starvation, paging and the OOM killer. */
 #include <stdint.h>
 
 #include "base/instant.h"
 
-/* SIGRTMIN+3 as Docker, systemd and glibc count: a number, because musl's SIGRTMIN is 35. */
+/* SIGRTMIN+3 as Docker, systemd and glibc number it. Hard-coded because musl's SIGRTMIN is 35. */
 enum { GUARD_SIGRTMIN_3 = 37 };
 
-/* CLOCK_BOOTTIME, read afresh: the guard compares it before it reads any message (L3). */
+/* Reads CLOCK_BOOTTIME. Never cached, because the guard checks it before every message (L3). */
 struct mono os_now(void);
 
-/* Best effort, each of it: real-time priority that children do not inherit, memory locked, last in
- * the memory killer's order. Call before the first child. */
+/* Tries to obtain real-time priority (not inherited by children), locked memory and exemption from
+ * the OOM killer. Failures are ignored. Call before starting the first child. */
 void os_shield(void);
-/* In a forked child: the memory killer may choose it as it could have chosen us at the start. */
+/* Call in a forked child to restore the guard's original oom_score_adj. */
 void os_unshield_child(void);
 
-/* SIGCHLD and every signal that may mean "stop" or "reload", blocked and to be read: as PID 1 a process
- * must handle each; ignored ones would not be seen (G2). -1 with errno. */
+/* Blocks SIGCHLD, SIGHUP and all stop signals, and returns a signalfd for them, or -1 with errno
+ * set. PID 1 receives only the signals that it handles (G2). */
 int os_signal_fd(void);
 
-/* One line on standard error, `fact -> consequence`. Never blocks: what does not fit is dropped,
- * because a full pipe must not keep the guard from its deadline. */
-void say_open(const char *who);
+/* Logs lines to standard error, prefixed with `program`. Never blocks: a line that does not fit is
+ * dropped, because a full pipe must not delay fencing. */
+void say_open(const char *program);
 void os_say(const char *format, ...) __attribute__((format(printf, 1, 2)));

@@ -14,7 +14,7 @@
 
 enum { PROC_DEPTH_MAX = 64, PROC_BATCH = 4096, PROC_STAT_MAX = 512 };
 
-/* As the kernel fills it: readdir() of the C library would allocate. */
+/* An entry as returned by getdents64. readdir() is avoided because it would allocate memory. */
 struct proc_dirent {
     unsigned long long ino;
     long long off;
@@ -25,7 +25,7 @@ struct proc_dirent {
 
 typedef bool proc_visit_fn(int pid, const void *arg);
 
-/* The parent of a process; -1 if it is gone, or a zombie that can neither run nor fork. */
+/* Returns the parent's pid, or -1 if the process no longer exists. */
 static int proc_parent(int pid)
 {
     char text[PROC_STAT_MAX];
@@ -38,14 +38,14 @@ static int proc_parent(int pid)
     if (got <= 0)
         return -1;
     text[got] = 0;
-    /* "pid (name) state ppid …"; the name may hold anything, also ") ". */
+    /* The format is "pid (name) state ppid …", and the name may itself contain ") ". */
     const char *after = strrchr(text, ')');
     if (after == NULL || strlen(after) < 5)
         return -1;
     return (int)strtol(after + 4, NULL, 10);
 }
 
-static bool proc_is_below(int pid, int root)
+static bool proc_is_descendant(int pid, int root)
 {
     for (int depth = 0; depth < PROC_DEPTH_MAX; depth++) {
         pid = proc_parent(pid);
@@ -57,7 +57,8 @@ static bool proc_is_below(int pid, int root)
     return true;
 }
 
-/* Calls `visit` for every process; returns how many answered true, -1 if /proc cannot be read. */
+/* Calls `visit` for every process. Returns how often it returned true, or -1 if /proc is
+ * unreadable. */
 static int proc_each(proc_visit_fn *visit, const void *arg)
 {
     int fd = open("/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -83,14 +84,15 @@ static int proc_each(proc_visit_fn *visit, const void *arg)
     return got < 0 || seen == 0 ? -1 : count;
 }
 
-static bool proc_kill_below(int pid, const void *arg)
+static bool proc_kill_if_descendant(int pid, const void *arg)
 {
     const int *root = arg;
-    return pid != *root && proc_is_below(pid, *root) && kill(pid, SIGKILL) == 0;
+    return pid != *root && proc_is_descendant(pid, *root) && kill(pid, SIGKILL) == 0;
 }
 
-/* The list may lack some while processes end; it is only ever a head start. */
-static void proc_kill_listed(int parent)
+/* Kills the children that the kernel lists for `parent`. The list can be incomplete while processes
+ * exit, so a full scan of /proc must follow. */
+static void proc_kill_listed_children(int parent)
 {
     char text[PROC_BATCH];
     (void)snprintf(text, sizeof(text), "/proc/%d/task/%d/children", parent, parent);
@@ -126,15 +128,15 @@ void proc_kill_head_start(int child)
 {
     if (!proc_is_ours())
         return;
-    proc_kill_listed(child);
-    /* Those that lost their parent in the meantime. */
-    proc_kill_listed((int)getpid());
+    proc_kill_listed_children(child);
+    /* Also kill the orphans that have been reparented to the guard in the meantime. */
+    proc_kill_listed_children((int)getpid());
 }
 
 int proc_kill_descendants(void)
 {
     int self = (int)getpid();
-    int killed = proc_is_ours() ? proc_each(proc_kill_below, &self) : -1;
+    int killed = proc_is_ours() ? proc_each(proc_kill_if_descendant, &self) : -1;
     if (killed < 0 && self == 1)
         (void)kill(-1, SIGKILL);
     return killed;
@@ -143,7 +145,7 @@ int proc_kill_descendants(void)
 void proc_kill_tree(int root)
 {
     if (proc_is_ours())
-        (void)proc_each(proc_kill_below, &root);
+        (void)proc_each(proc_kill_if_descendant, &root);
     (void)kill(-root, SIGKILL);
     (void)kill(root, SIGKILL);
 }
@@ -155,12 +157,12 @@ struct proc_signal {
 
 static bool proc_signal_child(int pid, const void *arg)
 {
-    const struct proc_signal *order = arg;
-    return proc_parent(pid) == order->parent && kill(pid, order->signum) == 0;
+    const struct proc_signal *request = arg;
+    return proc_parent(pid) == request->parent && kill(pid, request->signum) == 0;
 }
 
 int proc_signal_children(int signum)
 {
-    struct proc_signal order = { .parent = (int)getpid(), .signum = signum };
-    return proc_is_ours() ? proc_each(proc_signal_child, &order) : -1;
+    struct proc_signal request = { .parent = (int)getpid(), .signum = signum };
+    return proc_is_ours() ? proc_each(proc_signal_child, &request) : -1;
 }

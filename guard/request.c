@@ -1,4 +1,4 @@
-/* What the sidecar may ask of the guard: one handler per type of frame. */
+/* Handlers for the sidecar's requests, one for each frame type. */
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -10,7 +10,7 @@
 
 struct answer {
     enum proto_code code;
-    bool later; /* the reply comes when it is known whether the program started */
+    bool deferred; /* the reply is deferred until the result of exec is known */
     char text[PROTO_TEXT_MAX];
 };
 
@@ -22,13 +22,13 @@ static void answer_set(struct answer *answer, enum proto_code code, const char *
     (void)snprintf(answer->text, sizeof(answer->text), "%s", text);
 }
 
-static void answer_verdict(struct answer *answer, enum deadline_verdict verdict)
+static void answer_set_verdict(struct answer *answer, enum deadline_verdict verdict)
 {
     if (verdict != DEADLINE_OK)
         answer_set(answer, PROTO_REFUSED, deadline_verdict_text(verdict));
 }
 
-static void tend_watchdog(struct guard *guard)
+static void update_and_feed_watchdog(struct guard *guard)
 {
     bool was_armed = guard->watchdog.armed;
     watchdog_follow(&guard->watchdog, &guard->deadline, child_can_run(&guard->child), os_now());
@@ -48,13 +48,14 @@ static void request_watchdog(struct guard *guard, struct frame *request, struct 
     }
     watchdog_configure(&guard->watchdog, &settings);
     guard->watchdog.named = true;
-    tend_watchdog(guard);
-    const char *trouble = watchdog_trouble(&guard->watchdog, os_now());
-    if (trouble != NULL)
-        answer_set(answer, PROTO_SYSTEM, trouble);
+    update_and_feed_watchdog(guard);
+    const char *error = watchdog_trouble(&guard->watchdog, os_now());
+    if (error != NULL)
+        answer_set(answer, PROTO_SYSTEM, error);
 }
 
-/* G4: before the server exists. False: it is required, and the start is refused. */
+/* Arms the watchdog before the server starts (G4). Returns false and refuses the start if a
+ * required watchdog cannot be armed. */
 static bool arm_for_start(struct guard *guard, struct answer *answer)
 {
     struct watchdog *watchdog = &guard->watchdog;
@@ -79,26 +80,26 @@ static void request_deadline(struct guard *guard, struct frame *request, struct 
         return;
     }
     struct guard_cookie cookie = { offer.lease_id, offer.create_revision };
-    answer_verdict(
+    answer_set_verdict(
         answer, deadline_offer(&guard->deadline, os_now(), (struct mono){ offer.at_ms }, cookie));
     /* A sidecar that is older, or has the watchdog off, would never ping it. */
     if (!guard->watchdog.named)
         guard->watchdog.settings.mode = PROTO_WATCHDOG_OFF;
-    tend_watchdog(guard);
+    update_and_feed_watchdog(guard);
 }
 
-static void request_lift(struct guard *guard, struct frame *request, struct answer *answer)
+static void request_suspend(struct guard *guard, struct frame *request, struct answer *answer)
 {
-    struct proto_lift lift = { 0 };
-    (void)frame_take(request, &lift, sizeof(lift)); /* a sidecar of before names no cookie */
-    struct guard_cookie cookie = { lift.lease_id, lift.create_revision };
-    bool before = guard->deadline.lifted;
-    answer_verdict(answer, deadline_lift(&guard->deadline, os_now(), cookie));
-    if (answer->code == PROTO_OK && guard->deadline.lifted && !before)
+    struct proto_lift body = { 0 };
+    (void)frame_take(request, &body, sizeof(body)); /* older sidecars send no cookie */
+    struct guard_cookie cookie = { body.lease_id, body.create_revision };
+    bool was_suspended = guard->deadline.lifted;
+    answer_set_verdict(answer, deadline_lift(&guard->deadline, os_now(), cookie));
+    if (answer->code == PROTO_OK && guard->deadline.lifted && !was_suspended)
         os_say("the cluster is paused; suspending the fencing deadline");
 }
 
-/* Argument vector, environment and working directory, as they lie in the frame. */
+/* Arguments, environment and working directory. The strings point into the frame. */
 struct request_program {
     char *argv[PROTO_ARGV_MAX + 1];
     char *env[PROTO_ENV_MAX + 1];
@@ -106,24 +107,24 @@ struct request_program {
     struct env_merge merged;
 };
 
-static bool request_program(struct frame *request, uint32_t argc, uint32_t envc,
-                            struct request_program *ret_program, struct answer *answer)
+static bool parse_program(struct frame *request, uint32_t argc, uint32_t envc,
+                          struct request_program *ret_program, struct answer *answer)
 {
     struct request_program *program = ret_program;
-    bool fine = argc > 0 && frame_strings(request, argc, PROTO_ARGV_MAX, program->argv) &&
-                frame_strings(request, envc, PROTO_ENV_MAX, program->env) &&
-                frame_string(request, &program->cwd);
-    if (!fine || program->argv[0][0] != '/')
+    bool parsed = argc > 0 && frame_strings(request, argc, PROTO_ARGV_MAX, program->argv) &&
+                  frame_strings(request, envc, PROTO_ENV_MAX, program->env) &&
+                  frame_string(request, &program->cwd);
+    if (!parsed || program->argv[0][0] != '/')
         answer_set(answer, PROTO_INVALID,
-                   fine ? "the program is not an absolute path"
-                        : "too many arguments or truncated request");
+                   parsed ? "the program is not an absolute path"
+                          : "too many arguments or truncated request");
     else if (!env_merge(program->env, environ, &program->merged))
         os_say("the environment is too large; %s inherits only part of it", program->argv[0]);
     return answer->code == PROTO_OK;
 }
 
-/* The file comes last, because the status reports that one. */
-static enum proto_code take_locks(struct guard *guard, struct answer *answer)
+/* The lock file is locked last, because PROTO_LOCK_HELD reflects only that lock. */
+static enum proto_code acquire_locks(struct guard *guard, struct answer *answer)
 {
     const struct guard_options *options = guard->options;
     enum proto_code code =
@@ -133,10 +134,10 @@ static enum proto_code take_locks(struct guard *guard, struct answer *answer)
                : code;
 }
 
-/* What start and run have in common: nothing new on a stop, and no lock, no start (G3). */
+/* Preconditions of both start and run: the guard holds the locks (G3), and no tool is running. */
 static bool request_may_start(struct guard *guard, struct answer *answer)
 {
-    answer->code = take_locks(guard, answer);
+    answer->code = acquire_locks(guard, answer);
     if (answer->code == PROTO_OK && guard->tool.active)
         answer_set(answer, PROTO_REFUSED, "another command is running");
     return answer->code == PROTO_OK;
@@ -145,12 +146,12 @@ static bool request_may_start(struct guard *guard, struct answer *answer)
 static void request_start(struct guard *guard, struct frame *request, struct answer *answer)
 {
     struct proto_start start;
-    struct request_program words;
+    struct request_program command;
     if (!frame_take(request, &start, sizeof(start))) {
         answer_set(answer, PROTO_INVALID, "truncated start request");
         return;
     }
-    if (!request_program(request, start.argc, start.envc, &words, answer))
+    if (!parse_program(request, start.argc, start.envc, &command, answer))
         return;
     if (guard->stop.requested) {
         answer_set(answer, PROTO_REFUSED, "a stop was requested");
@@ -158,39 +159,40 @@ static void request_start(struct guard *guard, struct frame *request, struct ans
     }
     struct guard_cookie cookie = { start.lease_id, start.create_revision };
     if (guard->child.state != PROTO_CHILD_NONE) {
-        answer_verdict(answer, DEADLINE_CHILD_RUNS);
+        answer_set_verdict(answer, DEADLINE_CHILD_RUNS);
         return;
     }
     if (!request_may_start(guard, answer))
         return;
-    answer_verdict(answer, deadline_start(&guard->deadline, os_now(), start.primary != 0, cookie));
+    answer_set_verdict(answer,
+                       deadline_start(&guard->deadline, os_now(), start.primary != 0, cookie));
     if (answer->code != PROTO_OK || !arm_for_start(guard, answer))
         return;
-    const struct child_program program = { words.argv, words.merged.item, words.cwd };
+    const struct child_program program = { command.argv, command.merged.item, command.cwd };
     guard->fast_stop_sent = false;
     guard->end_by = MONO_NEVER;
     guard->stop.handed_over = false;
     guard->child.start_id = request->header.id;
-    int log_fd = log_relay_open(&guard->relay, guard->child.children + 1, words.argv);
+    int log_fd = log_relay_open(&guard->relay, guard->child.children + 1, command.argv);
     answer->code = child_start(&guard->child, &program, log_fd, answer->text, sizeof(answer->text));
     if (log_fd >= 0)
         close(log_fd);
-    answer->later = answer->code == PROTO_OK;
-    if (!answer->later)
+    answer->deferred = answer->code == PROTO_OK;
+    if (!answer->deferred)
         deadline_child_gone(&guard->deadline);
     else
-        os_say("started %s%s, process %d", words.argv[0],
+        os_say("started %s%s, process %d", command.argv[0],
                start.primary != 0 ? " with a fencing deadline" : "", guard->child.pid);
 }
 
 static void request_signal(struct guard *guard, struct frame *request, struct answer *answer)
 {
-    struct proto_signal order;
-    if (!frame_take(request, &order, sizeof(order)) || order.signum < 1 || order.signum >= NSIG)
+    struct proto_signal body;
+    if (!frame_take(request, &body, sizeof(body)) || body.signum < 1 || body.signum >= NSIG)
         answer_set(answer, PROTO_INVALID, "invalid signal");
     else if (guard->child.state != PROTO_CHILD_RUNNING)
         answer_set(answer, PROTO_REFUSED, "no child process is running");
-    else if (!guard_signal_child(guard, order.signum))
+    else if (!guard_signal_child(guard, body.signum))
         answer_set(answer, PROTO_SYSTEM, "the signal could not be sent");
 }
 
@@ -221,12 +223,12 @@ static void request_stop(struct guard *guard, struct frame *request, struct answ
 static void request_run(struct guard *guard, struct frame *request, struct answer *answer)
 {
     struct proto_run run;
-    struct request_program words;
+    struct request_program command;
     if (!frame_take(request, &run, sizeof(run))) {
         answer_set(answer, PROTO_INVALID, "truncated run request");
         return;
     }
-    if (!request_program(request, run.argc, run.envc, &words, answer))
+    if (!parse_program(request, run.argc, run.envc, &command, answer))
         return;
     struct mono deadline = { run.deadline_ms };
     if (guard->child.state == PROTO_CHILD_DYING) {
@@ -239,17 +241,17 @@ static void request_run(struct guard *guard, struct frame *request, struct answe
     }
     if (!request_may_start(guard, answer))
         return;
-    const struct child_program program = { words.argv, words.merged.item, words.cwd };
+    const struct child_program program = { command.argv, command.merged.item, command.cwd };
     answer->code = tool_start(&guard->tool, &program, deadline, request->header.id, answer->text,
                               sizeof(answer->text));
-    answer->later = answer->code == PROTO_OK;
+    answer->deferred = answer->code == PROTO_OK;
 }
 
 /* G3: the sidecar is about to change something in PGDATA itself. */
 static void request_lock(struct guard *guard, struct frame *request, struct answer *answer)
 {
     (void)request;
-    answer->code = take_locks(guard, answer);
+    answer->code = acquire_locks(guard, answer);
 }
 
 static void request_run_cancel(struct guard *guard, struct frame *request, struct answer *answer)
@@ -263,7 +265,7 @@ void guard_request(struct guard *guard, struct frame *request)
 {
     static request_fn *const handlers[PROTO_TYPE_MAX] = {
         [PROTO_DEADLINE] = request_deadline,
-        [PROTO_LIFT] = request_lift,
+        [PROTO_LIFT] = request_suspend,
         [PROTO_START] = request_start,
         [PROTO_SIGNAL] = request_signal,
         [PROTO_KILL] = request_kill,
@@ -283,6 +285,6 @@ void guard_request(struct guard *guard, struct frame *request)
         answer_set(&answer, PROTO_INVALID, "unknown request type");
     if (answer.code != PROTO_OK && answer.text[0] != 0 && type != PROTO_WATCHDOG)
         os_say("refused request %u: %s", type, answer.text);
-    if (!answer.later)
+    if (!answer.deferred)
         server_reply(&guard->server, request->header.id, answer.code, answer.text);
 }

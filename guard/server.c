@@ -9,7 +9,7 @@
 
 #include "guard/os.h"
 
-enum { SERVER_BACKLOG = 8, SERVER_GREET_MS = 1000, SERVER_SMALL = 256 };
+enum { SERVER_BACKLOG = 8, SERVER_HANDSHAKE_MS = 1000, SERVER_SMALL_FRAME = 256 };
 
 bool server_open(struct server *server, const char *path, struct mono now)
 {
@@ -31,9 +31,9 @@ bool server_open(struct server *server, const char *path, struct mono now)
         return false;
     (void)unlink(path);
     mode_t before = umask(0177);
-    bool fine = bind(fd, (struct sockaddr *)&address, sizeof(address)) == 0;
+    bool bound_ok = bind(fd, (struct sockaddr *)&address, sizeof(address)) == 0;
     (void)umask(before);
-    if (!fine || listen(fd, SERVER_BACKLOG) != 0) {
+    if (!bound_ok || listen(fd, SERVER_BACKLOG) != 0) {
         int saved = errno;
         close(fd);
         errno = saved;
@@ -58,7 +58,7 @@ void server_close(struct server *server)
     (void)unlink(server->path);
 }
 
-static void server_drop(struct server *server, const char *why, struct mono now)
+static void server_disconnect_sidecar(struct server *server, const char *why, struct mono now)
 {
     os_say("closed the sidecar connection: %s", why);
     server_close_fd(&server->sidecar_fd);
@@ -77,10 +77,10 @@ void server_accept(struct server *server, struct mono now)
         close(fd);
         return;
     }
-    /* The latest comes first: one that says nothing cannot keep others out. */
+    /* The newest connection wins, so that a silent peer cannot keep others out. */
     server_close_fd(&server->newcomer_fd);
     server->newcomer_fd = fd;
-    server->newcomer_by = mono_add(now, SERVER_GREET_MS);
+    server->newcomer_by = mono_add(now, SERVER_HANDSHAKE_MS);
 }
 
 /* Sends a frame at once or not at all. */
@@ -89,21 +89,21 @@ static bool server_send_now(int fd, const void *frame, size_t len)
     return len > 0 && send(fd, frame, len, MSG_DONTWAIT | MSG_NOSIGNAL) == (ssize_t)len;
 }
 
-static size_t server_build(char *buffer, size_t size, uint16_t version, enum proto_type type,
-                           const void *body, size_t body_len)
+static size_t server_build_frame(char *buffer, size_t size, uint16_t version, enum proto_type type,
+                                 const void *body, size_t body_len)
 {
     struct frame_out out = frame_begin(buffer, size, version, type, 0);
     frame_put(&out, body, body_len);
     return frame_end(&out);
 }
 
-/* Says its last word to a sidecar that another one has replaced. What it had still sent is thrown
- * away, and taken out first: closing with unread bytes would reset the connection. */
+/* Sends PROTO_FENCED to a sidecar that has been replaced, and disconnects it. Its pending requests
+ * are read and discarded first, because closing with unread data would reset the connection. */
 static void server_fence(struct server *server)
 {
-    char frame[SERVER_SMALL];
-    size_t len = server_build(frame, sizeof(frame), server->version, PROTO_FENCED, NULL, 0);
-    for (int at = 0; at < SERVER_SMALL; at++)
+    char frame[SERVER_SMALL_FRAME];
+    size_t len = server_build_frame(frame, sizeof(frame), server->version, PROTO_FENCED, NULL, 0);
+    for (int at = 0; at < SERVER_SMALL_FRAME; at++)
         if (recv(server->sidecar_fd, server->request, sizeof(server->request), MSG_DONTWAIT) <= 0)
             break;
     (void)server_send_now(server->sidecar_fd, frame, len);
@@ -113,7 +113,7 @@ static void server_fence(struct server *server)
 
 static void server_refuse(struct server *server, enum proto_code code, const char *why)
 {
-    char frame[SERVER_SMALL];
+    char frame[SERVER_SMALL_FRAME];
     struct frame_out out = frame_begin(frame, sizeof(frame), PROTO_VERSION, PROTO_REPLY, 0);
     const struct proto_reply reply = { .code = (int32_t)code };
     frame_put(&out, &reply, sizeof(reply));
@@ -123,7 +123,7 @@ static void server_refuse(struct server *server, enum proto_code code, const cha
     os_say("refused a connection: %s", why);
 }
 
-/* False: the newcomer was refused. */
+/* Returns false after refusing a connection for another data directory or scope. */
 static bool server_check_identity(struct server *server, const struct proto_identity *identity)
 {
     if (!server->bound || memcmp(identity, &server->identity, sizeof(*identity)) == 0)
@@ -135,19 +135,19 @@ static bool server_check_identity(struct server *server, const struct proto_iden
     return false;
 }
 
-/* `identity` is NULL for an older sidecar. It may follow a newer one (a downgrade), but cannot show
- * that it has the right to fence it. */
-static bool server_welcome(struct server *server, uint16_t version,
-                           const struct proto_identity *identity)
+/* `identity` is NULL for an older sidecar. It may connect after a newer one has left (a downgrade),
+ * but may not fence a connected one, because it cannot prove that it manages the same instance. */
+static bool server_admit_sidecar(struct server *server, uint16_t version,
+                                 const struct proto_identity *identity)
 {
     if (identity == NULL && server->sidecar_fd >= 0 && server->sidecar_identified) {
         server_refuse(server, PROTO_REFUSED, "a sidecar of a newer version is connected");
         return false;
     }
-    char frame[SERVER_SMALL];
+    char frame[SERVER_SMALL_FRAME];
     const struct proto_welcome welcome = { .started_ms = server->started_ms };
     size_t len =
-        server_build(frame, sizeof(frame), version, PROTO_WELCOME, &welcome, sizeof(welcome));
+        server_build_frame(frame, sizeof(frame), version, PROTO_WELCOME, &welcome, sizeof(welcome));
     if (!server_send_now(server->newcomer_fd, frame, len)) {
         server_close_fd(&server->newcomer_fd);
         return false;
@@ -175,7 +175,7 @@ bool server_greet(struct server *server, const struct proto_status *status, stru
 {
     if (server->newcomer_fd < 0)
         return false;
-    char buffer[SERVER_SMALL];
+    char buffer[SERVER_SMALL_FRAME];
     ssize_t got = recv(server->newcomer_fd, buffer, sizeof(buffer), MSG_DONTWAIT | MSG_TRUNC);
     if (got < 0 && (errno == EAGAIN || errno == EINTR)) {
         if (!mono_before(now, server->newcomer_by))
@@ -201,10 +201,10 @@ bool server_greet(struct server *server, const struct proto_status *status, stru
     if (identified && !server_check_identity(server, &identity))
         return false;
     if (hello.header.type == PROTO_HELLO)
-        return server_welcome(server, version, identified ? &identity : NULL);
+        return server_admit_sidecar(server, version, identified ? &identity : NULL);
     if (hello.header.type == PROTO_OBSERVE) {
-        size_t len =
-            server_build(buffer, sizeof(buffer), version, PROTO_STATUS, status, sizeof(*status));
+        size_t len = server_build_frame(buffer, sizeof(buffer), version, PROTO_STATUS, status,
+                                        sizeof(*status));
         (void)server_send_now(server->newcomer_fd, buffer, len);
         server_close_fd(&server->newcomer_fd);
         return false;
@@ -227,16 +227,18 @@ bool server_receive(struct server *server, struct mono now, struct frame *ret_re
     if (got < 0 && (errno == EAGAIN || errno == EINTR))
         return false;
     if (got <= 0) {
-        server_drop(server, got == 0 ? "the sidecar disconnected" : strerror(errno), now);
+        server_disconnect_sidecar(server, got == 0 ? "the sidecar disconnected" : strerror(errno),
+                                  now);
         return false;
     }
     if (got > (ssize_t)sizeof(server->request) ||
         !frame_parse(server->request, (size_t)got, ret_request)) {
-        server_drop(server, "invalid protocol message", now);
+        server_disconnect_sidecar(server, "invalid protocol message", now);
         return false;
     }
     if (ret_request->header.version != server->version) {
-        server_drop(server, "the message does not use the negotiated protocol version", now);
+        server_disconnect_sidecar(server,
+                                  "the message does not use the negotiated protocol version", now);
         return false;
     }
     return true;
@@ -276,7 +278,7 @@ void server_put_exit(struct server *server, uint32_t id, const struct proto_exit
     server->exit_waits = true;
 }
 
-/* False: not sent, now or ever. */
+/* Returns false if the socket buffer is full or the connection is lost. */
 static bool server_send(struct server *server, const char *frame, size_t len, struct mono now)
 {
     if (server->sidecar_fd < 0 || server->full)
@@ -286,7 +288,7 @@ static bool server_send(struct server *server, const char *frame, size_t len, st
     if (errno == EAGAIN || errno == ENOBUFS)
         server->full = true;
     else
-        server_drop(server, strerror(errno), now);
+        server_disconnect_sidecar(server, strerror(errno), now);
     return false;
 }
 
@@ -295,9 +297,9 @@ static bool server_send_status(struct server *server, const struct proto_status 
 {
     if (server->status_sent && memcmp(status, &server->status, sizeof(*status)) == 0)
         return true;
-    char frame[SERVER_SMALL];
-    size_t len =
-        server_build(frame, sizeof(frame), server->version, PROTO_STATUS, status, sizeof(*status));
+    char frame[SERVER_SMALL_FRAME];
+    size_t len = server_build_frame(frame, sizeof(frame), server->version, PROTO_STATUS, status,
+                                    sizeof(*status));
     if (!server_send(server, frame, len, now))
         return false;
     server->status = *status;
@@ -325,8 +327,8 @@ void server_send_failure(struct server *server, const struct proto_failure *fail
     if (server->failure_sent == failure->child)
         return;
     char frame[sizeof(struct proto_header) + sizeof(*failure)];
-    size_t len = server_build(frame, sizeof(frame), server->version, PROTO_FAILURE, failure,
-                              sizeof(*failure));
+    size_t len = server_build_frame(frame, sizeof(frame), server->version, PROTO_FAILURE, failure,
+                                    sizeof(*failure));
     if (server_send(server, frame, len, now))
         server->failure_sent = failure->child;
 }

@@ -1,7 +1,7 @@
 #pragma once
-/* The guard's socket: one sidecar at a time, a second one fences the first (L7). Moves frames and
- * knows nothing of their meaning. Nothing is queued but one of each kind: while a reply waits for
- * the sidecar to read, no further request is taken. */
+/* The guard's socket. One sidecar is connected at a time, and a second one fences the first (L7).
+ * This module handles the handshake and transports frames, but does not interpret requests. It
+ * queues at most one frame of each kind, and reads no further request while a reply is unsent. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -12,19 +12,19 @@
 struct server {
     const char *path;
     int listen_fd;
-    int sidecar_fd;  /* -1: none is connected */
-    int newcomer_fd; /* connected, has not said who it is; -1: none */
+    int sidecar_fd;  /* -1 if no sidecar is connected */
+    int newcomer_fd; /* accepted connection that awaits its handshake, or -1 */
     struct mono newcomer_by;
-    struct mono since; /* when the last sidecar left, while none is connected */
-    uint16_t version;  /* agreed with the sidecar */
+    struct mono since; /* when the last sidecar disconnected; valid while none is connected */
+    uint16_t version;  /* protocol version negotiated with the sidecar */
     int64_t started_ms;
-    bool bound; /* by the first sidecar that sent an identity, for the guard's lifetime */
+    bool bound; /* `identity` was set by a sidecar and is fixed for the guard's lifetime */
     bool sidecar_identified;
     struct proto_identity identity;
-    bool full; /* the sidecar does not read: wait until it does */
+    bool full; /* the socket buffer is full; wait for POLLOUT */
     bool status_sent;
-    struct proto_status status; /* the last one sent */
-    size_t reply_len;           /* 0: none waits */
+    struct proto_status status; /* the last status sent */
+    size_t reply_len;           /* 0 if no reply is queued */
     size_t chunk_len;
     bool exit_waits;
     uint64_t failure_sent; /* the child whose failure this sidecar has received */
@@ -34,33 +34,35 @@ struct server {
     char request[PROTO_FRAME_MAX];
 };
 
-/* Unlinks what is at `path` and listens there, for our own user only. `path` is borrowed. False
- * with errno. */
+/* Unlinks `path` and listens there, for the guard's own user only. `path` is borrowed. Returns
+ * false and sets errno on failure. */
 bool server_open(struct server *server, const char *path, struct mono now);
-/* Closes, and removes the socket. */
+/* Closes all connections and removes the socket file. */
 void server_close(struct server *server);
 
-/* Somebody wants in. Its first frame is looked at by server_greet. */
+/* Accepts a connection. server_greet reads its first frame. */
 void server_accept(struct server *server, struct mono now);
-/* The newcomer's first frame, or its time is over. True: it is the sidecar from now on, and the one
- * before was fenced. An observer is sent `status` and let go. */
+/* Handles the first frame of a new connection, or its timeout. Returns true if the peer is now the
+ * sidecar; any previous sidecar has been fenced. An observer is sent `status` and disconnected. */
 bool server_greet(struct server *server, const struct proto_status *status, struct mono now);
 
-/* The next request, in server->request. False: none now, or the sidecar left (sidecar_fd is -1). */
+/* Reads the next request into server->request. Returns false if none is available or the sidecar
+ * has disconnected (sidecar_fd is then -1). */
 bool server_receive(struct server *server, struct mono now, struct frame *ret_request);
 bool server_may_receive(const struct server *server);
 
-/* These fill the one place of their kind; it must be free. */
+/* Each of these queues a frame in the single buffer for its kind, which must be free. The bytes of
+ * a chunk must already have been written to server_chunk_room(). */
 void server_reply(struct server *server, uint32_t id, enum proto_code code, const char *text);
-void server_put_chunk(struct server *server, uint32_t id, size_t len); /* bytes are in place */
+void server_put_chunk(struct server *server, uint32_t id, size_t len);
 char *server_chunk_room(struct server *server);
 void server_put_exit(struct server *server, uint32_t id, const struct proto_exit *end);
 
-/* Sends what waits, the status first if it is not the one that was sent last: a reply is never
- * ahead of what it tells. */
+/* Sends the queued frames. A changed status is sent first, so that the sidecar sees the effect of a
+ * request before its reply. */
 void server_flush(struct server *server, const struct proto_status *status, struct mono now);
-/* After server_flush. Sends each failure once per connection. */
+/* Call after server_flush. Sends each failure once per connection. */
 void server_send_failure(struct server *server, const struct proto_failure *failure,
                          struct mono now);
-/* Something waits for room in the socket. */
+/* Returns true if a frame is waiting for the socket to become writable. */
 bool server_wants_room(const struct server *server);

@@ -20,7 +20,7 @@ static void spawn_reset_signals(void)
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
-static bool spawn_files(const struct spawn *spawn)
+static bool spawn_redirect_stdio(const struct spawn *spawn)
 {
     int input = open("/dev/null", O_RDONLY | O_CLOEXEC);
     if (input >= 0 && dup2(input, STDIN_FILENO) < 0)
@@ -31,29 +31,29 @@ static bool spawn_files(const struct spawn *spawn)
            dup2(spawn->output, STDERR_FILENO) >= 0;
 }
 
-/* Only what is safe between fork and exec. */
-static _Noreturn void spawn_child(const struct spawn *spawn, pid_t parent, int verdict)
+/* Runs between fork and exec, so it may use only async-signal-safe calls. */
+static _Noreturn void spawn_child(const struct spawn *spawn, pid_t parent, int result_fd)
 {
     spawn_reset_signals();
     if (spawn->own_session)
         (void)setsid();
     os_unshield_child();
-    bool fine = spawn_files(spawn) && (spawn->cwd == NULL || chdir(spawn->cwd) == 0);
-    if (fine && spawn->die_with_parent) {
-        fine = prctl(PR_SET_PDEATHSIG, (unsigned long)SIGKILL) == 0;
-        /* It may have died before the line above. */
+    bool ok = spawn_redirect_stdio(spawn) && (spawn->cwd == NULL || chdir(spawn->cwd) == 0);
+    if (ok && spawn->die_with_parent) {
+        ok = prctl(PR_SET_PDEATHSIG, (unsigned long)SIGKILL) == 0;
+        /* The parent may have died before the prctl() call. */
         if (getppid() != parent)
             _exit(SPAWN_EXIT_FAILED);
     }
-    if (fine)
+    if (ok)
         (void)execve(spawn->argv[0], spawn->argv, spawn->env);
     int why = errno;
-    ssize_t written = write(verdict, &why, sizeof(why));
+    ssize_t written = write(result_fd, &why, sizeof(why));
     (void)written;
     _exit(SPAWN_EXIT_FAILED);
 }
 
-pid_t spawn_start(const struct spawn *spawn, int *ret_verdict)
+pid_t spawn_start(const struct spawn *spawn, int *ret_result_fd)
 {
     int ends[2];
     if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0)
@@ -69,14 +69,14 @@ pid_t spawn_start(const struct spawn *spawn, int *ret_verdict)
         errno = saved;
         return -1;
     }
-    *ret_verdict = ends[0];
+    *ret_result_fd = ends[0];
     return pid;
 }
 
-enum spawn_verdict spawn_verdict(int verdict, int *ret_errno)
+enum spawn_verdict spawn_verdict(int result_fd, int *ret_errno)
 {
     int why = 0;
-    ssize_t got = read(verdict, &why, sizeof(why));
+    ssize_t got = read(result_fd, &why, sizeof(why));
     if (got == 0)
         return SPAWN_RUNS;
     if (got < 0 && (errno == EAGAIN || errno == EINTR))

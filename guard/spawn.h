@@ -1,6 +1,6 @@
 #pragma once
-/* Forks and executes a program with default signal dispositions. The failure to execute comes later
- * through a pipe: a program file on a stuck disk must not keep the guard from its deadline. */
+/* Forks and executes a program with default signal dispositions. The result of exec arrives later
+ * through a pipe, because a program file on a stalled disk must not delay fencing. */
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -8,17 +8,18 @@
 struct spawn {
     char *const *argv;
     char *const *env;
-    const char *cwd;      /* NULL: ours */
-    int output;           /* becomes standard output and error; -1: ours */
+    const char *cwd;      /* NULL to inherit the guard's */
+    int output;           /* becomes standard output and error; -1 to inherit the guard's */
     bool stderr_only;     /* `output` does not replace standard output */
-    bool die_with_parent; /* PR_SET_PDEATHSIG: a dead guard is a dead postmaster */
+    bool die_with_parent; /* use PR_SET_PDEATHSIG to kill the program if the guard dies */
     bool own_session;
 };
 
-/* Returns the pid, or -1 with errno. `ret_verdict` is the reading end for spawn_verdict; the caller
- * closes it. */
-pid_t spawn_start(const struct spawn *spawn, int *ret_verdict);
+/* Returns the pid, or -1 with errno set. `ret_result_fd` is the pipe to pass to spawn_verdict; the
+ * caller closes it. */
+pid_t spawn_start(const struct spawn *spawn, int *ret_result_fd);
 
 enum spawn_verdict { SPAWN_PENDING, SPAWN_RUNS, SPAWN_FAILED };
-/* Did the program start? With SPAWN_FAILED `ret_errno` says why not, and the process is ending. */
-enum spawn_verdict spawn_verdict(int verdict, int *ret_errno);
+/* Returns whether exec succeeded. With SPAWN_FAILED, `ret_errno` is the cause and the process is
+ * exiting. */
+enum spawn_verdict spawn_verdict(int result_fd, int *ret_errno);

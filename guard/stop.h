@@ -1,10 +1,10 @@
 #pragma once
-/* The stop budget (G2): what a guard that was told to stop does next. Pure.
+/* Decides the next step of a guard that was told to stop (G2). No I/O.
  *
- * It waits for the sidecar to hand over; with no sidecar connected for 2 s, or only min(10 s,
- * half) of the grace left, it stops the child itself: fast, then by force before the grace ends.
- * The guard of etcd waits until Postgres has been handed over, and without a sidecar stops at
- * once. */
+ * The guard waits for the sidecar to complete the handover. If no sidecar has been connected for 2
+ * s, or only min(10 s, half) of the grace period remains, it requests a fast shutdown itself, and
+ * kills the child before the grace period ends. etcd's guard waits until PostgreSQL has been handed
+ * over, or stops at once if no sidecar is connected. */
 #include <stdbool.h>
 
 #include "base/instant.h"
@@ -13,26 +13,28 @@ enum { STOP_ALONE_MS = 2000, STOP_RESERVE_MS = 10000, STOP_KILL_MS = 1000 };
 
 struct stop {
     bool requested;
-    bool handed_over;    /* the sidecar said that nobody needs to wait any longer */
-    struct mono fast_at; /* from here on the guard stops the child by itself */
-    struct mono kill_at; /* and from here on by force */
+    bool handed_over;    /* the sidecar has reported that the handover is complete */
+    struct mono fast_at; /* when the guard requests a fast shutdown without the sidecar */
+    struct mono kill_at; /* when the guard kills the child */
 };
 
 struct stop_facts {
     struct mono now;
-    bool connected;    /* a sidecar is */
-    struct mono since; /* when the last one left, while none is connected */
-    bool child;        /* the child or something of it may run */
-    bool etcd;         /* --no-deadline */
+    bool connected;    /* a sidecar is connected */
+    struct mono since; /* when the last sidecar disconnected; valid while none is connected */
+    bool child;        /* the child or one of its descendants may be running */
+    bool etcd;         /* the child is etcd (--no-deadline) */
 };
 
 enum stop_step { STOP_WAIT, STOP_FAST, STOP_KILL, STOP_EXIT };
 
-/* The first request counts; later ones change nothing. */
+/* Starts the grace period. Later calls have no effect. */
 void stop_request(struct stop *stop, struct mono now, int64_t grace_ms);
 
-/* What is due at facts->now. Steps repeat until they have had their effect. */
+/* Returns the step that is due at facts->now. The same step is returned until it has taken
+ * effect. */
 enum stop_step stop_step(const struct stop *stop, const struct stop_facts *facts);
 
-/* When stop_step can change by time alone; MONO_NEVER if it cannot. */
+/* Returns the next time at which the result of stop_step can change without an event, or
+ * MONO_NEVER. */
 struct mono stop_next(const struct stop *stop, const struct stop_facts *facts);

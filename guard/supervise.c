@@ -30,19 +30,19 @@ struct supervisor {
     const struct supervise_options *options;
     char path[LIMIT_PATH];
     int signal_fd;
-    int sidecar; /* pid; 0: none runs */
+    int sidecar; /* pid, or 0 if it is not running */
     int exit_status;
     bool stopping;
-    bool guards_told;                         /* what is left was sent SIGTERM */
-    bool nothing_left;                        /* the kernel: no child */
-    struct mono started[RESTARTS_PER_MINUTE]; /* the last starts; a ring */
+    bool guards_signalled;                    /* the remaining children were sent SIGTERM */
+    bool no_children;                         /* waitpid() reported ECHILD */
+    struct mono started[RESTARTS_PER_MINUTE]; /* ring buffer of recent start times */
     unsigned starts;
-    struct mono start_at; /* the next start, while none runs and none is stopping */
-    struct mono kill_at;  /* of what is left, once stopping */
+    struct mono start_at; /* when to start the sidecar, or MONO_NEVER */
+    struct mono kill_at;  /* during a stop, when to kill the remaining processes */
 };
 
-/* As execvp would find it, but once and before anything depends on it. */
-static bool supervise_find(struct supervisor *supervisor, const char *name)
+/* Resolves the program in PATH as execvp would, but only once, at startup. */
+static bool supervise_find_program(struct supervisor *supervisor, const char *name)
 {
     size_t size = sizeof(supervisor->path);
     if (strchr(name, '/') != NULL)
@@ -68,27 +68,28 @@ static void supervise_start(struct supervisor *supervisor, struct mono now)
     argv[count] = NULL;
     argv[0] = supervisor->path;
     const struct spawn spawn = { .argv = argv, .env = supervisor->options->env, .output = -1 };
-    int verdict = -1;
+    int exec_result_fd = -1;
     supervisor->started[supervisor->starts++ % RESTARTS_PER_MINUTE] = now;
     supervisor->start_at = MONO_NEVER;
-    pid_t pid = spawn_start(&spawn, &verdict);
+    pid_t pid = spawn_start(&spawn, &exec_result_fd);
     if (pid < 0) {
         os_say("could not fork: %s; retrying in %d ms", strerror(errno), RESTART_SLOW_MS);
         supervisor->start_at = mono_add(now, RESTART_SLOW_MS);
         return;
     }
-    /* Nothing else hangs on this loop: it may wait until the program was executed. */
-    struct pollfd ready = { .fd = verdict, .events = POLLIN };
+    /* The supervisor enforces no fencing deadline, so it may block until exec has finished. */
+    struct pollfd ready = { .fd = exec_result_fd, .events = POLLIN };
     int why = 0;
     (void)poll(&ready, 1, -1);
-    if (spawn_verdict(verdict, &why) == SPAWN_FAILED)
+    if (spawn_verdict(exec_result_fd, &why) == SPAWN_FAILED)
         os_say("could not execute %s: %s; will retry", argv[0], strerror(why));
-    close(verdict);
+    close(exec_result_fd);
     supervisor->sidecar = (int)pid;
-    supervisor->nothing_left = false;
+    supervisor->no_children = false;
 }
 
-/* At once for the first ten deaths of a minute: the lease goes on, and so does Postgres. */
+/* Restarts immediately, so that the lease and PostgreSQL survive, unless the sidecar has been
+ * started ten times within a minute. */
 static struct mono supervise_next_start(const struct supervisor *supervisor, struct mono now)
 {
     if (supervisor->starts < RESTARTS_PER_MINUTE)
@@ -107,7 +108,7 @@ static void supervise_stop(struct supervisor *supervisor, struct mono now)
     supervisor->kill_at = mono_add(now, supervisor->options->grace_ms);
 }
 
-static void supervise_ended(struct supervisor *supervisor, int status, struct mono now)
+static void supervise_sidecar_exited(struct supervisor *supervisor, int status, struct mono now)
 {
     int pid = supervisor->sidecar;
     supervisor->sidecar = 0;
@@ -129,15 +130,15 @@ static void supervise_reap(struct supervisor *supervisor, struct mono now)
         int status = 0;
         pid_t pid = waitpid(-1, &status, WNOHANG);
         if (pid < 0 && errno == ECHILD)
-            supervisor->nothing_left = true;
+            supervisor->no_children = true;
         if (pid <= 0)
             return;
         if ((int)pid == supervisor->sidecar)
-            supervise_ended(supervisor, status, now);
+            supervise_sidecar_exited(supervisor, status, now);
     }
 }
 
-static void supervise_forward(struct supervisor *supervisor, int signum, struct mono now)
+static void supervise_forward_signal(struct supervisor *supervisor, int signum, struct mono now)
 {
     if (signum == SIGHUP) {
         if (supervisor->sidecar != 0)
@@ -150,23 +151,23 @@ static void supervise_forward(struct supervisor *supervisor, int signum, struct 
         (void)kill(supervisor->sidecar, SIGTERM);
 }
 
-static void supervise_take_signals(struct supervisor *supervisor)
+static void supervise_handle_signals(struct supervisor *supervisor)
 {
     struct signalfd_siginfo info;
     while (read(supervisor->signal_fd, &info, sizeof(info)) == (ssize_t)sizeof(info))
         if (info.ssi_signo != SIGCHLD)
-            supervise_forward(supervisor, (int)info.ssi_signo, os_now());
+            supervise_forward_signal(supervisor, (int)info.ssi_signo, os_now());
 }
 
-/* What is due. Returns when to look again. */
-static struct mono supervise_act(struct supervisor *supervisor, struct mono now)
+/* Starts the sidecar or advances the stop, if due. Returns the next wake-up time. */
+static struct mono supervise_run_timers(struct supervisor *supervisor, struct mono now)
 {
     if (!mono_before(now, supervisor->start_at))
         supervise_start(supervisor, now);
     if (!supervisor->stopping)
         return supervisor->start_at;
-    if (supervisor->sidecar == 0 && !supervisor->guards_told) {
-        supervisor->guards_told = true;
+    if (supervisor->sidecar == 0 && !supervisor->guards_signalled) {
+        supervisor->guards_signalled = true;
         (void)proc_signal_children(SIGTERM);
     }
     if (mono_before(now, supervisor->kill_at))
@@ -189,23 +190,23 @@ int supervise_main(const struct supervise_options *options)
         os_say("could not set up process supervision: %s; exiting", strerror(errno));
         return EXIT_FAILED;
     }
-    if (!supervise_find(&supervisor, options->argv[0])) {
+    if (!supervise_find_program(&supervisor, options->argv[0])) {
         os_say("could not find %s in PATH; exiting", options->argv[0]);
         return EXIT_FAILED;
     }
     supervisor.start_at = os_now();
-    while (!supervisor.stopping || supervisor.sidecar != 0 || !supervisor.nothing_left) {
+    while (!supervisor.stopping || supervisor.sidecar != 0 || !supervisor.no_children) {
         struct mono now = os_now();
-        struct mono next = supervise_act(&supervisor, now);
+        struct mono next = supervise_run_timers(&supervisor, now);
         supervise_reap(&supervisor, now);
-        if (supervisor.stopping && supervisor.nothing_left)
+        if (supervisor.stopping && supervisor.no_children)
             break;
         next = mono_min(next, supervisor.start_at);
         struct pollfd wake = { .fd = supervisor.signal_fd, .events = POLLIN };
         int64_t wait = mono_diff(next, os_now());
         int timeout = next.ms == INT64_MAX ? -1 : wait < 0 ? 0 : (int)(wait + 1);
         (void)poll(&wake, 1, timeout);
-        supervise_take_signals(&supervisor);
+        supervise_handle_signals(&supervisor);
         supervise_reap(&supervisor, os_now());
     }
     os_say("all processes have exited; shutdown complete");

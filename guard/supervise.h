@@ -1,18 +1,18 @@
 #pragma once
-/* `pgvigil-guard --supervise -- COMMAND…`: PID 1 of a container, or a small supervisor elsewhere.
- * Reaps everything, starts the sidecar again within 100 ms of its death (10 times a minute, then
- * one time in 5 s), and forwards stop signals.
+/* Implements `pgvigil-guard --supervise -- COMMAND…`, which serves as PID 1 of a container or as a
+ * small supervisor elsewhere. It reaps all processes, forwards stop signals, and restarts a failed
+ * sidecar within 100 ms (after 10 starts in a minute, within 5 s).
  *
- * A stop is over when the sidecar has ended (it ends only once it has handed over, and stops its
- * own guards) and nothing of its children is left. Guards whose sidecar was killed are children
- * of ours by then: they are told to stop, and waited for. A sidecar that ends by itself with
- * status 0 was told to stop in another way: that is a stop too. */
+ * A stop is complete when the sidecar and all its descendants have exited. The sidecar first hands
+ * over and stops its own guards. Guards that outlive it are children of the supervisor, which
+ * signals them to stop and waits for them. If the sidecar exits with status 0 on its own, it was
+ * stopped by other means, and the supervisor stops too. */
 #include <stdint.h>
 
 struct supervise_options {
     char *const *argv; /* argv[0] is looked up in PATH unless it has a slash */
     char *const *env;
-    int64_t grace_ms; /* from the stop until everything that is left is killed */
+    int64_t grace_ms; /* time from the stop until all remaining processes are killed */
 };
 
 /* Returns the exit status. */

@@ -26,7 +26,7 @@ enum proto_code tool_start(struct tool *tool, const struct child_program *progra
         (void)snprintf(text, size, "could not create a pipe: %s", strerror(errno));
         return PROTO_SYSTEM;
     }
-    /* Our end only: tools expect a pipe that blocks. */
+    /* Only the read end is non-blocking, because tools expect a blocking stdout. */
     (void)fcntl(ends[0], F_SETFL, O_NONBLOCK);
     const struct spawn spawn = { .argv = program->argv,
                                  .env = program->env,
@@ -74,8 +74,8 @@ void tool_kill(struct tool *tool, enum proto_end why, struct mono now)
     tool->retry_at = mono_add(now, TOOL_RETRY_MS);
 }
 
-/* It has ended and somebody that it left behind keeps its output open. What was written is passed
- * on, however slowly it is taken. */
+/* The tool has exited, but a descendant may keep its output pipe open. Closes the pipe only when it
+ * is empty, so that all output is relayed however slowly the sidecar reads. */
 static void tool_check_drain(struct tool *tool, struct mono now)
 {
     struct pollfd more = { .fd = tool->output_fd, .events = POLLIN };

@@ -33,7 +33,7 @@ static void disarm(struct watchdog *watchdog)
         os_say("disarmed the watchdog");
 }
 
-static void fail(struct watchdog *watchdog, struct mono now, const char *why)
+static void record_arm_failure(struct watchdog *watchdog, struct mono now, const char *why)
 {
     char text[PROTO_TEXT_MAX];
     (void)snprintf(text, sizeof(text), "cannot arm %.128s: %.100s", watchdog->settings.device, why);
@@ -52,7 +52,8 @@ static int64_t seconds_left(const struct watchdog *watchdog, const struct deadli
     return deadline->has ? (mono_diff(deadline->at, now) + watchdog->settings.slack_ms) / 1000 : 0;
 }
 
-/* A lease that was acquired late in its term starts with a shorter timeout, which the next renewal raises. */
+/* If little of the lease remains when the device is armed, it starts with a shorter timeout, which
+ * is raised after the next renewal. */
 static bool adjust_timeout(struct watchdog *watchdog, int64_t left_s, struct mono now)
 {
     int full_s = watchdog->settings.timeout_s;
@@ -63,12 +64,12 @@ static bool adjust_timeout(struct watchdog *watchdog, int64_t left_s, struct mon
     watchdog->asked_s = wanted_s;
     watchdog->timeout_s = watchdog_device_set_timeout(&watchdog->device, wanted_s);
     if (watchdog->timeout_s <= 0) {
-        fail(watchdog, now, strerror(errno));
+        record_arm_failure(watchdog, now, strerror(errno));
     } else if (watchdog->timeout_s > left_s && watchdog->timeout_s != former_s) {
         char why[96];
         (void)snprintf(why, sizeof(why), "its timeout of %d s is longer than the lease; raise ttl",
                        watchdog->timeout_s);
-        fail(watchdog, now, why);
+        record_arm_failure(watchdog, now, why);
     }
     return watchdog->armed;
 }
@@ -82,18 +83,19 @@ void watchdog_feed(struct watchdog *watchdog, const struct deadline *deadline, s
     if (watchdog_device_ping(&watchdog->device))
         watchdog->pinged_at = now;
     else
-        fail(watchdog, now, strerror(errno));
+        record_arm_failure(watchdog, now, strerror(errno));
 }
 
 static void arm(struct watchdog *watchdog, const struct deadline *deadline, struct mono now)
 {
     const struct proto_watchdog *settings = &watchdog->settings;
-    bool rests = watchdog->failed_at.ms != 0 && mono_diff(now, watchdog->failed_at) < RETRY_MS;
-    if (rests || seconds_left(watchdog, deadline, now) < 1)
+    bool in_backoff = watchdog->failed_at.ms != 0 && mono_diff(now, watchdog->failed_at) < RETRY_MS;
+    if (in_backoff || seconds_left(watchdog, deadline, now) < 1)
         return;
     if (!watchdog->device.open &&
         !watchdog_device_open(&watchdog->device, settings->device, settings->testing != 0)) {
-        fail(watchdog, now, errno == ENOTTY ? "not a watchdog device" : strerror(errno));
+        record_arm_failure(watchdog, now,
+                           errno == ENOTTY ? "not a watchdog device" : strerror(errno));
         return;
     }
     watchdog->armed = true;

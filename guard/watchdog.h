@@ -1,6 +1,7 @@
 #pragma once
-/* G4: the watchdog device is armed while a process under a deadline can run code. It is pinged for the
- * sidecar's requests only, and only if it then expires before the lease does. All zero is "off". */
+/* Keeps the watchdog device armed while a process under a fencing deadline can run code (G4). The
+ * device is pinged only on a request from the sidecar, and only if it then expires before the lease
+ * does. A zeroed struct means "off". */
 #include <stdbool.h>
 
 #include "base/instant.h"
@@ -10,25 +11,27 @@
 
 struct watchdog {
     struct proto_watchdog settings;
-    bool named; /* by the sidecar that is connected */
+    bool named; /* the connected sidecar has sent `settings` */
     struct watchdog_device device;
-    bool armed;    /* an open device that is not armed cannot be stopped, and is pinged freely */
-    bool moved;    /* the settings name another device than the open one */
-    int asked_s;   /* the last timeout that was requested of the device, */
-    int timeout_s; /* and the one in force */
+    bool armed;    /* false with an open device means nowayout: the guard keeps pinging it */
+    bool moved;    /* the settings specify a different device than the open one */
+    int asked_s;   /* the timeout last requested from the device */
+    int timeout_s; /* the timeout that the device actually uses */
     struct mono pinged_at;
-    struct mono failed_at; /* 0: the last attempt to arm it succeeded */
+    struct mono failed_at; /* when arming last failed; 0 if the last attempt succeeded */
     char failure[PROTO_TEXT_MAX];
 };
 
 /* Takes effect with the next watchdog_follow. */
 void watchdog_configure(struct watchdog *watchdog, const struct proto_watchdog *settings);
-/* On every wake-up: arms or disarms. `runs`: a process of the child's tree can run code. */
+/* Arms or disarms the device; call on every wake-up. `runs` is true if the child or one of its
+ * descendants can run code. */
 void watchdog_follow(struct watchdog *watchdog, const struct deadline *deadline, bool runs,
                      struct mono now);
-/* The sidecar is alive. */
+/* Pings the armed device on behalf of the sidecar, if it then still expires before the lease. */
 void watchdog_feed(struct watchdog *watchdog, const struct deadline *deadline, struct mono now);
-/* Why the device does not work, as far as that is known without starting it; NULL: it works or is off. */
+/* Returns why the device is unusable, as far as that is known without opening it. Returns NULL if
+ * it works or is turned off. */
 const char *watchdog_trouble(struct watchdog *watchdog, struct mono now);
-/* When watchdog_follow is due without any other event; MONO_NEVER: it is not. */
+/* Returns when watchdog_follow must next be called even without an event, or MONO_NEVER. */
 struct mono watchdog_next(const struct watchdog *watchdog);

@@ -10,13 +10,14 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-/* By the system call: glibc and musl disagree on the type of ioctl's request. */
-static bool control(int fd, unsigned long request, void *argument)
+/* Uses the system call directly, because glibc and musl declare ioctl's request with different
+ * types. */
+static bool device_ioctl(int fd, unsigned long request, void *argument)
 {
     return syscall(SYS_ioctl, fd, request, argument) == 0;
 }
 
-static bool put(int fd, const char *text)
+static bool write_text(int fd, const char *text)
 {
     return write(fd, text, strlen(text)) == (ssize_t)strlen(text);
 }
@@ -42,7 +43,7 @@ bool watchdog_device_open(struct watchdog_device *device, const char *path, bool
     int fd = open(path, O_WRONLY | O_NONBLOCK | O_CLOEXEC | O_NOCTTY);
     if (fd < 0)
         return false;
-    if (!(testing ? is_fifo(fd) : control(fd, WDIOC_GETSUPPORT, &info))) {
+    if (!(testing ? is_fifo(fd) : device_ioctl(fd, WDIOC_GETSUPPORT, &info))) {
         close(fd);
         errno = ENOTTY;
         return false;
@@ -56,23 +57,23 @@ int watchdog_device_set_timeout(const struct watchdog_device *device, int timeou
     if (device->testing) {
         char command[32];
         (void)snprintf(command, sizeof(command), "Ctimeout=%d\n", timeout_s);
-        return put(device->fd, command) ? timeout_s : 0;
+        return write_text(device->fd, command) ? timeout_s : 0;
     }
-    (void)control(device->fd, WDIOC_SETTIMEOUT, &timeout_s);
-    return control(device->fd, WDIOC_GETTIMEOUT, &timeout_s) ? timeout_s : 0;
+    (void)device_ioctl(device->fd, WDIOC_SETTIMEOUT, &timeout_s);
+    return device_ioctl(device->fd, WDIOC_GETTIMEOUT, &timeout_s) ? timeout_s : 0;
 }
 
 bool watchdog_device_ping(const struct watchdog_device *device)
 {
-    return put(device->fd, "1");
+    return write_text(device->fd, "1");
 }
 
 bool watchdog_device_close(struct watchdog_device *device)
 {
     int option = WDIOS_DISABLECARD;
-    if (!device->testing && !control(device->fd, WDIOC_SETOPTIONS, &option) && errno == EBUSY)
+    if (!device->testing && !device_ioctl(device->fd, WDIOC_SETOPTIONS, &option) && errno == EBUSY)
         return false;
-    (void)put(device->fd, "V"); /* the magic close */
+    (void)write_text(device->fd, "V"); /* the magic close */
     close(device->fd);
     device->open = false;
     return true;

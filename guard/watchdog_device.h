@@ -1,6 +1,6 @@
 #pragma once
-/* The Linux watchdog API, or the byte protocol of Patroni's `testing` driver on a FIFO. Nothing here blocks.
- * After a failure, errno says why. */
+/* The Linux watchdog API, or the byte protocol of Patroni's `testing` driver on a FIFO. Nothing
+ * here blocks. Functions set errno on failure. */
 #include <stdbool.h>
 
 struct watchdog_device {
@@ -9,13 +9,14 @@ struct watchdog_device {
     int fd;
 };
 
-/* Without opening it, which would start it. */
+/* Checks the file's type and permissions without opening it, which would start the timer. */
 bool watchdog_device_check(const char *path, bool testing);
-/* Starts it. Nothing is written to a file that is no watchdog. */
+/* Opens the device, which starts its timer. Nothing is written to a file that is not a watchdog. */
 bool watchdog_device_open(struct watchdog_device *device, const char *path, bool testing);
-/* Returns the timeout in force, which the driver may have rounded or kept; 0 after a failure. It can count
- * as a ping. */
+/* Returns the effective timeout, since the driver may round or ignore the value, or 0 on failure.
+ * The driver may treat this call as a ping. */
 int watchdog_device_set_timeout(const struct watchdog_device *device, int timeout_s);
 bool watchdog_device_ping(const struct watchdog_device *device);
-/* Stops and closes it. False: it cannot be stopped (nowayout) and stays open. */
+/* Stops and closes the device. Returns false and leaves it open if it cannot be stopped
+ * (nowayout). */
 bool watchdog_device_close(struct watchdog_device *device);

@@ -1,6 +1,7 @@
 #pragma once
-/* The identity under which a primary may run (L7: a name is not an identity, and the lease is not
- * the key). Both ends of the guard's socket and the simulation share it. All zero: none. */
+/* Identifies the ownership of the leader key under which a primary may run. Neither the member name
+ * nor the lease alone is sufficient (L7). The guard, the sidecar and the simulation share this
+ * type. All zero means no cookie. */
 #include <stdbool.h>
 #include <stdint.h>
 

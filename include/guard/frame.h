@@ -1,22 +1,21 @@
 #pragma once
-/* Reads and writes the frames of proto.h. Everything from the other end is checked against the
- * bytes that came; nothing is allocated; strings that were read lie in the buffer that was
- * received. */
+/* Reads and writes the frames of proto.h. Every read is checked against the number of bytes
+ * received. Nothing is allocated; returned strings point into the receive buffer. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
 
 #include "guard/proto.h"
 
-/* A frame that came: the header and a cursor over what follows. */
+/* A received frame: the header and a cursor into the body. */
 struct frame {
     struct proto_header header;
     char *at;
     size_t left;
 };
 
-/* False: not a frame of this protocol, cut short, or with something behind it. The version is only
- * looked at, not judged. `buffer` is borrowed. */
+/* Returns false if the header is invalid or its length differs from the bytes received. Any nonzero
+ * version is accepted. `buffer` is borrowed. */
 static inline bool frame_parse(char *buffer, size_t len, struct frame *ret_frame)
 {
     struct frame frame = { .at = buffer + sizeof(frame.header) };
@@ -32,7 +31,7 @@ static inline bool frame_parse(char *buffer, size_t len, struct frame *ret_frame
     return true;
 }
 
-/* Copies a structure out and moves behind it. */
+/* Copies the next `size` bytes of the body and advances the cursor. */
 static inline bool frame_take(struct frame *frame, void *to, size_t size)
 {
     if (frame->left < size)
@@ -43,7 +42,7 @@ static inline bool frame_take(struct frame *frame, void *to, size_t size)
     return true;
 }
 
-/* A string that ends within the frame. */
+/* Reads the next string. Returns false if it is not terminated within the frame. */
 static inline bool frame_string(struct frame *frame, char **ret_string)
 {
     char *end = memchr(frame->at, 0, frame->left);
@@ -55,7 +54,7 @@ static inline bool frame_string(struct frame *frame, char **ret_string)
     return true;
 }
 
-/* `count` strings and a NULL into an array of room for `max` + 1. */
+/* Reads `count` strings and appends a NULL. `array` must have room for `max` + 1 pointers. */
 static inline bool frame_strings(struct frame *frame, uint32_t count, uint32_t max, char **array)
 {
     if (count > max)
@@ -67,7 +66,7 @@ static inline bool frame_strings(struct frame *frame, uint32_t count, uint32_t m
     return true;
 }
 
-/* A frame that is being written. Reaching the end of the buffer is kept and told by frame_end. */
+/* A frame that is being written. A buffer overflow is recorded here and reported by frame_end. */
 struct frame_out {
     char *buffer;
     size_t size;
@@ -91,7 +90,7 @@ static inline void frame_put_string(struct frame_out *out, const char *string)
     frame_put(out, string, strlen(string) + 1);
 }
 
-/* Returns how many, or `max` + 1 if there are more. NULL is none. */
+/* Counts the strings of a NULL-terminated array, up to `max` + 1. A NULL array is empty. */
 static inline uint32_t frame_count(const char *const *strings, uint32_t max)
 {
     uint32_t count = 0;
@@ -112,7 +111,7 @@ static inline struct frame_out frame_begin(char *buffer, size_t size, uint16_t v
     return out;
 }
 
-/* Bytes to send; 0: it did not fit. */
+/* Returns the number of bytes to send, or 0 if the frame did not fit. */
 static inline size_t frame_end(struct frame_out *out)
 {
     if (out->overflow)
@@ -124,7 +123,7 @@ static inline size_t frame_end(struct frame_out *out)
     return out->len;
 }
 
-/* The version that both ends speak, 0 if none: the older one, if it is at most one behind. */
+/* Returns the older of the two protocol versions, or 0 if they differ by more than one. */
 static inline uint16_t proto_agree(uint16_t own, uint16_t other)
 {
     uint16_t older = own < other ? own : other;

@@ -1,53 +1,54 @@
 #pragma once
-/* What guard and sidecar say to each other: SEQPACKET frames, one message each, in the byte order
- * of the machine that both run on. A frame is a proto_header, a structure of fixed layout by its
- * type, and then 0-terminated strings where the type has some (include/guard/frame.h reads and
- * writes).
+/* The protocol between the guard and the sidecar. Each SEQPACKET frame is one message in host byte
+ * order: a proto_header, a fixed-layout struct that depends on the type, and for some types
+ * NUL-terminated strings. frame.h reads and writes frames.
  *
- * Every frame carries the protocol version. Each end speaks its own version and the one before:
- * the sidecar greets with its own, the guard answers with the one that is agreed, and all
- * further frames carry that. Within a version a structure may grow at its end only: readers
- * ignore what they do not know. */
+ * Every frame carries the protocol version. Each side supports its own version and the previous
+ * one. The sidecar sends its own in the handshake, the guard answers with the negotiated version,
+ * and all further frames carry that. Within a version, fields may only be appended to a struct;
+ * readers ignore trailing bytes. */
 #include <stdint.h>
 
 #include "base/limits.h"
 
 enum {
     PROTO_MAGIC = 0x70766764,
-    PROTO_VERSION = 2,             /* 2: PROTO_LOCK */
+    PROTO_VERSION = 2,             /* version 2 added PROTO_LOCK */
     PROTO_FRAME_MAX = LIMIT_FRAME, /* bytes of a frame */
     PROTO_ARGV_MAX = LIMIT_ARGV,
     PROTO_ENV_MAX = 256,
-    PROTO_TEXT_MAX = 256, /* bytes of a reply's text with terminator */
+    PROTO_TEXT_MAX = 256, /* bytes of a reply's text, including the NUL */
     PROTO_FAILURE_MAX = 384,
     PROTO_DEVICE_MAX = 512,
     PROTO_CHUNK_MAX = 8192, /* bytes of a tool's output in one frame */
 };
 
-/* S: from the sidecar, answered by one PROTO_REPLY of the same id. G: from the guard. */
+/* "Sidecar" marks a request, which the guard answers with one PROTO_REPLY of the same id. "Guard"
+ * marks a frame from the guard. The body, if any, is listed first. */
 enum proto_type {
     PROTO_NONE,
-    PROTO_HELLO, /* S: the first frame; answered by WELCOME. A second sidecar's fences the first */
-    PROTO_OBSERVE,  /* S: in place of HELLO: answered by one STATUS, fences nobody */
-    PROTO_WELCOME,  /* G: proto_welcome */
-    PROTO_STATUS,   /* G: proto_status, whenever something changed, before the reply that tells */
-    PROTO_REPLY,    /* G: proto_reply, text */
-    PROTO_DEADLINE, /* S: proto_deadline */
-    PROTO_LIFT,     /* S: proto_lift, which may be absent; L8 */
-    PROTO_START,    /* S: proto_start, argv, env, cwd */
-    PROTO_SIGNAL,   /* S: proto_signal */
-    PROTO_KILL,     /* S: the whole tree */
-    PROTO_HANDED_OVER, /* S: G2 */
-    PROTO_STOP,        /* S: as if a stop signal had come */
-    PROTO_RUN,         /* S: proto_run, argv, env, cwd; then OUTPUT …, EXIT with its id */
-    PROTO_RUN_CANCEL,  /* S */
-    PROTO_OUTPUT,      /* G: bytes that the tool printed */
-    PROTO_EXIT,        /* G: proto_exit */
-    PROTO_FENCED,      /* G: another sidecar has taken over; the last frame (L7) */
-    PROTO_LOCK,        /* S: since version 2: G3, without starting anything */
-    PROTO_FAILURE,     /* G: proto_failure, after the status; older sidecars ignore it */
-    PROTO_WATCHDOG, /* S: proto_watchdog, repeated as the ping (G4). PROTO_SYSTEM: the device does not
-                          work. Older guards reply PROTO_INVALID */
+    PROTO_HELLO,    /* sidecar: the first frame, answered by WELCOME. Fences any previous sidecar */
+    PROTO_OBSERVE,  /* sidecar: like HELLO, but answered by one STATUS and without fencing */
+    PROTO_WELCOME,  /* guard: proto_welcome */
+    PROTO_STATUS,   /* guard: proto_status; sent on every change, ahead of the related reply */
+    PROTO_REPLY,    /* guard: proto_reply, text */
+    PROTO_DEADLINE, /* sidecar: proto_deadline */
+    PROTO_LIFT,     /* sidecar: optional proto_lift; suspends the deadline (L8) */
+    PROTO_START,    /* sidecar: proto_start, argv, env, cwd */
+    PROTO_SIGNAL,   /* sidecar: proto_signal */
+    PROTO_KILL,     /* sidecar: kill the child and all its descendants */
+    PROTO_HANDED_OVER, /* sidecar: the handover is complete, so a stop may proceed (G2) */
+    PROTO_STOP,        /* sidecar: has the effect of a stop signal */
+    PROTO_RUN,         /* sidecar: proto_run, argv, env, cwd; OUTPUT and EXIT then carry its id */
+    PROTO_RUN_CANCEL,  /* sidecar: kill the running tool */
+    PROTO_OUTPUT,      /* guard: bytes that the tool printed */
+    PROTO_EXIT,        /* guard: proto_exit */
+    PROTO_FENCED,      /* guard: another sidecar has taken over; the last frame (L7) */
+    PROTO_LOCK,        /* sidecar: lock the data directory without starting anything (G3) */
+    PROTO_FAILURE,     /* guard: proto_failure, after the status; older sidecars ignore it */
+    /* Sidecar: proto_watchdog, repeated to ping the device (G4). The reply is PROTO_SYSTEM if the
+     * device does not work, and PROTO_INVALID from older guards. */
+    PROTO_WATCHDOG,
     PROTO_TYPE_MAX,
 };
 
@@ -68,7 +69,7 @@ enum proto_flag {
     PROTO_KILLED_BY_DEADLINE = 4,
     PROTO_STOP_REQUESTED = 8,
     PROTO_LOCK_HELD = 16,
-    PROTO_NO_DEADLINE = 32, /* the guard of etcd */
+    PROTO_NO_DEADLINE = 32, /* this guard runs etcd */
     PROTO_EXITING = 64,     /* DYING, and no process of the tree can run code any more (G1) */
     PROTO_WATCHDOG_ARMED = 128,
 };
@@ -83,11 +84,11 @@ struct proto_header {
 _Static_assert(sizeof(struct proto_header) == 16, "fixed layout");
 
 struct proto_welcome {
-    int64_t started_ms; /* CLOCK_BOOTTIME: tells one guard from the next on this socket */
+    int64_t started_ms; /* CLOCK_BOOTTIME; distinguishes successive guards on this socket */
 };
 
 struct proto_status {
-    int64_t deadline_ms; /* CLOCK_BOOTTIME, as all times here */
+    int64_t deadline_ms; /* CLOCK_BOOTTIME, like all times in this protocol */
     int64_t lease_id;
     int64_t create_revision;
     int64_t stop_by_ms;
@@ -152,11 +153,12 @@ struct proto_exit {
 };
 
 struct proto_failure {
-    uint64_t child; /* proto_status.children when it was started */
+    uint64_t child; /* the child's sequence number (proto_status.children) */
     char text[PROTO_FAILURE_MAX];
 };
 
-/* Optional body of HELLO and OBSERVE. SHA-256, because older guards take at most 256 bytes. */
+/* Optional body of HELLO and OBSERVE. The values are SHA-256 hashes, because older guards accept a
+ * handshake of at most 256 bytes. */
 struct proto_identity {
     unsigned char data_dir[32];
     unsigned char scope[32];
