@@ -13,13 +13,14 @@
 #include "guard/frame.h"
 #include "sidecar/guard_client/guard_client_internal.h"
 
-enum { RETRY_MS = 100, WELCOME_MS = 2000 };
+enum { RETRY_MS = 100, HANDSHAKE_MS = 2000 };
 
 static void client_connect(void *arg);
 static void client_readable(void *arg, int events);
 
-/* Exactly one callback per run, and nothing after it: it may have freed the client. */
-static void client_tell(void *arg)
+/* Runs at most one callback per invocation, and as the last step, because it may free the
+ * client. */
+static void client_run_callback(void *arg)
 {
     struct guard_client *client = arg;
     if (client->changed_waits) {
@@ -41,12 +42,13 @@ void client_changed(struct guard_client *client)
     source_trigger(client->tell);
 }
 
-static void client_end_all(struct guard_client *client)
+static void client_fail_pending_requests(struct guard_client *client)
 {
     for (struct request *request = client->requests.first; request; request = request->next) {
         if (request->ended)
             continue;
-        /* The guard kills a tool whose caller is gone. Of the rest nobody knows. */
+        /* The guard kills a tool whose sidecar disconnects. Other requests may have taken
+         * effect. */
         if (request->is_run)
             request_end(request, ERR_CANCELLED,
                         "lost the connection to the guard while the command was running");
@@ -69,7 +71,7 @@ void client_disconnect(struct guard_client *client, const char *why)
     client->status.connected = false;
     client->status.dead = client->guard_ended;
     client->status.losses++;
-    client_end_all(client);
+    client_fail_pending_requests(client);
     client_changed(client);
     client_arm_timeout(client);
     if (!client->status.fenced)
@@ -87,8 +89,9 @@ static void client_timeout(void *arg)
     client_arm_timeout(client);
 }
 
-/* The guard's process has ended; a process id could be another's by now, this cannot. */
-static void client_guard_ended(void *arg, int events)
+/* Called when the pidfd reports that the guard has exited. Unlike a pid, a pidfd is never
+ * reused. */
+static void client_guard_exited(void *arg, int events)
 {
     struct guard_client *client = arg;
     (void)events;
@@ -109,8 +112,8 @@ static void client_forget_process(struct guard_client *client)
     client->status.dead = false;
 }
 
-/* Who is at the other end: our own user's process, or nobody that we talk to. */
-static bool client_know_guard(struct guard_client *client, int fd)
+/* Rejects a peer that runs as another user. Otherwise records its pid and watches for its exit. */
+static bool client_verify_peer(struct guard_client *client, int fd)
 {
     struct ucred peer = { 0 };
     socklen_t size = sizeof(peer);
@@ -125,7 +128,7 @@ static bool client_know_guard(struct guard_client *client, int fd)
         client->pidfd = (int)syscall(SYS_pidfd_open, peer.pid, 0U);
     if (client->pidfd >= 0)
         client->process =
-            loop_fd(client->loop, client->pidfd, LOOP_READ, client_guard_ended, client);
+            loop_fd(client->loop, client->pidfd, LOOP_READ, client_guard_exited, client);
     return true;
 }
 
@@ -139,7 +142,7 @@ static void client_connect(void *arg)
     auto_close int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0 || connect(fd, (struct sockaddr *)&address, sizeof(address)) != 0)
         return;
-    if (!client_know_guard(client, fd))
+    if (!client_verify_peer(client, fd))
         return;
     char hello[sizeof(struct proto_header) + sizeof(client->identity)];
     struct frame_out out = frame_begin(hello, sizeof(hello), PROTO_VERSION, PROTO_HELLO, 0);
@@ -151,11 +154,11 @@ static void client_connect(void *arg)
     source_disarm(client->retry);
     client->fd = take_fd(&fd);
     client->socket = loop_fd(client->loop, client->fd, LOOP_READ, client_readable, client);
-    client->welcome_by = mono_add(loop_now(client->loop), WELCOME_MS);
+    client->welcome_by = mono_add(loop_now(client->loop), HANDSHAKE_MS);
     client_arm_timeout(client);
 }
 
-static bool take_welcome(struct guard_client *client, struct frame *frame)
+static bool handle_welcome(struct guard_client *client, struct frame *frame)
 {
     struct proto_welcome welcome;
     uint16_t version = frame->header.version;
@@ -167,41 +170,41 @@ static bool take_welcome(struct guard_client *client, struct frame *frame)
     return true;
 }
 
-static bool take_status(struct guard_client *client, struct frame *frame)
+static bool handle_status(struct guard_client *client, struct frame *frame)
 {
-    struct proto_status told;
-    if (client->version == 0 || !frame_take(frame, &told, sizeof(told)) ||
-        told.child < PROTO_CHILD_NONE || told.child > PROTO_CHILD_DYING)
+    struct proto_status reported;
+    if (client->version == 0 || !frame_take(frame, &reported, sizeof(reported)) ||
+        reported.child < PROTO_CHILD_NONE || reported.child > PROTO_CHILD_DYING)
         return false;
     static const enum guard_child children[] = { [PROTO_CHILD_NONE] = GUARD_CHILD_NONE,
                                                  [PROTO_CHILD_RUNNING] = GUARD_CHILD_RUNNING,
                                                  [PROTO_CHILD_DYING] = GUARD_CHILD_DYING };
     struct guard_status *status = &client->status;
-    if (!status->connected || status->children != told.children)
+    if (!status->connected || status->children != reported.children)
         status->failure[0] = '\0';
     status->connected = true;
     status->gone = false;
     status->guard_since = client->guard_since;
-    status->child = children[told.child];
-    status->exiting = (told.flags & PROTO_EXITING) != 0;
-    status->pid = told.pid;
-    status->exit_status = told.exit_status;
-    status->children = told.children;
-    status->has_deadline = (told.flags & PROTO_HAS_DEADLINE) != 0;
-    status->deadline = (struct mono){ told.deadline_ms };
-    status->killed_by_deadline = (told.flags & PROTO_KILLED_BY_DEADLINE) != 0;
-    status->cookie = (struct guard_cookie){ told.lease_id, told.create_revision };
-    status->stop_requested = (told.flags & PROTO_STOP_REQUESTED) != 0;
-    status->stop_by = (struct mono){ told.stop_by_ms };
-    status->lock_held = (told.flags & PROTO_LOCK_HELD) != 0;
-    status->lifted = (told.flags & PROTO_LIFTED) != 0;
-    status->watchdog_armed = (told.flags & PROTO_WATCHDOG_ARMED) != 0;
+    status->child = children[reported.child];
+    status->exiting = (reported.flags & PROTO_EXITING) != 0;
+    status->pid = reported.pid;
+    status->exit_status = reported.exit_status;
+    status->children = reported.children;
+    status->has_deadline = (reported.flags & PROTO_HAS_DEADLINE) != 0;
+    status->deadline = (struct mono){ reported.deadline_ms };
+    status->killed_by_deadline = (reported.flags & PROTO_KILLED_BY_DEADLINE) != 0;
+    status->cookie = (struct guard_cookie){ reported.lease_id, reported.create_revision };
+    status->stop_requested = (reported.flags & PROTO_STOP_REQUESTED) != 0;
+    status->stop_by = (struct mono){ reported.stop_by_ms };
+    status->lock_held = (reported.flags & PROTO_LOCK_HELD) != 0;
+    status->lifted = (reported.flags & PROTO_LIFTED) != 0;
+    status->watchdog_armed = (reported.flags & PROTO_WATCHDOG_ARMED) != 0;
     client_changed(client);
     client_arm_timeout(client);
     return true;
 }
 
-static bool take_failure(struct guard_client *client, struct frame *frame)
+static bool handle_failure(struct guard_client *client, struct frame *frame)
 {
     struct proto_failure failure;
     if (!frame_take(frame, &failure, sizeof(failure)))
@@ -212,7 +215,7 @@ static bool take_failure(struct guard_client *client, struct frame *frame)
     return true;
 }
 
-static bool take_reply(struct guard_client *client, struct frame *frame)
+static bool handle_reply(struct guard_client *client, struct frame *frame)
 {
     struct proto_reply reply;
     char *text = NULL;
@@ -226,22 +229,22 @@ static bool take_reply(struct guard_client *client, struct frame *frame)
     }
     struct request *request = requests_find(&client->requests, frame->header.id);
     if (request == NULL) {
-        /* Timed out here before; or a refusal of our greeting. */
+        /* Either the request has already timed out, or the guard refused the handshake (id 0). */
         log_debug("guard: response %d matches no pending request: %s", (int)reply.code, text);
         return frame->header.id != 0;
     }
-    bool fine = reply.code == PROTO_OK;
-    /* The child of a run lives on until its EXIT; until then it only has a longer deadline. */
-    if (fine && request->is_run)
+    bool ok = reply.code == PROTO_OK;
+    /* A run request stays pending until PROTO_EXIT, so the reply only extends its timeout. */
+    if (ok && request->is_run)
         request->by = mono_add(request->run.deadline, RUN_SLACK_MS);
     else
-        request_end(request, fine ? ERR_OK : request_code(reply.code), text);
+        request_end(request, ok ? ERR_OK : request_code(reply.code), text);
     client_arm_timeout(client);
     source_trigger(client->tell);
     return true;
 }
 
-static bool take_exit(struct guard_client *client, struct frame *frame)
+static bool handle_exit(struct guard_client *client, struct frame *frame)
 {
     struct proto_exit ended;
     if (!frame_take(frame, &ended, sizeof(ended)))
@@ -260,23 +263,23 @@ static bool take_exit(struct guard_client *client, struct frame *frame)
     return true;
 }
 
-/* False: the other end does not speak our protocol. May end in the output callback. */
-static bool client_take(struct guard_client *client, struct frame *frame)
+/* Returns false if the frame violates the protocol. May invoke the output callback. */
+static bool client_handle_frame(struct guard_client *client, struct frame *frame)
 {
     if (client->version != 0 && frame->header.version != client->version)
         return false;
     struct request *request = NULL;
     switch (frame->header.type) {
     case PROTO_WELCOME:
-        return take_welcome(client, frame);
+        return handle_welcome(client, frame);
     case PROTO_STATUS:
-        return take_status(client, frame);
+        return handle_status(client, frame);
     case PROTO_REPLY:
-        return take_reply(client, frame);
+        return handle_reply(client, frame);
     case PROTO_FAILURE:
-        return take_failure(client, frame);
+        return handle_failure(client, frame);
     case PROTO_EXIT:
-        return take_exit(client, frame);
+        return handle_exit(client, frame);
     case PROTO_FENCED:
         client->status.fenced = true;
         client_disconnect(client, "another sidecar took the guard over");
@@ -287,7 +290,7 @@ static bool client_take(struct guard_client *client, struct frame *frame)
             request->run.output(request->run.arg, frame->at, frame->left);
         return true;
     default:
-        /* Of a newer guard of the same version; nothing that we asked for. */
+        /* Ignore frame types that a newer guard has added within the same protocol version. */
         return true;
     }
 }
@@ -298,7 +301,7 @@ static void client_readable(void *arg, int events)
     (void)events;
     ssize_t got =
         recv(client->fd, client->incoming, sizeof(client->incoming), MSG_DONTWAIT | MSG_TRUNC);
-    /* A reset comes ahead of the last frames; they are read after it. */
+    /* ECONNRESET is reported before the last queued frames, so keep reading after it. */
     if (got < 0 && (errno == EAGAIN || errno == EINTR || errno == ECONNRESET))
         return;
     if (got <= 0) {
@@ -308,7 +311,7 @@ static void client_readable(void *arg, int events)
     struct frame frame;
     bool fits = got <= (ssize_t)sizeof(client->incoming);
     if (!fits || !frame_parse(client->incoming, (size_t)got, &frame) ||
-        !client_take(client, &frame))
+        !client_handle_frame(client, &frame))
         client_disconnect(client, "received an invalid message");
 }
 
@@ -322,9 +325,9 @@ struct guard_client *guard_client_new(struct loop *loop, const char *socket_path
     client->arg = arg;
     client->fd = -1;
     client->pidfd = -1;
-    /* G1: nobody has said yet that nothing runs. */
+    /* Assume that processes may be running until the guard reports otherwise (G1). */
     client->status.child = GUARD_CHILD_DYING;
-    client->tell = loop_defer(loop, client_tell, client);
+    client->tell = loop_defer(loop, client_run_callback, client);
     client->retry = loop_timer(loop, client_connect, client);
     client->timeout = loop_timer(loop, client_timeout, client);
     source_arm_in(client->retry, 0);

@@ -1,10 +1,10 @@
 #pragma once
-/* The sidecar's end of the guard (design part 3): what it last said, and requests to it.
+/* The sidecar's client for the guard: its last reported status, and requests to it.
  *
- * The guard owns the postmaster (or etcd) and kills it at the deadline without help from anyone.
- * This module connects to its socket (again and again while it is not there), keeps the last
- * status, and tells its owner through `changed` whenever something new is known. It decides
- * nothing. All callbacks run from the loop, and each but `output` may free the client. */
+ * The guard owns the postmaster (or etcd) and kills it at the fencing deadline independently of the
+ * sidecar. This module connects to the guard's socket, retrying as needed, caches the last status,
+ * and calls `changed` after every update. It makes no decisions. All callbacks run from the event
+ * loop, and each except `output` may free the client. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -20,36 +20,39 @@ struct guard_client;
 enum { GUARD_FAILURE_MAX = 384 };
 
 enum guard_child {
-    GUARD_CHILD_NONE,    /* nothing of the tree runs (G1: everything killed and reaped) */
+    GUARD_CHILD_NONE,    /* the child and all its descendants have been reaped (G1) */
     GUARD_CHILD_RUNNING, /* the child itself is alive */
-    GUARD_CHILD_DYING,   /* gone or being killed; something that it forked may still run. Also
-                            until the guard was heard for the first time (G1) */
+    /* The child has exited or is being killed, but descendants may still run. Also assumed until
+     * the guard's first status arrives (G1). */
+    GUARD_CHILD_DYING,
 };
 
 struct guard_status {
-    bool connected; /* and the protocol version agreed; the rest is the last that was said */
+    bool connected; /* the handshake is complete; if false, the fields keep their last values */
     enum guard_child child;
     bool exiting;      /* DYING, and no process of the tree can run code any more (G1) */
-    int pid;           /* of the child while RUNNING, in the guard's pid namespace */
-    int exit_status;   /* wait status of the last child that is gone; 0 if none yet */
-    uint64_t children; /* how many were started since `guard_since`: tells restarts apart */
+    int pid;           /* the child's pid in the guard's PID namespace, while RUNNING */
+    int exit_status;   /* wait status of the last child that exited; 0 if none has */
+    uint64_t children; /* number of children that this guard has started; reveals restarts */
     bool has_deadline;
     struct mono deadline;    /* CLOCK_BOOTTIME; meaningful with has_deadline */
-    bool killed_by_deadline; /* the last child ended because its deadline passed */
+    bool killed_by_deadline; /* the last child was killed at the fencing deadline */
     struct guard_cookie cookie;
-    bool stop_requested;     /* the node or container is to stop (G2) */
+    bool stop_requested;     /* the guard has been told to stop (G2) */
     struct mono stop_by;     /* when the guard stops the child by itself */
-    bool lock_held;          /* G3: the lock beside PGDATA is the guard's */
-    bool lifted;             /* L8: the child runs without a deadline until one is offered */
-    bool watchdog_armed;     /* G4 */
-    struct mono guard_since; /* when this guard began: another value is another guard */
-    int guard_pid;           /* 0: it is in another pid namespace, hence PID 1 of a container */
-    unsigned losses;         /* how often the connection was lost */
-    bool gone;               /* not connected, and nothing of it runs: guard_client_gone */
-    bool dead;               /* not connected, and the guard's process has ended: its tree is ours
-                                 to kill (guard_client_spawn.h). Never known with guard_pid 0 */
-    bool fenced;             /* L7: another sidecar has taken the guard over. Final: the client
-                                 connects no more, this process must end */
+    bool lock_held;          /* the guard holds the lock file beside PGDATA (G3) */
+    bool lifted;             /* the child runs without a deadline until a new one is set (L8) */
+    bool watchdog_armed;     /* the watchdog device is armed (G4) */
+    struct mono guard_since; /* the guard's start time; a new value means a new guard */
+    int guard_pid;           /* 0 if the guard is in another PID namespace (another container) */
+    unsigned losses;         /* number of times that the connection was lost */
+    bool gone; /* disconnected, and proven to have no processes left (guard_client_gone) */
+    /* Disconnected, and the guard has exited, so the sidecar must kill its descendants
+     * (guard_client_spawn.h). Never set if guard_pid is 0. */
+    bool dead;
+    /* Another sidecar has taken over the guard (L7), or the guard serves another instance. The
+     * client does not reconnect, and this process must exit. */
+    bool fenced;
     /* The FATAL or PANIC message of the last child, or "". May follow GUARD_CHILD_NONE by a moment;
      * cleared by the next start. */
     char failure[GUARD_FAILURE_MAX];
@@ -64,26 +67,29 @@ struct guard_client *guard_client_new(struct loop *loop, const char *socket_path
                                       guard_changed_fn *changed, void *arg);
 struct guard_client *guard_client_free(struct guard_client *client);
 const struct guard_status *guard_client_status(const struct guard_client *client);
-/* The owner has proof that neither the guard nor anything that it started runs (guard_client_tree_gone),
- * found after `losses` of the status: that says so until a guard is connected again. Nothing where one was
- * meanwhile. */
+/* Records that neither the guard nor any process that it started is running, as proven by
+ * guard_client_tree_gone. The status shows this until a guard connects again. `losses` is the
+ * status's count of lost connections from before the proof; the call is ignored if a guard has
+ * connected since. */
 void guard_client_gone(struct guard_client *client, unsigned losses);
 
-/* Each request has a deadline of its own (2 s unless said otherwise): `done` then gets
- * ERR_TIMEOUT, as it does when the connection is lost before the answer. `done` may be NULL and
- * runs exactly once from the loop, after the status shows what was done. Requests fail with
- * ERR_UNREACHABLE while not connected, with ERR_LIMIT when too many are under way or the words
- * do not fit into a frame. */
+/* Each request times out after 2 s unless stated otherwise. `done` then receives ERR_TIMEOUT, as it
+ * does if the connection is lost before the reply. `done` may be NULL; it runs exactly once from
+ * the event loop, after the status reflects the request. Requests fail with ERR_UNREACHABLE while
+ * disconnected, and with ERR_LIMIT if too many are pending or the arguments do not fit into a
+ * frame. */
 
-/* Moves the deadline forward (never back: an earlier one is accepted and ignored) and names the
- * cookie under which it holds. It is the instant at which the guard kills: the caller has
- * subtracted the margin of L3 from the end of the lease. It binds the child of now, or the next
- * one that names the cookie, and ends a lift. ERR_REFUSED: the deadline has passed, or the child
- * runs under another cookie that this connection has not named (L7: adopt with the cookie of the
- * status first; then one may move on to the cookie of a key that was taken anew). */
+/* Sets the instant at which the guard kills its child, and ends a suspension. The caller has
+ * subtracted the margin of L3 from the end of the lease. An earlier deadline than the current one
+ * is accepted but ignored. The deadline applies to the current child, or to the next one that is
+ * started with `cookie`.
+ *
+ * Fails with ERR_REFUSED if the deadline has passed, or if the child runs under another cookie that
+ * this connection has not presented. A new sidecar must first present the cookie from the status,
+ * and may then switch to that of a reacquired leader key (L7). */
 void guard_deadline(struct guard_client *client, struct mono deadline, struct guard_cookie cookie,
                     guard_done_fn *done, void *arg);
-/* L8 only: takes the deadline away until one is offered again. */
+/* Suspends the fencing deadline until a new one is set. Only for a paused cluster (L8). */
 void guard_lift_deadline(struct guard_client *client, struct guard_cookie cookie,
                          guard_done_fn *done, void *arg);
 
@@ -91,34 +97,36 @@ struct guard_start {
     const char *const *argv; /* NULL-terminated, argv[0] an absolute path */
     const char *const *env;  /* NULL-terminated */
     const char *cwd;
-    bool primary; /* refused unless `cookie` is the one with a live deadline */
-    struct guard_cookie
-        cookie; /* none for a standby: what is left of a deadline is dropped then, and
-                                   one must be acknowledged again before a promotion (L4) */
+    bool primary; /* a primary is refused unless `cookie` has an unexpired deadline */
+    /* All zero for a standby. Any earlier deadline is then dropped, and the guard must acknowledge
+     * a new one before a promotion (L4). */
+    struct guard_cookie cookie;
 };
-/* ERR_REFUSED: a child or a tool runs, no lock (G3), no live deadline of that cookie, a stop was
- * requested. ERR_SYSTEM: it could not be executed. */
+/* Starts the child. Fails with ERR_REFUSED if a child or tool is running, the lock is unavailable
+ * (G3), the cookie has no unexpired deadline, a required watchdog cannot be armed or a stop was
+ * requested. Fails with ERR_SYSTEM if the program could not be executed. */
 void guard_start(struct guard_client *client, const struct guard_start *start, guard_done_fn *done,
                  void *arg);
-/* G3: takes the lock beside PGDATA, as a start and a run do, and keeps it until the guard ends: asked
- * before anything in PGDATA is changed. The status tells (`lock_held`). ERR_REFUSED: somebody else
- * has it; the text says who. A guard of version 1 does it for a tool only: it runs one that does
- * nothing, and what is answered is of that tool. */
+/* Makes the guard acquire the lock beside PGDATA and hold it until it exits, as guard_start and
+ * guard_run also do (G3). Call before changing anything in PGDATA; the status then shows
+ * `lock_held`. ERR_REFUSED means that the lock is held elsewhere, and the message names the holder.
+ * A version 1 guard has no lock request, so it is asked to run /bin/true instead. */
 void guard_hold_lock(struct guard_client *client, guard_done_fn *done, void *arg);
-/* To the child itself. */
+/* Signals only the child, not its descendants. */
 void guard_signal(struct guard_client *client, int signum, guard_done_fn *done, void *arg);
-/* SIGKILL to the whole tree until nothing is left; the word comes as status (G1). */
+/* Kills the child and all its descendants. The status reports when they are gone (G1). */
 void guard_kill(struct guard_client *client, guard_done_fn *done, void *arg);
-/* Tells the guard that the handover is done: on a requested stop it need not wait any longer. */
+/* Tells the guard that the handover is complete, so that a requested stop may proceed. */
 void guard_handed_over(struct guard_client *client, guard_done_fn *done, void *arg);
-/* As if a stop signal had come to the guard (G2): how the sidecar ends a guard of its own. */
+/* Has the effect of a stop signal (G2). The sidecar uses it to stop a guard that it started. */
 void guard_stop(struct guard_client *client, guard_done_fn *done, void *arg);
 
-/* A one-shot tool in the image of Postgres; output is streamed back; killed at the deadline
- * (ERR_TIMEOUT), by guard_run_cancel, when the client is freed or disconnected, or with the child's
- * tree (ERR_CANCELLED). One at a time: ERR_REFUSED otherwise. `done` comes when nothing of the tool
- * is left, or from guard_client_free. Why the guard refused it, or could not execute it (ERR_SYSTEM), is
- * given to `output`. */
+/* Runs a one-shot tool in PostgreSQL's image and streams its output back. The tool is killed at its
+ * deadline (ERR_TIMEOUT). It is also killed by guard_run_cancel, when the client is freed or
+ * disconnected, and together with the child (all ERR_CANCELLED). Only one tool runs at a time; a
+ * second gets ERR_REFUSED. `done` is called when all processes of the tool have exited, or from
+ * guard_client_free. If the guard refuses the tool or cannot execute it (ERR_SYSTEM), `output`
+ * receives the reason. */
 struct guard_run {
     const char *const *argv;
     const char *const *env;

@@ -43,7 +43,7 @@ struct mono requests_next_timeout(const struct requests *requests)
     return next;
 }
 
-/* The earliest of what somebody waits for. */
+/* Arms the timer for the earliest request or handshake timeout. */
 void client_arm_timeout(struct guard_client *client)
 {
     struct mono next = requests_next_timeout(&client->requests);
@@ -103,7 +103,7 @@ enum err_code request_code(int32_t proto_code)
     }
 }
 
-/* Puts one at the end of the list. It has ended already when nothing can be sent for it. */
+/* Appends a new request to the list. If it cannot be sent, it is already marked as failed. */
 static struct request *requests_add(struct guard_client *client)
 {
     unsigned waiting = 0;
@@ -128,7 +128,7 @@ static struct frame_out request_frame(struct guard_client *client, enum proto_ty
                        request->id);
 }
 
-/* A guard that does not take a frame is stopped or starved: then nothing happened. */
+/* send() fails if the guard is suspended or starved; the request then has had no effect. */
 static void request_send(struct guard_client *client, struct request *request,
                          struct frame_out *frame)
 {
@@ -145,8 +145,8 @@ static void request_send(struct guard_client *client, struct request *request,
     client_arm_timeout(client);
 }
 
-static void request_plain(struct guard_client *client, enum proto_type type, const void *body,
-                          size_t len, guard_done_fn *done, void *arg)
+static void send_simple_request(struct guard_client *client, enum proto_type type, const void *body,
+                                size_t len, guard_done_fn *done, void *arg)
 {
     struct request *request = requests_add(client);
     request->done = done;
@@ -162,21 +162,21 @@ void guard_deadline(struct guard_client *client, struct mono deadline, struct gu
     const struct proto_deadline offer = { .at_ms = deadline.ms,
                                           .lease_id = cookie.lease_id,
                                           .create_revision = cookie.create_revision };
-    request_plain(client, PROTO_DEADLINE, &offer, sizeof(offer), done, arg);
+    send_simple_request(client, PROTO_DEADLINE, &offer, sizeof(offer), done, arg);
 }
 
 void guard_lift_deadline(struct guard_client *client, struct guard_cookie cookie,
                          guard_done_fn *done, void *arg)
 {
-    const struct proto_lift lift = { .lease_id = cookie.lease_id,
+    const struct proto_lift body = { .lease_id = cookie.lease_id,
                                      .create_revision = cookie.create_revision };
-    request_plain(client, PROTO_LIFT, &lift, sizeof(lift), done, arg);
+    send_simple_request(client, PROTO_LIFT, &body, sizeof(body), done, arg);
 }
 
 void request_watchdog_of_guard(struct guard_client *client, const struct proto_watchdog *settings,
                                guard_done_fn *done, void *arg)
 {
-    request_plain(client, PROTO_WATCHDOG, settings, sizeof(*settings), done, arg);
+    send_simple_request(client, PROTO_WATCHDOG, settings, sizeof(*settings), done, arg);
 }
 
 static void put_strings(struct frame_out *frame, const char *const *strings, uint32_t count)
@@ -185,7 +185,7 @@ static void put_strings(struct frame_out *frame, const char *const *strings, uin
         frame_put_string(frame, strings[index]);
 }
 
-/* More words than a frame may have make it as wrong as one that is too long. */
+/* Too many arguments or environment variables are treated like a frame overflow. */
 static void put_program(struct frame_out *frame, const char *const *argv, const char *const *env,
                         const char *cwd)
 {
@@ -220,25 +220,25 @@ void guard_start(struct guard_client *client, const struct guard_start *start, g
 void guard_signal(struct guard_client *client, int signum, guard_done_fn *done, void *arg)
 {
     const struct proto_signal body = { .signum = signum };
-    request_plain(client, PROTO_SIGNAL, &body, sizeof(body), done, arg);
+    send_simple_request(client, PROTO_SIGNAL, &body, sizeof(body), done, arg);
 }
 
 void guard_kill(struct guard_client *client, guard_done_fn *done, void *arg)
 {
-    request_plain(client, PROTO_KILL, NULL, 0, done, arg);
+    send_simple_request(client, PROTO_KILL, NULL, 0, done, arg);
 }
 
 void guard_handed_over(struct guard_client *client, guard_done_fn *done, void *arg)
 {
-    request_plain(client, PROTO_HANDED_OVER, NULL, 0, done, arg);
+    send_simple_request(client, PROTO_HANDED_OVER, NULL, 0, done, arg);
 }
 
 void guard_stop(struct guard_client *client, guard_done_fn *done, void *arg)
 {
-    request_plain(client, PROTO_STOP, NULL, 0, done, arg);
+    send_simple_request(client, PROTO_STOP, NULL, 0, done, arg);
 }
 
-static void put_idle_tool(struct frame_out *frame, struct mono deadline)
+static void put_noop_tool(struct frame_out *frame, struct mono deadline)
 {
     static const char *const argv[] = { "/bin/true", NULL };
     const struct proto_run body = { .deadline_ms = deadline.ms, .argc = 1 };
@@ -254,7 +254,7 @@ void guard_hold_lock(struct guard_client *client, guard_done_fn *done, void *arg
     request->arg = arg;
     struct frame_out frame = request_frame(client, old ? PROTO_RUN : PROTO_LOCK, request);
     if (old)
-        put_idle_tool(&frame, request->by);
+        put_noop_tool(&frame, request->by);
     request_send(client, request, &frame);
 }
 
@@ -272,7 +272,7 @@ void guard_run(struct guard_client *client, const struct guard_run *run)
     struct request *request = requests_add(client);
     request->is_run = true;
     request->run = *run;
-    /* Borrowed words are not looked at again. */
+    /* These are borrowed from the caller and must not be used after this call. */
     request->run.argv = NULL;
     request->run.env = NULL;
     request->run.cwd = NULL;
@@ -290,5 +290,5 @@ void guard_run(struct guard_client *client, const struct guard_run *run)
 void guard_run_cancel(struct guard_client *client)
 {
     if (running_tool(client) != NULL)
-        request_plain(client, PROTO_RUN_CANCEL, NULL, 0, NULL, NULL);
+        send_simple_request(client, PROTO_RUN_CANCEL, NULL, 0, NULL, NULL);
 }

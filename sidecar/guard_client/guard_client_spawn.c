@@ -22,8 +22,9 @@
 
 enum { SPAWN_FAILED = 127, PASS_MS = 10, ARGUMENTS = 8, LISTEN_MS = 2000, LISTEN_RETRY_MS = 5 };
 
-/* The guard is not to be killed or counted with us. Cgroup v2 only, where we may; a failure changes
- * nothing: the lock file finds the tree as well. Makes the group; leaves the file to join it by. */
+/* Creates a cgroup for the guard, so that it is not killed or accounted together with the sidecar,
+ * and returns the path of its cgroup.procs file, or "". Needs cgroup v2 and write permission.
+ * Failure is harmless, because the guard's processes can also be found through the lock file. */
 static void make_own_cgroup(char *ret_procs, size_t size)
 {
     ret_procs[0] = 0;
@@ -58,8 +59,8 @@ static void join_cgroup(const char *procs)
     close(fd);
 }
 
-/* Between fork and exec of a process with threads: only what is safe there. */
-static _Noreturn void spawn_exec(char *const *argv, const char *cgroup, int verdict)
+/* Runs after fork in a multithreaded process, so it may use only async-signal-safe calls. */
+static _Noreturn void spawn_exec(char *const *argv, const char *cgroup, int exec_result_fd)
 {
     for (int signum = 1; signum < NSIG; signum++)
         (void)signal(signum, SIG_DFL);
@@ -67,7 +68,7 @@ static _Noreturn void spawn_exec(char *const *argv, const char *cgroup, int verd
     sigemptyset(&none);
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
     (void)setsid();
-    /* A second fork: the guard is nobody's child here, so that our end is not its. */
+    /* Fork again, so that the guard is not the sidecar's child and outlives it. */
     pid_t pid = fork();
     if (pid > 0)
         _exit(0);
@@ -76,19 +77,19 @@ static _Noreturn void spawn_exec(char *const *argv, const char *cgroup, int verd
         int null = open("/dev/null", O_RDONLY);
         if (null > STDIN_FILENO)
             (void)dup2(null, STDIN_FILENO);
-        /* No descriptor of ours may keep a peer's connection open. */
+        /* An inherited descriptor would keep one of the sidecar's connections open. */
         (void)close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);
         if (chdir("/") != 0)
             _exit(SPAWN_FAILED);
         (void)execv(argv[0], argv);
     }
     int why = errno;
-    ssize_t written = write(verdict, &why, sizeof(why));
+    ssize_t written = write(exec_result_fd, &why, sizeof(why));
     (void)written;
     _exit(SPAWN_FAILED);
 }
 
-/* Its grace (G2) it has from the environment, as we do. */
+/* --grace is not passed, because the guard inherits PGVIGIL_GRACE from the environment (G2). */
 static void spawn_arguments(const struct guard_spawn *spawn, const char **argv)
 {
     int count = 0;
@@ -139,7 +140,7 @@ enum err_code guard_client_spawn(const struct guard_spawn *spawn, struct err *er
     spawn_arguments(spawn, argv);
     if (pipe2(ends, O_CLOEXEC) != 0)
         return err_errno(err, errno, "could not create a pipe for the guard");
-    auto_close int verdict = ends[0];
+    auto_close int exec_result_fd = ends[0];
     pid_t pid = fork();
     if (pid == 0)
         spawn_exec((char *const *)(uintptr_t)argv, cgroup, ends[1]);
@@ -151,16 +152,16 @@ enum err_code guard_client_spawn(const struct guard_spawn *spawn, struct err *er
     while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
         continue;
     ssize_t got = 0;
-    while ((got = read(verdict, &why, sizeof(why))) < 0 && errno == EINTR)
+    while ((got = read(exec_result_fd, &why, sizeof(why))) < 0 && errno == EINTR)
         continue;
     if (got == (ssize_t)sizeof(why))
         return err_errno(err, why, "could not start the guard %s", spawn->program);
     return wait_until_listening(spawn->socket_path, err);
 }
 
-/* Does the process have the file open? Zombies have nothing open: they can neither write nor
- * fork. */
-static bool process_holds(const char *pid, const struct stat *lock)
+/* Returns true if the process has the lock file open. A zombie has no open files, and can neither
+ * write nor fork. */
+static bool process_has_lock_open(const char *pid, const struct stat *lock)
 {
     char path[LIMIT_PATH];
     (void)snprintf(path, sizeof(path), "/proc/%s/fd", pid);
@@ -187,7 +188,7 @@ static int kill_holders(const struct stat *lock)
     const struct dirent *entry = NULL;
     while ((entry = readdir(folder)) != NULL) {
         int pid = (int)strtol(entry->d_name, NULL, 10);
-        if (pid <= 0 || pid == (int)getpid() || !process_holds(entry->d_name, lock))
+        if (pid <= 0 || pid == (int)getpid() || !process_has_lock_open(entry->d_name, lock))
             continue;
         killed += kill(pid, SIGKILL) == 0 ? 1 : 0;
     }
@@ -195,7 +196,7 @@ static int kill_holders(const struct stat *lock)
     return killed;
 }
 
-/* Nobody holds the lock: it can be had, and is given back at once. */
+/* Tests the lock by acquiring it and releasing it at once. Returns ERR_OK if it was free. */
 static enum err_code lock_is_free(const char *path, struct stat *ret_lock, struct err *err)
 {
     auto_close int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);

@@ -17,8 +17,8 @@
 
 enum {
     TREE_GONE_MS = 30000,
-    SEEK_MS = 500,
-    SEEK_PAUSE_MS = 5,
+    LOCK_POLL_TIMEOUT_MS = 500,
+    LOCK_POLL_INTERVAL_MS = 5,
 };
 
 struct supervisor {
@@ -26,16 +26,17 @@ struct supervisor {
     struct guard_client *client;
     bool ours;
     char socket[LIMIT_PATH];
-    char lock[LIMIT_PATH];     /* beside PGDATA, as the guard has it */
-    char lock_dir[LIMIT_PATH]; /* PGDATA, if it is fixed; else "" */
-    struct source *job;        /* its tree is being killed, or looked for; NULL: neither */
-    enum err_code code;        /* of the job */
+    char lock[LIMIT_PATH];     /* the guard's lock file, beside PGDATA */
+    char lock_dir[LIMIT_PATH]; /* PGDATA if it cannot be renamed, else "" */
+    struct source *job;        /* pool job that replaces the guard or polls the lock, or NULL */
+    enum err_code code;        /* result of the job */
     struct err err;
-    unsigned losses; /* of the guard's status, when the job began */
-    bool locks;      /* seen: the lock is held while the guard says that it holds it */
+    unsigned losses;     /* count of lost connections when the job began */
+    bool lock_seen_held; /* the sidecar has found the lock file locked */
 };
 
-/* Where nobody listens: what a former one left behind ends first (G1). It blocks. */
+/* Starts a guard if none is listening, after killing the processes of the previous one (G1).
+ * Blocks. */
 static enum err_code ensure_guard(const struct supervisor *supervisor, struct err *err)
 {
     const struct guard_spawn guard = { .program = supervisor->spec.program,
@@ -47,7 +48,7 @@ static enum err_code ensure_guard(const struct supervisor *supervisor, struct er
     return guard_client_ensure(&guard, mono_add(clock_mono(), TREE_GONE_MS), err);
 }
 
-static enum err_code make_folder(const char *path, struct err *err)
+static enum err_code make_directories(const char *path, struct err *err)
 {
     char part[LIMIT_PATH];
     if (!text_copy(part, sizeof(part), path))
@@ -63,10 +64,10 @@ static enum err_code make_folder(const char *path, struct err *err)
     }
 }
 
-static enum err_code own_guard(const struct supervisor *supervisor, const char *state_dir,
-                               struct err *err)
+static enum err_code start_own_guard(const struct supervisor *supervisor, const char *state_dir,
+                                     struct err *err)
 {
-    enum err_code code = make_folder(state_dir, err);
+    enum err_code code = make_directories(state_dir, err);
     if (code != ERR_OK)
         return code;
     if (guard_client_listens(supervisor->socket))
@@ -87,7 +88,7 @@ enum err_code supervisor_new(const struct supervisor_spec *spec, const struct co
         (void)snprintf(supervisor->socket, LIMIT_PATH, "%s/guard.sock", config->state_dir);
         if (config->postgresql.data_dir != NULL && data_dir_is_fixed(config->postgresql.data_dir))
             (void)text_copy(supervisor->lock_dir, LIMIT_PATH, config->postgresql.data_dir);
-        enum err_code code = own_guard(supervisor, config->state_dir, err);
+        enum err_code code = start_own_guard(supervisor, config->state_dir, err);
         if (code != ERR_OK) {
             free(supervisor);
             return code;
@@ -114,13 +115,13 @@ struct guard_client *supervisor_client(const struct supervisor *supervisor)
     return supervisor->client;
 }
 
-static void mend(void *arg)
+static void replace_guard_work(void *arg)
 {
     struct supervisor *supervisor = arg;
     supervisor->code = ensure_guard(supervisor, &supervisor->err);
 }
 
-static void mend_done(void *arg)
+static void replace_guard_done(void *arg)
 {
     struct supervisor *supervisor = arg;
     supervisor->job = source_free(supervisor->job);
@@ -133,47 +134,52 @@ static void mend_done(void *arg)
 
 /* ---- a guard in another container --------------------------------------------------------------- */
 
-/* In the pool. What the guard started ends with its container, in a moment. */
-static void seek_tree(void *arg)
+/* Runs in the thread pool. Polls the lock briefly, because the guard's descendants exit shortly
+ * after its container does. */
+static void poll_lock_work(void *arg)
 {
     struct supervisor *supervisor = arg;
-    struct mono give_up = mono_add(clock_mono(), supervisor->locks ? SEEK_MS : 0);
+    struct mono give_up =
+        mono_add(clock_mono(), supervisor->lock_seen_held ? LOCK_POLL_TIMEOUT_MS : 0);
     while ((supervisor->code = guard_client_tree_gone(supervisor->lock, &supervisor->err)) ==
                ERR_CONFLICT &&
            mono_before(clock_mono(), give_up))
-        (void)poll(NULL, 0, SEEK_PAUSE_MS);
+        (void)poll(NULL, 0, LOCK_POLL_INTERVAL_MS);
 }
 
-static void seek_done(void *arg)
+static void poll_lock_done(void *arg)
 {
     struct supervisor *supervisor = arg;
     supervisor->job = source_free(supervisor->job);
-    if (supervisor->code == ERR_OK && supervisor->locks) {
+    if (supervisor->code == ERR_OK && supervisor->lock_seen_held) {
         log_info("guard: the guard has exited and no process holds %s; PostgreSQL is down",
                  supervisor->lock);
         guard_client_gone(supervisor->client, supervisor->losses);
     } else if (supervisor->code == ERR_CONFLICT) {
-        supervisor->locks = true;
+        supervisor->lock_seen_held = true;
         supervisor->spec.stale(supervisor->spec.arg);
     }
 }
 
-/* It cannot be killed or started from here. But it keeps the lock until it ends, and everything that it ever
- * started holds it as well (G3): where it had the lock when it was last heard, a free one is the word that
- * is missing (G1). Only once the lock was seen held: that tells that it is the same file. */
-static void look_for_tree(struct supervisor *supervisor, const struct guard_status *status)
+/* A guard in another container cannot be killed or started by the sidecar. But the guard and all
+ * its descendants hold the lock until they exit (G3). If the guard last reported holding it, a free
+ * lock therefore substitutes for its report that all processes are gone (G1). This is trusted only
+ * after the sidecar has seen the lock held, which proves that both use the same file. */
+static void start_lock_poll(struct supervisor *supervisor, const struct guard_status *status)
 {
-    if (!status->lock_held || status->connected == supervisor->locks || supervisor->job != NULL)
+    if (!status->lock_held || status->connected == supervisor->lock_seen_held ||
+        supervisor->job != NULL)
         return;
     supervisor->losses = status->losses;
-    supervisor->job = loop_work(supervisor->spec.loop, seek_tree, seek_done, NULL, supervisor);
+    supervisor->job =
+        loop_work(supervisor->spec.loop, poll_lock_work, poll_lock_done, NULL, supervisor);
 }
 
 void supervisor_observe(struct supervisor *supervisor, struct guard_view *ret_view)
 {
     const struct guard_status *status = guard_client_status(supervisor->client);
     if (!supervisor->ours)
-        look_for_tree(supervisor, status);
+        start_lock_poll(supervisor, status);
     *ret_view = (struct guard_view){
         .connected = status->connected,
         .dead = status->dead,
@@ -212,5 +218,6 @@ void supervisor_replace(struct supervisor *supervisor)
         return;
     log_error("guard: the guard exited unexpectedly; killing its child processes and "
               "starting a new guard");
-    supervisor->job = loop_work(supervisor->spec.loop, mend, mend_done, NULL, supervisor);
+    supervisor->job =
+        loop_work(supervisor->spec.loop, replace_guard_work, replace_guard_done, NULL, supervisor);
 }

@@ -10,8 +10,8 @@
 #include "sidecar/guard_client/guard_client_internal.h"
 
 enum {
-    /* The last ping that fits into a lease comes at most this early. The device then expires after the
-     * demotion of L2, which disarms it. */
+    /* Ping interval while armed. The last ping that the lease allows is at most this early, so the
+     * device expires only after the demotion of L2, which disarms it. */
     ARMED_MS = 200,
     CHECK_MS = 2000,
 };
@@ -26,16 +26,17 @@ struct watchdog_link {
     struct proto_watchdog settings;
     bool connected, armed; /* as of the last cycle */
     unsigned losses;
-    char trouble[PROTO_TEXT_MAX];
+    char last_error[PROTO_TEXT_MAX];
 };
 
-static void set_trouble(struct watchdog_link *link, const char *trouble)
+static void set_last_error(struct watchdog_link *link, const char *last_error)
 {
-    if (strcmp(link->trouble, trouble) == 0)
+    if (strcmp(link->last_error, last_error) == 0)
         return;
-    (void)text_copy(link->trouble, sizeof(link->trouble), trouble);
-    if (trouble[0] != '\0' && link->settings.mode == PROTO_WATCHDOG_AUTOMATIC)
-        log_warn("watchdog: %s; continuing without it because watchdog.mode is automatic", trouble);
+    (void)text_copy(link->last_error, sizeof(link->last_error), last_error);
+    if (last_error[0] != '\0' && link->settings.mode == PROTO_WATCHDOG_AUTOMATIC)
+        log_warn("watchdog: %s; continuing without it because watchdog.mode is automatic",
+                 last_error);
     link->changed(link->arg);
 }
 
@@ -43,16 +44,16 @@ static void on_reply(void *arg, enum err_code code, const struct err *err)
 {
     struct watchdog_link *link = arg;
     if (link->settings.mode == PROTO_WATCHDOG_OFF) {
-        set_trouble(link, "");
+        set_last_error(link, "");
         return;
     }
-    if (code == ERR_INVALID) { /* asked again on the next connection */
-        set_trouble(link, "the running guard is too old to drive a watchdog, until the whole "
-                          "service or pod is restarted");
+    if (code == ERR_INVALID) { /* do not retry until the next connection */
+        set_last_error(link, "the running guard is too old to drive a watchdog, until the whole "
+                             "service or pod is restarted");
         return;
     }
     if (code == ERR_OK || code == ERR_SYSTEM)
-        set_trouble(link, code == ERR_OK ? "" : err->text);
+        set_last_error(link, code == ERR_OK ? "" : err->text);
     source_arm_in(link->timer,
                   guard_client_status(link->client)->watchdog_armed ? ARMED_MS : CHECK_MS);
 }
@@ -64,8 +65,8 @@ static void send_settings(void *arg)
     request_watchdog_of_guard(link->client, &link->settings, on_reply, link);
 }
 
-static struct proto_watchdog settings_of(const struct config_watchdog *config,
-                                         const struct policy *policy)
+static struct proto_watchdog settings_from_config(const struct config_watchdog *config,
+                                                  const struct policy *policy)
 {
     struct proto_watchdog settings = { .mode = PROTO_WATCHDOG_OFF };
     if (config->mode == CONFIG_WATCHDOG_OFF)
@@ -83,11 +84,11 @@ void watchdog_link_observe(struct watchdog_link *link, const struct config_watch
                            struct view *view)
 {
     const struct guard_status *status = guard_client_status(link->client);
-    const struct proto_watchdog settings = settings_of(config, &view->policy);
-    bool news = link->connected != status->connected || link->losses != status->losses ||
-                link->armed != status->watchdog_armed;
+    const struct proto_watchdog settings = settings_from_config(config, &view->policy);
+    bool status_changed = link->connected != status->connected || link->losses != status->losses ||
+                          link->armed != status->watchdog_armed;
     bool due = memcmp(&link->settings, &settings, sizeof(settings)) != 0 ||
-               (news && settings.mode != PROTO_WATCHDOG_OFF);
+               (status_changed && settings.mode != PROTO_WATCHDOG_OFF);
     link->settings = settings;
     link->connected = status->connected;
     link->losses = status->losses;
@@ -95,13 +96,13 @@ void watchdog_link_observe(struct watchdog_link *link, const struct config_watch
     if (due)
         send_settings(link);
     bool required = settings.mode == PROTO_WATCHDOG_REQUIRED;
-    view->guard.watchdog_failed = required && link->trouble[0] != '\0';
+    view->guard.watchdog_failed = required && link->last_error[0] != '\0';
     view->guard.watchdog_unarmed = required && !status->watchdog_armed;
 }
 
 const char *watchdog_link_trouble(const struct watchdog_link *link)
 {
-    return link->trouble;
+    return link->last_error;
 }
 
 struct watchdog_link *watchdog_link_new(struct loop *loop, struct guard_client *client,
