@@ -21,7 +21,8 @@ enum leading_by leading_from_name(const char *name)
     return LEADING_UNSAID;
 }
 
-static enum leading_by held_by(const struct view *view, const struct lease *lease, struct mono now)
+static enum leading_by leadership_basis(const struct view *view, const struct lease *lease,
+                                        struct mono now)
 {
     if (lease->lifted || view->guard.lifted)
         return LEADING_NO_DEADLINE;
@@ -33,8 +34,8 @@ static enum leading_by held_by(const struct view *view, const struct lease *leas
 struct leading leading_of(const struct view *view, const struct lease *lease, struct mono now)
 {
     if (view_is_primary(view) || lease->owns_key || lease_holds(lease, now))
-        return (struct leading){ held_by(view, lease, now), lease->create_revision };
-    /* Without the guard's word nobody knows what runs here. */
+        return (struct leading){ leadership_basis(view, lease, now), lease->create_revision };
+    /* Only the guard knows whether PostgreSQL is running on this node. */
     bool known = view->guard.connected || view->guard.dead;
     return (struct leading){ known ? LEADING_NO : LEADING_UNSAID, 0 };
 }
@@ -53,8 +54,9 @@ bool known_members_add(struct known_members *members, const char *name, const ch
     return true;
 }
 
-/* Does this etcd bar everybody else for as long as that member runs as primary? */
-static bool seen_here(const struct store_view *store, const struct accept_answer *answer)
+/* Does this etcd keep all other members from being promoted while that member runs as primary? It
+ * does if it has the member's leader key, or has recorded its fencing suspension (L8). */
+static bool is_known_to_etcd(const struct store_view *store, const struct accept_answer *answer)
 {
     bool leads = store->leader_exists && strcmp(store->leader, answer->name) == 0 &&
                  store->leader_create_revision == answer->leading.create_revision;
@@ -62,11 +64,13 @@ static bool seen_here(const struct store_view *store, const struct accept_answer
                   strcmp(store->holder.name, answer->name) == 0;
     if (answer->leading.by == LEADING_NO_DEADLINE)
         return lifted;
-    return leads && answer->leading.by != LEADING_PROMISES; /* else its guard ends it in time */
+    /* The guard stops the primary before the lease of that key expires, unless failsafe
+     * acknowledgements extend the deadline. */
+    return leads && answer->leading.by != LEADING_PROMISES;
 }
 
-static bool stands_against(const struct store_view *store, const struct accept_answer *answer,
-                           char why[ACCEPT_WHY])
+static bool member_blocks_accept(const struct store_view *store, const struct accept_answer *answer,
+                                 char why[ACCEPT_WHY])
 {
     switch (answer->leading.by) {
     case LEADING_NO:
@@ -88,7 +92,7 @@ static bool stands_against(const struct store_view *store, const struct accept_a
     case LEADING_MAX:
         break;
     }
-    if (seen_here(store, answer))
+    if (is_known_to_etcd(store, answer))
         return false;
     (void)snprintf(why, ACCEPT_WHY,
                    "%s is running as primary%s but is unknown to this etcd, so accepting here "
@@ -107,7 +111,7 @@ bool accept_judge(const struct view *view, const struct accept_answer *answers, 
 {
     for (size_t i = 0; i < n; i++)
         if (strcmp(answers[i].name, view->self) != 0 &&
-            stands_against(&view->store, &answers[i], ret_why))
+            member_blocks_accept(&view->store, &answers[i], ret_why))
             return false;
     return true;
 }

@@ -1,5 +1,5 @@
 #pragma once
-/* The alarms that follow from the view and the decision alone. */
+/* Raises the alarms that depend only on the view and the decision. */
 #include "cluster/alarm.h"
 #include "sidecar/core/decide.h"
 

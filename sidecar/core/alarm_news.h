@@ -12,6 +12,6 @@ struct alarm_history {
 
 enum alarm_news { ALARM_NEWS_NONE, ALARM_NEWS_RAISED, ALARM_NEWS_CLEARED };
 
-/* Call once per cycle and code. */
+/* Returns the change to announce for this alarm. Call it once per cycle for each code. */
 enum alarm_news alarm_news(struct alarm_history *history, const struct alarms *alarms,
                            enum alarm_code code, struct mono now);

@@ -1,6 +1,7 @@
 #include "sidecar/core/archive_clock.h"
 
-static void pass(struct archive_clock *clock, struct wal_moment *moment, uint64_t unarchived)
+static void advance_if_archived(struct archive_clock *clock, struct wal_moment *moment,
+                                uint64_t unarchived)
 {
     if (moment->segment == 0 || moment->segment >= unarchived)
         return;
@@ -13,8 +14,8 @@ void archive_clock_update(struct archive_clock *clock, struct wal_moment now, ui
     if (now.segment != clock->writing.segment)
         clock->newest = clock->writing;
     clock->writing = now;
-    pass(clock, &clock->oldest, unarchived);
-    pass(clock, &clock->newest, unarchived);
+    advance_if_archived(clock, &clock->oldest, unarchived);
+    advance_if_archived(clock, &clock->newest, unarchived);
     if (clock->oldest.segment == 0)
         clock->oldest = clock->newest;
 }

@@ -1,6 +1,6 @@
 #pragma once
-/* Up to which time the archive has every commit. PostgreSQL reports only when a file was archived, which
- * is much later than its content while the archiver catches up. */
+/* Tracks the time up to which every commit is in the WAL archive. PostgreSQL reports only when a
+ * file was archived, which is long after the file was written if the archiver is behind. */
 #include <stdint.h>
 
 /* At `time_s` the primary was still writing `segment`. */
@@ -11,7 +11,7 @@ struct wal_moment {
 
 struct archive_clock {
     struct wal_moment writing;
-    struct wal_moment oldest, newest; /* of complete segments that are not archived */
+    struct wal_moment oldest, newest; /* complete segments that are not archived yet */
     int64_t archived_until_s;         /* 0: not known */
 };
 

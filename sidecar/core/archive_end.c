@@ -3,11 +3,13 @@
 #include <stdio.h>
 
 enum {
-    CONTROLS_MAX = 16,  /* a streaming standby can be ahead of the archive */
-    HISTORIES_MAX = 64, /* of timelines that do not continue this one */
+    /* Several earlier segments are tried, because a streaming standby can be ahead of the
+     * archive. */
+    EARLIER_SEGMENTS_MAX = 16,
+    HISTORY_FILES_MAX = 64, /* the most timelines to skip that do not continue this one */
 };
 
-/* Of two timelines that share a segment, the later one's file holds all of it. */
+/* If a timeline switch lies inside the segment, the later timeline's file has all of it. */
 static struct wal_file segment_file(const struct archive_end *search, uint64_t segment)
 {
     const struct timeline *timeline = &search->timeline;
@@ -37,54 +39,58 @@ const char *archive_end_file(const struct archive_end *search, char ret_name[WAL
     return wal_file_name(file, search->segment_size, ret_name);
 }
 
-static enum archive_verdict go_to(struct archive_end *search, enum archive_stage stage)
+static enum archive_verdict enter_stage(struct archive_end *search, enum archive_stage stage)
 {
     search->stage = stage;
     search->tried = 0;
     return ARCHIVE_UNCHECKED;
 }
 
-static enum archive_verdict after_segment(struct archive_end *search, const struct fetch *fetch)
+static enum archive_verdict handle_segment_result(struct archive_end *search,
+                                                  const struct fetch *fetch)
 {
     if (search->stage == STAGE_CURRENT)
         search->missing = search->position / search->segment_size;
     if (fetch->outcome == FETCH_NOTHING) {
         search->status = fetch->status;
-        return go_to(search, STAGE_BEYOND);
+        return enter_stage(search, STAGE_BEYOND);
     }
     if (search->stage == STAGE_NEXT || (fetch->outcome == FETCH_NEW && !search->streams))
         return ARCHIVE_HAS_MORE;
     search->missing++;
-    return go_to(search, STAGE_NEXT);
+    return enter_stage(search, STAGE_NEXT);
 }
 
-static enum archive_verdict next_history(struct archive_end *search)
+static enum archive_verdict try_next_history_file(struct archive_end *search)
 {
     search->stage = STAGE_HISTORY;
-    return ++search->tried < HISTORIES_MAX ? ARCHIVE_UNCHECKED : ARCHIVE_UNPROVEN;
+    return ++search->tried < HISTORY_FILES_MAX ? ARCHIVE_UNCHECKED : ARCHIVE_UNPROVEN;
 }
 
-/* Recovery cannot follow a timeline that forked before its position, such as that of an earlier drill. */
-static enum archive_verdict after_history(struct archive_end *search, const struct fetch *fetch)
+/* Recovery cannot follow a timeline that forked before the current position, such as one left by an
+ * earlier test promotion. */
+static enum archive_verdict handle_history_result(struct archive_end *search,
+                                                  const struct fetch *fetch)
 {
     const struct timeline_entry *fork = &fetch->fork;
     if (fetch->outcome == FETCH_NOTHING)
-        return go_to(search, STAGE_CONTROL);
+        return enter_stage(search, STAGE_CONTROL);
     if (fork->tli == 0)
         return ARCHIVE_FAILS;
     if (fork->tli != search->timeline.tli || fork->switch_at < search->position)
-        return next_history(search);
+        return try_next_history_file(search);
     if (fork->switch_at > search->position)
         return ARCHIVE_HAS_MORE;
     search->stage = STAGE_CHILD;
     return ARCHIVE_UNCHECKED;
 }
 
-static enum archive_verdict after_control(struct archive_end *search, bool found)
+static enum archive_verdict handle_earlier_segment_result(struct archive_end *search, bool found)
 {
     if (found)
-        return go_to(search, STAGE_AGAIN);
-    if (++search->tried < CONTROLS_MAX && search->tried + 1 < search->missing && !search->vouched)
+        return enter_stage(search, STAGE_AGAIN);
+    if (++search->tried < EARLIER_SEGMENTS_MAX && search->tried + 1 < search->missing &&
+        !search->vouched)
         return ARCHIVE_UNCHECKED;
     return search->vouched ? ARCHIVE_ENDS : ARCHIVE_UNPROVEN;
 }
@@ -97,17 +103,17 @@ enum archive_verdict archive_end_step(struct archive_end *search, const struct f
     switch (search->stage) {
     case STAGE_CURRENT:
     case STAGE_NEXT:
-        return after_segment(search, fetch);
+        return handle_segment_result(search, fetch);
     case STAGE_BEYOND:
         if (found)
             return ARCHIVE_HAS_GAP;
-        return fetch->status == search->status ? go_to(search, STAGE_HISTORY) : ARCHIVE_FAILS;
+        return fetch->status == search->status ? enter_stage(search, STAGE_HISTORY) : ARCHIVE_FAILS;
     case STAGE_HISTORY:
-        return after_history(search, fetch);
+        return handle_history_result(search, fetch);
     case STAGE_CHILD:
-        return found ? ARCHIVE_HAS_MORE : next_history(search);
+        return found ? ARCHIVE_HAS_MORE : try_next_history_file(search);
     case STAGE_CONTROL:
-        return after_control(search, found);
+        return handle_earlier_segment_result(search, found);
     case STAGE_AGAIN:
         break;
     }

@@ -1,10 +1,10 @@
 #pragma once
-/* I2: finds out whether a WAL archive has anything beyond a position, with nothing but its restore_command.
+/* I2: finds out whether a WAL archive has WAL beyond a position, using only restore_command.
  *
- * That command reports a missing file and a failure in the same way. The end of the archive is therefore
- * accepted only if the next segment, the one after it and the next timeline's history are missing, the segments
- * with the same exit status; if a segment that precedes them can be fetched; and if the next segment is still
- * missing after that. */
+ * That command reports a missing file and a failure in the same way. The end of the archive is
+ * therefore accepted only if all of these hold: the next segment and the one after it are missing,
+ * with the same exit status; the next timeline's history file is missing; an earlier segment can be
+ * fetched; and the next segment is still missing after that. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -14,7 +14,7 @@
 #include "sidecar/core/view_drain.h"
 
 enum fetch_outcome {
-    FETCH_BROKEN,  /* timed out, was killed or could not be executed */
+    FETCH_BROKEN,  /* the command timed out, was killed or could not be executed */
     FETCH_NOTHING, /* the command delivered no file */
     FETCH_SAME,    /* the file equals the one in pg_wal */
     FETCH_NEW,
@@ -23,7 +23,7 @@ enum fetch_outcome {
 struct fetch {
     enum fetch_outcome outcome;
     int status;                 /* FETCH_NOTHING: the command's exit status */
-    struct timeline_entry fork; /* of a history file: its last line; tli 0: not understood */
+    struct timeline_entry fork; /* the last entry of a fetched history file; tli 0: not parsed */
 };
 
 enum archive_stage {
@@ -40,17 +40,21 @@ struct archive_end {
     struct timeline timeline;
     lsn_t position;
     uint64_t segment_size;
-    bool
-        vouched; /* the remote has confirmed the position, so an archive without known files is no obstacle */
-    bool streams; /* the unused end of a streamed segment may differ from the archived one */
+    /* The remote server has confirmed the position, so it is acceptable that the archive delivers
+     * no earlier segment. */
+    bool vouched;
+    /* This standby streams, so the unused end of its current segment may differ from the archived
+     * file. */
+    bool streams;
 
     enum archive_stage stage;
     uint64_t missing; /* the first segment that the archive lacks */
-    int status;       /* the exit status for it */
-    unsigned tried;   /* files of this stage */
+    int status;       /* the exit status of restore_command for that segment */
+    unsigned tried;   /* the number of files tried in this stage */
 };
 
-/* `search` has its first five fields set and the others zero. Returns the name of the file to fetch now. */
+/* Returns the name of the file to fetch next. To begin a search, set the first five fields of
+ * `search` and zero the others. */
 const char *archive_end_file(const struct archive_end *search, char ret_name[WAL_NAME_MAX]);
-/* Takes the result of that fetch. ARCHIVE_UNCHECKED: fetch the next file. */
+/* Processes the result of that fetch. Returns ARCHIVE_UNCHECKED if another file is needed. */
 enum archive_verdict archive_end_step(struct archive_end *search, const struct fetch *fetch);

@@ -2,7 +2,8 @@
 
 #include <string.h>
 
-/* By the end of a standby cluster's wait (core/promotion.h), by S1 and S7, or by a switchover. */
+/* This member is known to have every commit in three cases: as a standby leader it has waited for
+ * all WAL (core/promotion.h), /sync named it (S1, S7), or it is the candidate of a switchover. */
 static bool has_all_commits(const struct view *view)
 {
     const struct promotion_memory *memory = &view->memory.promotion;

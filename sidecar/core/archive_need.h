@@ -1,8 +1,9 @@
 #pragma once
-/* I2: when restore_command must not be bypassed. */
+/* I2: decides when a promotion must not bypass restore_command. */
 #include <stdbool.h>
 
 #include "sidecar/core/view.h"
 
-/* This member may be promoted next, and nothing proves that the archive has no commits that it lacks. */
+/* Returns true if this member may be promoted next and the archive may have commits that it
+ * lacks. */
 bool promotion_needs_archive(const struct view *view);

@@ -8,43 +8,45 @@
 
 enum { REPLAY_LAG_BYTES = 8 << 20 }; /* about 0.1 s of replay */
 
-static enum await when(bool condition)
+static enum await done_if(bool condition)
 {
     return condition ? AWAIT_YES : AWAIT_NOT_YET;
 }
 
-/* L4: "a promotion happens only after … the guard has acknowledged a deadline for that lease". */
-static enum await guard_deadline(const struct view *view)
+/* L4: a server is promoted only after the guard has acknowledged a deadline for this lease. */
+static enum await await_guard_deadline(const struct view *view)
 {
     const struct guard_view *guard = &view->guard;
     if (!view->lease.owns_key)
         return AWAIT_FAILED;
     if (guard->watchdog_unarmed && guard->tree_alive && view->pg.in_recovery) /* G4 */
         return guard->watchdog_failed ? AWAIT_FAILED : AWAIT_NOT_YET;
-    return when(view_holds_lease(view) && guard->connected && guard->has_deadline &&
-                guard->lease_id == view->lease.id &&
-                guard->create_revision == view->lease.create_revision &&
-                mono_before(view->now, guard->deadline));
+    return done_if(view_holds_lease(view) && guard->connected && guard->has_deadline &&
+                   guard->lease_id == view->lease.id &&
+                   guard->create_revision == view->lease.create_revision &&
+                   mono_before(view->now, guard->deadline));
 }
 
-static enum await lifted(const struct view *view)
+static enum await await_fencing_suspended(const struct view *view)
 {
     const struct guard_view *guard = &view->guard;
     if (!view->lease.owns_key || !guard->tree_alive)
         return AWAIT_FAILED;
-    return when(guard->lifted && guard->lease_id == view->lease.id &&
-                guard->create_revision == view->lease.create_revision);
+    return done_if(guard->lifted && guard->lease_id == view->lease.id &&
+                   guard->create_revision == view->lease.create_revision);
 }
 
-static enum await ssn_shown(const struct view *view, const struct step *step)
+static enum await await_sync_names_in_effect(const struct view *view, const struct step *step)
 {
-    return when(view->pg.ssn == step->ssn &&
-                (step->ssn != SSN_NAMES || (names_equal(&view->pg.ssn_names, &step->names) &&
-                                            view->pg.ssn_any == step->any)));
+    return done_if(view->pg.ssn == step->ssn &&
+                   (step->ssn != SSN_NAMES || (names_equal(&view->pg.ssn_names, &step->names) &&
+                                               view->pg.ssn_any == step->any)));
 }
 
-/* S8: as below, for any k of the names. S5: the wait ends as soon as too few of them work. */
-static enum await quorum_reached(const struct view *view, const struct step *step, lsn_t flush)
+/* S8: waits until any k of the named standbys are synchronous and have flushed up to `flush`. S5:
+ * the step fails as soon as fewer than k of them are working. */
+static enum await await_quorum_caught_up(const struct view *view, const struct step *step,
+                                         lsn_t flush)
 {
     int working = 0, reached = 0;
     for (size_t i = 0; i < step->names.n; i++) {
@@ -57,18 +59,19 @@ static enum await quorum_reached(const struct view *view, const struct step *ste
     }
     if (working < step->any)
         return AWAIT_FAILED;
-    return reached >= step->any ? ssn_shown(view, step) : AWAIT_NOT_YET;
+    return reached >= step->any ? await_sync_names_in_effect(view, step) : AWAIT_NOT_YET;
 }
 
-/* S2: "until exactly one walsender of that name, whose pid is the active_pid of that member's slot, is
- * sync and has flushed past a primary flush LSN read after commits were seen to wait". */
-static enum await sync_reached(const struct view *view, const struct step *step,
-                               const struct plan_memory *memory)
+/* S2: waits until each named standby has exactly one WAL sender, which uses the member's slot, is
+ * synchronous, and has flushed up to the LSN that STEP_READ_FLUSH read after commits were seen to
+ * wait. */
+static enum await await_sync_standbys_caught_up(const struct view *view, const struct step *step,
+                                                const struct plan_memory *memory)
 {
     if (memory->flush == LSN_NONE)
         return AWAIT_FAILED;
     if (step->any > 0)
-        return quorum_reached(view, step, memory->flush);
+        return await_quorum_caught_up(view, step, memory->flush);
     for (size_t i = 0; i < step->names.n; i++) {
         const struct walsender *sender = view_walsender(view, step->names.name[i]);
         if (sender == NULL || !sender->only_one)
@@ -77,7 +80,8 @@ static enum await sync_reached(const struct view *view, const struct step *step,
             sender->flush < memory->flush)
             return AWAIT_NOT_YET;
     }
-    return ssn_shown(view, &(struct step){ .ssn = SSN_NAMES, .names = step->names });
+    return await_sync_names_in_effect(view,
+                                      &(struct step){ .ssn = SSN_NAMES, .names = step->names });
 }
 
 static bool has_shutdown_record(const struct view *view, const char *name)
@@ -113,42 +117,44 @@ struct names await_complete_standbys(const struct view *view)
     return complete;
 }
 
-static bool is_silent(const struct peer *peer)
+static bool is_unresponsive(const struct peer *peer)
 {
     return peer == NULL || (peer->asked && !peer->answered);
 }
 
-/* The stop is not cut short while the successor reports that it is behind. If it does not answer,
- * AWAIT_RECEIVED bounds the wait: a stalled WAL consumer could keep the postmaster for a ttl. */
-static enum await stopped(const struct view *view, const struct step *step)
+/* The stop step continues while the successor reports that it lacks the shutdown record. If the
+ * successor does not respond, the step ends and STEP_AWAIT_RECEIVED bounds the wait, because a
+ * stalled WAL consumer could keep the postmaster running for a whole ttl. */
+static enum await await_stopped(const struct view *view, const struct step *step)
 {
     if (!view->guard.tree_alive || !step->until_inert)
-        return when(!view->guard.tree_alive);
+        return done_if(!view->guard.tree_alive);
     if (step->kind == STEP_KILL_TREE)
-        return when(view_is_inert(view));
+        return done_if(view_is_inert(view));
     const char *successor = step->names.name[0];
-    return when(is_shut_down(view) &&
-                (has_shutdown_record(view, successor) || is_silent(view_peer(view, successor))));
+    return done_if(is_shut_down(view) && (has_shutdown_record(view, successor) ||
+                                          is_unresponsive(view_peer(view, successor))));
 }
 
-static enum await received(const struct view *view, const struct step *step)
+static enum await await_successor_wal(const struct view *view, const struct step *step)
 {
     if (step->kind == STEP_AWAIT_REPLAY)
-        return when(!await_replay_lags(view, step->name));
+        return done_if(!await_replay_lags(view, step->name));
     if (view->guard.tree_alive ? !is_shut_down(view) : view->pg.dir == DATA_DIR_UNKNOWN)
         return AWAIT_NOT_YET;
     if (!view->guard.tree_alive && !view->pg.clean_stop)
         return AWAIT_YES; /* there is no shutdown record to wait for */
     if (step->name[0] != '\0')
-        return when(has_shutdown_record(view, step->name));
+        return done_if(has_shutdown_record(view, step->name));
     for (size_t i = 0; i < step->names.n; i++)
         if (has_shutdown_record(view, step->names.name[i]))
             return AWAIT_YES;
-    return when(step->names.n == 0);
+    return done_if(step->names.n == 0);
 }
 
-/* Where it does not, somebody must take over: no time for its answer. */
-static enum await leads_still(const struct view *view, const struct step *step)
+/* The step fails as soon as step->name is no longer the leader, because this member may then have
+ * to take over and cannot wait for the operation to end. */
+static enum await check_still_leader(const struct view *view, const struct step *step)
 {
     bool leads = view->store.leader_exists && strcmp(view->store.leader, step->name) == 0;
     if (remote_is_named(step->name))
@@ -156,36 +162,37 @@ static enum await leads_still(const struct view *view, const struct step *step)
     return leads ? AWAIT_YES : AWAIT_FAILED;
 }
 
-static enum await leader_checkpointed(const struct view *view, const struct step *step)
+static enum await await_leader_checkpoint(const struct view *view, const struct step *step)
 {
     const struct peer *leader = view_peer(view, step->name);
-    if (leads_still(view, step) == AWAIT_FAILED || !view_leader_is_primary(view))
+    if (check_still_leader(view, step) == AWAIT_FAILED || !view_leader_is_primary(view))
         return AWAIT_FAILED;
-    return when(!leader->member.checkpoint_pending);
+    return done_if(!leader->member.checkpoint_pending);
 }
 
-static enum await primary_up(const struct view *view)
+static enum await await_primary(const struct view *view)
 {
     if (!view->guard.tree_alive || view_restore_stalled(view))
         return AWAIT_FAILED;
-    return when(view->pg.state == PG_UP && !view->pg.in_recovery);
+    return done_if(view->pg.state == PG_UP && !view->pg.in_recovery);
 }
 
 /* A server that has died has no transactions to wait for. */
-static enum await poolers_paused(const struct view *view, const struct plan_memory *memory)
+static enum await await_poolers_paused(const struct view *view, const struct plan_memory *memory)
 {
-    return when(view->poolers.registered == 0 || view->poolers.paused == memory->pause ||
-                view->pg.state != PG_UP);
+    return done_if(view->poolers.registered == 0 || view->poolers.paused == memory->pause ||
+                   view->pg.state != PG_UP);
 }
 
-static enum await directory_made(const struct view *view, const struct step *step)
+static enum await await_data_directory(const struct view *view, const struct step *step)
 {
     if (step->kind == STEP_INITDB)
-        return when(view->pg.dir == DATA_DIR_FRESH && view->pg.system_id != 0);
-    return when(view->pg.dir == DATA_DIR_VALID);
+        return done_if(view->pg.dir == DATA_DIR_FRESH && view->pg.system_id != 0);
+    return done_if(view->pg.dir == DATA_DIR_VALID);
 }
 
-/* Their operation's success is the step's. Named, so that the compiler reports a kind that is forgotten. */
+/* These steps are complete as soon as their operation succeeds. They are listed explicitly so that
+ * the compiler reports a step kind that is missing from the switch. */
 #define STEPS_WITHOUT_CONDITION(X)                                                                 \
     X(CREATE_INITIALIZE)                                                                           \
     X(WRITE_INITIALIZE)                                                                            \
@@ -236,41 +243,41 @@ enum await step_await(const struct view *view, const struct step *step,
     case STEP_INITDB:
     case STEP_ADOPT_NEW:
     case STEP_BASE_BACKUP:
-        return directory_made(view, step);
+        return await_data_directory(view, step);
     case STEP_GUARD_DEADLINE:
-        return guard_deadline(view);
+        return await_guard_deadline(view);
     case STEP_GUARD_LIFT:
-        return lifted(view);
+        return await_fencing_suspended(view);
     case STEP_READ_WAL:
     case STEP_SEEK_END:
-        return when(step->kind == STEP_READ_WAL ? view->pg.wal_read : view->pg.end_sought);
+        return done_if(step->kind == STEP_READ_WAL ? view->pg.wal_read : view->pg.end_sought);
     case STEP_STOP_FAST:
     case STEP_KILL_TREE:
-        return stopped(view, step);
+        return await_stopped(view, step);
     case STEP_AWAIT_CHECKPOINT:
-        return leader_checkpointed(view, step);
+        return await_leader_checkpoint(view, step);
     case STEP_RECOVER:
     case STEP_REACH_LEADER:
     case STEP_CHECK_ROOM:
     case STEP_ARCHIVE_WAL:
-        return leads_still(view, step);
+        return check_still_leader(view, step);
     case STEP_SLOTS:
-        return when(!view->pg.slots_differ);
+        return done_if(!view->pg.slots_differ);
     case STEP_AWAIT_OUT:
-        return when(!names_has(&view->store.sync.standbys, view->self));
+        return done_if(!names_has(&view->store.sync.standbys, view->self));
     case STEP_AWAIT_PRIMARY:
-        return primary_up(view);
+        return await_primary(view);
     case STEP_AWAIT_SSN_SHOWN:
-        return ssn_shown(view, step);
+        return await_sync_names_in_effect(view, step);
     case STEP_AWAIT_SYNC:
-        return sync_reached(view, step, memory);
+        return await_sync_standbys_caught_up(view, step, memory);
     case STEP_WAKE_WAITERS:
-        return when(!sync_overlooked(view));
+        return done_if(!sync_overlooked(view));
     case STEP_AWAIT_REPLAY:
     case STEP_AWAIT_RECEIVED:
-        return received(view, step);
+        return await_successor_wal(view, step);
     case STEP_PAUSE_POOLERS:
-        return poolers_paused(view, memory);
+        return await_poolers_paused(view, memory);
     case STEP_PRE_PROMOTE:
     case STEP_BEFORE_STOP:
         return script_await(view, step->kind);

@@ -1,21 +1,26 @@
 #pragma once
-/* The half of a step that waits: a pure condition over the newest view, asked again in every cycle
- * until it holds once the operation has ended, fails, or the step's deadline passes. Steps without a condition answer AWAIT_YES.
- * Sidecar and simulation share it. */
+/* The completion conditions of plan steps. A condition is a pure function of the latest view. It is
+ * evaluated in every cycle until it holds after the step's operation has ended, until it fails, or
+ * until the step's deadline passes. A step without a condition returns AWAIT_YES. The sidecar and
+ * the simulation share this code. */
 #include "sidecar/core/plan.h"
 #include "sidecar/core/view.h"
 
 enum await {
     AWAIT_NOT_YET,
     AWAIT_YES,
-    AWAIT_FAILED, /* it cannot hold any more: end the plan, also while the operation runs */
+    /* The condition can no longer be met. The step fails, even if its operation is still
+     * running. */
+    AWAIT_FAILED,
 };
 
-/* What a running plan carries from step to step. */
+/* State that a running plan passes from one step to the next. */
 struct plan_memory {
-    lsn_t flush; /* READ_FLUSH: a primary flush position after commits were seen to wait (S2) */
-    int64_t sync_mod_revision;   /* of our last WRITE_SYNC in this plan, 0 none */
-    int64_t config_mod_revision; /* compared by TAKE_KEY: as the plan began (L8) */
+    /* S2: the primary's flush LSN, which STEP_READ_FLUSH read after commits were seen to wait. */
+    lsn_t flush;
+    int64_t sync_mod_revision; /* of this plan's last write of /sync; 0: none */
+    /* L8: the revision of /config when the plan began. Acquiring the leader key compares it. */
+    int64_t config_mod_revision;
     int64_t pause; /* identifies this plan's request to the poolers; 0: it has made none */
 };
 
@@ -25,5 +30,6 @@ enum await step_await(const struct view *view, const struct step *step,
 /* Has this standby of the running primary received much more WAL than it has replayed? */
 bool await_replay_lags(const struct view *view, const char *name);
 
-/* The standbys in /sync that have reported the shutdown record of this primary, and so have all its WAL. */
+/* Returns the standbys in /sync that have received this primary's shutdown checkpoint record, and
+ * therefore all of its WAL. */
 struct names await_complete_standbys(const struct view *view);

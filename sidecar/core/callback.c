@@ -1,7 +1,8 @@
 #include "sidecar/core/callback.h"
 
-/* After a switchover, on_role_change waits this long for the standby before it reports "demoted". */
-enum { RETURN_MS = 10000 };
+/* After a switchover, on_role_change waits this long for the former primary to start as a standby
+ * before it reports "demoted". */
+enum { STANDBY_RESTART_WAIT_MS = 10000 };
 
 const char *callback_name(enum callback_kind kind)
 {
@@ -27,13 +28,13 @@ const char *callback_phase_name(enum callback_phase phase)
 }
 
 /* The primary, or the leader of a standby cluster. */
-static bool leads(enum member_role role)
+static bool is_leader_role(enum member_role role)
 {
     return role != MEMBER_ROLE_REPLICA && role != MEMBER_ROLE_DEMOTED;
 }
 
 /* L5, L8: the server may still lead although this process has not adopted the key yet. */
-static bool guard_vouches(const struct view *view)
+static bool guard_permits_primary(const struct view *view)
 {
     return view->guard.lifted ||
            (view->guard.has_deadline && mono_before(view->now, view->guard.deadline));
@@ -43,43 +44,47 @@ static bool is_deposed(const struct view *view, const struct callback_facts *fac
 {
     if (view_holds_lease(view))
         return false;
-    return facts->server.guard_since_ms != 0 ? !guard_vouches(view) : view_other_leads(view);
+    return facts->server.guard_since_ms != 0 ? !guard_permits_primary(view)
+                                             : view_other_leads(view);
 }
 
-/* Also while its processes linger: an address must not stay on a node that has lost the lease. */
+/* This holds even while the primary's processes are still exiting, because a virtual IP address
+ * must not stay on a node that has lost the lease. */
 static bool primary_is_deposed(const struct callback_state *state, const struct view *view,
                                const struct callback_facts *facts)
 {
     return state->role == MEMBER_ROLE_PRIMARY && is_deposed(view, facts);
 }
 
-/* An administrator who stops the server in pause may start it by hand, too, and no callback would follow that. */
-static bool is_maintained(const struct view *view, const struct callback_facts *facts)
+/* A stop by an administrator during a pause runs no callback. The administrator may also start the
+ * server by hand, and no callback would report that start. */
+static bool is_manual_maintenance(const struct view *view, const struct callback_facts *facts)
 {
     return view->policy.pause && !view->guard.stop_requested &&
            (facts->running == ACT_WAIT || facts->running == ACT_UNLIFT);
 }
 
-static bool has_ended(const struct callback_state *state, const struct view *view,
-                      const struct callback_facts *facts)
+static bool postmaster_has_exited(const struct callback_state *state, const struct view *view,
+                                  const struct callback_facts *facts)
 {
     if (facts->server.guard_since_ms == 0)
         return false;
     if (facts->server.guard_since_ms != state->server.guard_since_ms ||
         facts->server.child != state->server.child)
         return true;
-    return (!view->guard.tree_alive || view_is_inert(view)) && !is_maintained(view, facts);
+    return (!view->guard.tree_alive || view_is_inert(view)) && !is_manual_maintenance(view, facts);
 }
 
-static bool serves(const struct view *view, const struct callback_facts *facts)
+static bool is_serving(const struct view *view, const struct callback_facts *facts)
 {
     if (view->pg.state != PG_UP || view->guard.stop_requested || !view->store.loaded)
         return false;
-    return !leads(facts->role) || view_holds_lease(view);
+    return !is_leader_role(facts->role) || view_holds_lease(view);
 }
 
-static enum callback_kind stop(struct callback_state *state, const struct view *view,
-                               const struct callback_facts *facts)
+static enum callback_kind transition_to_stopped(struct callback_state *state,
+                                                const struct view *view,
+                                                const struct callback_facts *facts)
 {
     if (view->guard.stop_requested)
         state->phase = CALLBACK_SHUT_DOWN;
@@ -88,9 +93,10 @@ static enum callback_kind stop(struct callback_state *state, const struct view *
     return CALLBACK_STOP;
 }
 
-static enum callback_kind start(struct callback_state *state, const struct callback_facts *facts)
+static enum callback_kind transition_to_running(struct callback_state *state,
+                                                const struct callback_facts *facts)
 {
-    /* A new guard is a new start of the node, as a new Patroni process is. */
+    /* A new guard counts as a new start of the node, like a new Patroni process. */
     bool continues = state->phase != CALLBACK_SHUT_DOWN &&
                      state->server.guard_since_ms == facts->server.guard_since_ms;
     bool restarted = continues && state->phase == CALLBACK_RESTARTING;
@@ -107,22 +113,22 @@ static enum callback_kind start(struct callback_state *state, const struct callb
     return restarted ? CALLBACK_RESTART : CALLBACK_START;
 }
 
-/* Its server keeps running without the key. Not while the key is merely free: after a sidecar restart, this
- * member may take it again. */
+/* A standby leader's server keeps running without the leader key. The member is not replaced while
+ * the key is merely absent, because it may reacquire the key after a sidecar restart. */
 static bool standby_leader_is_replaced(const struct view *view)
 {
     return !view_holds_lease(view) && view->store.loaded &&
            (view_other_leads(view) || !view->store.reachable);
 }
 
-static enum callback_kind while_running(struct callback_state *state, const struct view *view,
-                                        const struct callback_facts *facts)
+static enum callback_kind next_while_running(struct callback_state *state, const struct view *view,
+                                             const struct callback_facts *facts)
 {
     if (primary_is_deposed(state, view, facts))
-        return stop(state, view, facts);
-    if (has_ended(state, view, facts)) {
+        return transition_to_stopped(state, view, facts);
+    if (postmaster_has_exited(state, view, facts)) {
         if (facts->running != ACT_RESTART)
-            return stop(state, view, facts);
+            return transition_to_stopped(state, view, facts);
         state->phase = CALLBACK_RESTARTING;
         return CALLBACK_NONE;
     }
@@ -134,7 +140,7 @@ static enum callback_kind while_running(struct callback_state *state, const stru
         if (facts->role == MEMBER_ROLE_REPLICA) /* also during the promotion of the cluster */
             return CALLBACK_NONE;
     }
-    if (!serves(view, facts))
+    if (!is_serving(view, facts))
         return CALLBACK_NONE;
     if (state->role == facts->role)
         return state->unfinished;
@@ -142,35 +148,38 @@ static enum callback_kind while_running(struct callback_state *state, const stru
     return CALLBACK_ROLE_CHANGE;
 }
 
-static enum callback_kind while_restarting(struct callback_state *state, const struct view *view,
-                                           const struct callback_facts *facts)
+static enum callback_kind next_while_restarting(struct callback_state *state,
+                                                const struct view *view,
+                                                const struct callback_facts *facts)
 {
-    if (serves(view, facts))
-        return start(state, facts);
+    if (is_serving(view, facts))
+        return transition_to_running(state, facts);
     bool failed = facts->running != ACT_RESTART && !view->guard.tree_alive;
     if (failed || primary_is_deposed(state, view, facts))
-        return stop(state, view, facts);
+        return transition_to_stopped(state, view, facts);
     return CALLBACK_NONE;
 }
 
 static bool is_demoted(const struct callback_state *state, const struct view *view,
                        const struct callback_facts *facts)
 {
-    if (state->phase == CALLBACK_SHUT_DOWN || !leads(state->role) || !is_deposed(view, facts))
+    if (state->phase == CALLBACK_SHUT_DOWN || !is_leader_role(state->role) ||
+        !is_deposed(view, facts))
         return false;
     if (state->phase == CALLBACK_STOPPED)
         return true;
-    return view->guard.stop_requested || mono_diff(view->now, view->pg.state_since) >= RETURN_MS;
+    return view->guard.stop_requested ||
+           mono_diff(view->now, view->pg.state_since) >= STANDBY_RESTART_WAIT_MS;
 }
 
-static enum callback_kind while_down(struct callback_state *state, const struct view *view,
-                                     const struct callback_facts *facts)
+static enum callback_kind next_while_down(struct callback_state *state, const struct view *view,
+                                          const struct callback_facts *facts)
 {
     if (state->unfinished != CALLBACK_NONE)
         return state->unfinished;
-    /* /config is written last by a bootstrap, after post_bootstrap. */
-    if (serves(view, facts) && view->store.config_exists)
-        return start(state, facts);
+    /* A bootstrap writes /config as its last step, after post_bootstrap. */
+    if (is_serving(view, facts) && view->store.config_exists)
+        return transition_to_running(state, facts);
     if (!is_demoted(state, view, facts))
         return CALLBACK_NONE;
     state->role = MEMBER_ROLE_DEMOTED;
@@ -182,11 +191,11 @@ enum callback_kind callback_next(struct callback_state *state, const struct view
 {
     enum callback_kind kind;
     if (state->phase == CALLBACK_RUNNING)
-        kind = while_running(state, view, facts);
+        kind = next_while_running(state, view, facts);
     else if (state->phase == CALLBACK_RESTARTING)
-        kind = while_restarting(state, view, facts);
+        kind = next_while_restarting(state, view, facts);
     else
-        kind = while_down(state, view, facts);
+        kind = next_while_down(state, view, facts);
     if (kind != CALLBACK_NONE)
         state->unfinished = CALLBACK_NONE;
     return kind;

@@ -1,28 +1,30 @@
 #pragma once
-/* Who may become leader (design part 4). */
+/* The leader race: which member may become leader (docs/design.md, "Leader race"). */
 #include <stdbool.h>
 
 #include "sidecar/core/decide.h"
 #include "sidecar/core/view.h"
 
-/* May this node lead at all, race or no race (S4, S6, S7, /sync)? On false `ret_why` says why not. */
+/* Is this member eligible to lead, regardless of the other candidates (S1, S4, S6, S7)? If not,
+ * `ret_why` has the reason. */
 bool candidate_fit(const struct view *view, char ret_why[LIMIT_REASON]);
 
-/* Nobody leads and we are a running standby: take the key, ask the others first, or wait in words.
- * Always true. */
+/* Decides for a running standby while there is no leader: acquire the leader key, poll the other
+ * members first, or wait and give the reason. Always returns true. */
 bool candidate_decide(const struct view *view, struct decision *decision);
 
-/* S9: a voter that `decision` keeps waiting stops streaming instead, so that it can vote. */
+/* S9: if `decision` makes a voter wait, changes it so that the voter stops streaming and can
+ * vote. */
 void candidate_prepare_vote(const struct view *view, struct decision *decision);
 
-/* What a race compares. */
+/* The properties by which the leader race ranks a member. */
 struct candidate {
     const struct timeline *timeline;
-    lsn_t position; /* received */
+    lsn_t position; /* the received LSN */
     int priority;   /* failover_priority */
     const char *name;
 };
 
-/* Total order: timeline history, then received LSN, then failover_priority, then name (the smaller
- * name is better). <0 when a is worse. */
+/* A total order by timeline history, received LSN, failover_priority and name (the smaller name is
+ * better). Returns a negative value if `a` is the worse candidate. */
 int candidate_cmp(const struct candidate *a, const struct candidate *b);

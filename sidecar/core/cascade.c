@@ -7,8 +7,9 @@
 enum {
     /* After a failover, every standby needs a moment to stream on the new timeline. */
     UPSTREAM_GRACE_MS = 5000,
-    /* Long enough to find out that the leader lacks the WAL too (postgres_upstream.c). */
-    DETOUR_MS = 60000,
+    /* How long a standby streams from the leader after its upstream has failed to supply WAL. It is
+     * long enough to find out that the leader lacks the WAL too (postgres_upstream.c). */
+    LEADER_FALLBACK_MS = 60000,
 };
 
 /* This member or a peer, as a source of WAL. */
@@ -40,7 +41,7 @@ static struct source_member find_member(const struct view *view, const char *nam
                                    member->timeline };
 }
 
-/* The member that the tags of `name` ask for; "": none. */
+/* Returns the upstream that the replicatefrom tag of `name` selects, or "". */
 static const char *tagged_upstream(const struct view *view, const char *name)
 {
     const struct tags *tags = find_member(view, name).tags;
@@ -48,7 +49,8 @@ static const char *tagged_upstream(const struct view *view, const char *name)
     return has_none ? "" : tags->replicatefrom;
 }
 
-/* A member behind a cycle is not part of it: those on the cycle stream from the leader. */
+/* Do the replicatefrom tags lead from `name` back to itself? The members of such a cycle stream
+ * from the leader. A member that is only downstream of a cycle is not part of it. */
 static bool is_on_cycle(const struct view *view, const char *name)
 {
     const char *next = name;
@@ -60,24 +62,26 @@ static bool is_on_cycle(const struct view *view, const char *name)
     return false;
 }
 
-/* An asynchronous switchover loses nothing only if the leader's own WAL sender serves the candidate. */
-static bool is_candidate(const struct view *view, const char *name)
+/* An asynchronous switchover loses nothing only if the leader's own WAL sender serves the
+ * candidate. */
+static bool is_async_switchover_candidate(const struct view *view, const char *name)
 {
     return view->store.failover.exists && same_name(view->store.failover.candidate, name) &&
            !sync_in_force(&view->store.sync);
 }
 
-/* The running standby that `name` is to stream from; NULL: there is none. */
-static const char *relay_of(const struct view *view, const char *name)
+/* Returns the running standby that `name` should stream from, or NULL. */
+static const char *cascading_source(const struct view *view, const char *name)
 {
     const char *relay = tagged_upstream(view, name);
     struct source_member source = find_member(view, relay);
     if (!source.running || !source.standby || same_name(relay, view->store.leader))
         return NULL;
-    return is_on_cycle(view, name) || is_candidate(view, name) ? NULL : relay;
+    return is_on_cycle(view, name) || is_async_switchover_candidate(view, name) ? NULL : relay;
 }
 
-/* While the leader's server is down, it is no better a source than a standby that receives nothing. */
+/* While the leader's server is down, the relay is kept even though it receives no WAL, because the
+ * leader would be no better as a source. */
 static bool receives_wal(const struct view *view, const char *relay)
 {
     struct source_member leader = find_member(view, view->store.leader);
@@ -93,7 +97,7 @@ const char *cascade_upstream(const struct view *view, const char *name)
     if (!view->store.leader_exists || same_name(name, view->store.leader) ||
         (tags != NULL && tags->nostream))
         return "";
-    const char *relay = relay_of(view, name);
+    const char *relay = cascading_source(view, name);
     return relay != NULL && receives_wal(view, relay) ? relay : view->store.leader;
 }
 
@@ -110,7 +114,7 @@ const char *cascade_own_upstream(const struct view *view)
     /* S5: commits would wait for a synchronous standby that left before the leader removed it. */
     if (names_has(&view->store.sync.standbys, view->self))
         return view->store.leader;
-    const char *relay = relay_of(view, view->self);
+    const char *relay = cascading_source(view, view->self);
     if (relay != NULL && mono_before(view->now, memory->detour_until))
         return view->store.leader;
     if (relay != NULL && same_name(view->pg.upstream, relay) &&
@@ -120,7 +124,7 @@ const char *cascade_own_upstream(const struct view *view)
 }
 
 /* A standby that reads only the archive is often behind its downstream, which then has to wait. */
-static bool needs_detour(const struct view *view, const char *relay)
+static bool needs_leader_fallback(const struct view *view, const char *relay)
 {
     if (view->pg.wal_missing)
         return true;
@@ -131,13 +135,13 @@ static bool needs_detour(const struct view *view, const char *relay)
 void cascade_observe(struct view *view)
 {
     struct cascade_memory *memory = &view->memory.cascade;
-    const char *relay = relay_of(view, view->self);
+    const char *relay = cascading_source(view, view->self);
     if (relay == NULL) {
         *memory = (struct cascade_memory){ 0 };
         return;
     }
     if (receives_wal(view, relay))
         memory->grace_until = mono_add(view->now, UPSTREAM_GRACE_MS);
-    if (view_other_leads(view) && needs_detour(view, relay))
-        memory->detour_until = mono_add(view->now, DETOUR_MS);
+    if (view_other_leads(view) && needs_leader_fallback(view, relay))
+        memory->detour_until = mono_add(view->now, LEADER_FALLBACK_MS);
 }

@@ -1,20 +1,22 @@
 #pragma once
-/* From which member a standby streams: the tags `replicatefrom` and `nostream` (docs/cascading.md). Results
- * point into the view. Timelines are always compared with the leader's, and pg_rewind always uses the leader. */
+/* Chooses the member that a standby streams from, according to the tags `replicatefrom` and
+ * `nostream` (docs/cascading.md). Results point into the view. Timelines are always compared with
+ * the leader's, and pg_rewind always uses the leader. */
 #include <stdbool.h>
 
 #include "sidecar/core/view.h"
 
-/* The upstream of `name`, which is this member or a peer, according to the member keys: its `replicatefrom`
- * if that standby can supply the leader's WAL, or else the leader. "" if `name` is the leader or is tagged
- * nostream, or if there is no leader. */
+/* The upstream of `name`, which is this member or a peer, according to the member keys: its
+ * `replicatefrom` if that standby can supply the leader's WAL, or else the leader. "" if `name` is
+ * the leader or is tagged nostream, or if there is no leader. */
 const char *cascade_upstream(const struct view *view, const char *name);
 
 /* Only a member whose upstream is the leader may be synchronous. */
 bool cascade_is_direct(const struct view *view, const char *name);
 
-/* What this member's primary_conninfo should name now; "": nobody. It differs from cascade_upstream while
- * /sync names this member, and for a while after the upstream has failed. */
+/* Returns the member that this member's primary_conninfo should name now, or "" for none. It
+ * differs from cascade_upstream while /sync names this member, and for a while after the upstream
+ * has failed. */
 const char *cascade_own_upstream(const struct view *view);
 
 /* Called in every cycle before the decision: updates view->memory.cascade. */

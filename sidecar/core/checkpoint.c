@@ -1,14 +1,14 @@
 #include "sidecar/core/checkpoint.h"
 
-/* Rounds that do not shrink mean that clients dirty pages about as fast as they are written. */
+/* If the checkpoints do not get shorter, clients dirty pages about as fast as they are written. */
 bool checkpoint_repeats(unsigned rounds, int64_t previous_ms, int64_t last_ms)
 {
-    bool shrinks = rounds == 1 || last_ms < previous_ms / 2;
-    return rounds < CHECKPOINT_ROUNDS_MAX && last_ms > CHECKPOINT_SHORT_MS && shrinks;
+    bool got_shorter = rounds == 1 || last_ms < previous_ms / 2;
+    return rounds < CHECKPOINT_ROUNDS_MAX && last_ms > CHECKPOINT_SHORT_MS && got_shorter;
 }
 
 /* A member writes a new data ID before it rewinds, and then waits for the checkpoint. */
-static bool is_awaited(const struct store_view *store)
+static bool peer_awaits_checkpoint(const struct store_view *store)
 {
     for (size_t i = 0; i < store->n_peers; i++)
         if (store->peers[i].data_id_revision > store->leader_create_revision)
@@ -16,11 +16,12 @@ static bool is_awaited(const struct store_view *store)
     return false;
 }
 
-/* During a requested checkpoint the checkpointer does not reload the configuration, so no standby can be
- * added (S2). During the spread one that PostgreSQL starts after a promotion it does. */
+/* During a requested checkpoint the checkpointer does not reload the configuration, so no standby
+ * can be added (S2). It does reload during the spread checkpoint that PostgreSQL starts after a
+ * promotion. */
 bool checkpoint_is_due(const struct view *view)
 {
     bool standby_first = view->policy.sync_on && view->store.sync.standbys.n == 0 &&
                          mono_diff(view->now, view->memory.promoted_at) < CHECKPOINT_POSTPONED_MS;
-    return !view->pg.checkpointed && (!standby_first || is_awaited(&view->store));
+    return !view->pg.checkpointed && (!standby_first || peer_awaits_checkpoint(&view->store));
 }

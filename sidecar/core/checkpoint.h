@@ -1,5 +1,5 @@
 #pragma once
-/* When to request checkpoints around a takeover (design part 6). Pure. */
+/* Decides when to request checkpoints before a planned stop and after a promotion. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -7,13 +7,15 @@
 
 enum {
     CHECKPOINT_ROUNDS_MAX = 4,
-    CHECKPOINT_SHORT_MS = 150,       /* little is dirtied while such a round runs */
-    CHECKPOINT_POSTPONED_MS = 15000, /* after a promotion, for a standby to join first */
+    CHECKPOINT_SHORT_MS = 150, /* few pages are dirtied during so short a checkpoint */
+    /* the longest wait for a synchronous standby after a promotion */
+    CHECKPOINT_POSTPONED_MS = 15000,
 };
 
-/* Before a planned stop. Clients wait for the shutdown checkpoint, which writes what was dirtied during
- * the last round. `rounds` are done; the last took `last_ms`, and the one before it `previous_ms`. */
+/* Should the checkpoint before a planned stop be repeated? Clients wait for the shutdown
+ * checkpoint, which writes the pages that were dirtied during the previous one. `rounds`
+ * checkpoints are done; the last took `last_ms`, and the one before it `previous_ms`. */
 bool checkpoint_repeats(unsigned rounds, int64_t previous_ms, int64_t last_ms);
 
-/* Is a promoted primary to request its first checkpoint now? */
+/* Should a newly promoted primary request its first checkpoint now? */
 bool checkpoint_is_due(const struct view *view);

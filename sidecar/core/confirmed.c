@@ -10,7 +10,7 @@ void confirmed_note_boundary(struct wal_boundaries *boundaries, lsn_t boundary)
     if (boundary == LSN_NONE || boundary == newest)
         return;
     if (boundary < newest)
-        boundaries->n = 0; /* another history */
+        boundaries->n = 0; /* the WAL went back, so the older boundaries are invalid */
     if (boundaries->n == WAL_BOUNDARIES_MAX)
         memmove(&boundaries->at[0], &boundaries->at[1], --boundaries->n * sizeof(lsn_t));
     boundaries->at[boundaries->n++] = boundary;

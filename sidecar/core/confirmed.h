@@ -4,15 +4,17 @@
 
 #include "sidecar/core/view.h"
 
-/* Recent record boundaries of the local WAL, newest last. A standby's flush position may lie inside a record,
- * and after a restart it has whole records only. All zero is empty. */
+/* Recent record boundaries of the local WAL, newest last. The confirmed position must be a
+ * boundary, because a standby's flush position may lie inside a record and a restarted standby
+ * keeps only whole records. A zeroed struct is empty. */
 enum { WAL_BOUNDARIES_MAX = 16 };
 struct wal_boundaries {
     size_t n;
     lsn_t at[WAL_BOUNDARIES_MAX];
 };
 
-/* On the leader, in every cycle: the newest known boundary, or LSN_NONE. */
+/* The leader calls this in every cycle with the newest known boundary, or LSN_NONE. */
 void confirmed_note_boundary(struct wal_boundaries *boundaries, lsn_t boundary);
-/* A position on view->pg.timeline for the next renewal; LSN_NONE: there is nothing new to publish. */
+/* Returns the position on view->pg.timeline to publish with the next lease renewal, or LSN_NONE if
+ * there is nothing new. */
 lsn_t confirmed_next(const struct wal_boundaries *boundaries, const struct view *view);

@@ -99,10 +99,10 @@ struct decision decide(const struct view *view)
     }
 }
 
-/* How much an action presses, and how much its running plan withstands. A stop interrupts whatever it
- * is, but for what takes a moment and ends with the key given away or Postgres stopped, and for a
- * promotion: that one gives way to safety only (S4), and to the guard's budget (G2). Anything
- * interrupts SETTLE. */
+/* An action interrupts the running plan if its urgency exceeds that plan's resistance. A stop
+ * request interrupts most plans. The exceptions are short plans that end with the leader key
+ * released or PostgreSQL stopped, and a promotion, which is cut short only for safety (S4) or by
+ * the guard's grace period (G2). Any other action interrupts ACT_SETTLE. */
 static const struct {
     int urgency;
     int resistance;
@@ -129,7 +129,7 @@ static const struct {
     [ACT_RESTART] = { 1, 4 },
     [ACT_BYPASS_ARCHIVE] = { 1, 4 },
     [ACT_ADOPT] = { 1, 7 },
-    [ACT_RETAKE] = { 6, 7 }, /* the promises end soon */
+    [ACT_RETAKE] = { 6, 7 }, /* the failsafe acknowledgements expire soon */
     [ACT_LIFT] = { 1, 2 },
     [ACT_UNLIFT] = { 1, 2 },
     [ACT_TAKE] = { 1, 6 },
@@ -140,7 +140,8 @@ static const struct {
     [ACT_STOPPED] = { 6, 7 },
     [ACT_STOP_UNMANAGED] = { 3, 7 },
     [ACT_RELEASE] = { 3, 7 },
-    [ACT_ABANDON] = { 5, 8 }, /* the watch may show our key before the reply to our own TAKE */
+    /* must not interrupt ACT_TAKE: the watch may show our new key before etcd's reply arrives */
+    [ACT_ABANDON] = { 5, 8 },
     [ACT_DEMOTE] = { 8, 8 },
     [ACT_FENCE] = { 9, 9 },
 };

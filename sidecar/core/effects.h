@@ -9,14 +9,16 @@
 enum run_outcome { OUTCOME_NONE, OUTCOME_COMPLETED, OUTCOME_FAILED, OUTCOME_INTERRUPTED };
 
 struct effects {
-    /* Of an observation. */
-    int64_t stalled_ms;   /* A5: the cycle did not run for so long; 0: it ran on time */
-    bool guard_silent;    /* G1: renewal has just been suspended because the guard says nothing */
-    bool replace_guard;   /* our own guard is lost: kill its processes and start another */
+    /* Effects of MACHINE_OBSERVED. */
+    int64_t stalled_ms; /* the gap since the last cycle if the process stalled; otherwise 0 */
+    /* G1: lease renewal was just suspended because the guard's report is overdue */
+    bool guard_silent;
+    bool replace_guard;   /* the guard that we started died: kill its processes and start another */
     bool write_record;    /* S6: write record.writing to the state file, then MACHINE_RECORDED */
     bool reinit_canceled; /* the member became the leader before it was cloned */
 
-    /* A step has ended: cancel its operation. Its plan has ended too unless plan is OUTCOME_NONE. */
+    /* A step has ended: cancel its operation. Its plan has ended too unless plan is
+     * OUTCOME_NONE. */
     struct ended {
         enum run_outcome step, plan;
         enum action action;
@@ -25,11 +27,13 @@ struct effects {
         int64_t step_ms, plan_ms;
         struct err failure; /* unless the step completed */
     } ended;
-    bool withdraw_nosync; /* S5: the member key stops asking to leave /sync */
+    /* S5: clear the nosync flag by which the member key asks to leave /sync */
+    bool withdraw_nosync;
 
     bool plan_began;
-    /* Start the operation of run_step(), then send MACHINE_OPERATION_ENDED or MACHINE_NO_OPERATION. */
+    /* Start the operation of run_step(), then send MACHINE_OPERATION_ENDED or
+     * MACHINE_NO_OPERATION. */
     bool start_step;
-    int64_t ask_peers_ms; /* ask for the peers' positions, at most this often; 0: no need */
+    int64_t ask_peers_ms; /* poll the peers' WAL positions, at most this often; 0: not needed */
     bool cycle_now;
 };

@@ -1,7 +1,7 @@
 #pragma once
-/* I2: a fact that an irreversible action relies on. Its zero value is "not observed", so a check that has not
- * run, has failed or is out of date cannot be mistaken for a negative result. Compare with the value that the
- * action needs (== FACT_FALSE), never with its opposite (!= FACT_TRUE). */
+/* I2: a fact that an irreversible action relies on. Its zero value is "not observed", so a check
+ * that has not run, has failed or is out of date cannot be mistaken for a negative result. Compare
+ * with the value that the action needs (== FACT_FALSE), never with its opposite (!= FACT_TRUE). */
 #include <stdbool.h>
 
 enum fact { FACT_UNKNOWN, FACT_FALSE, FACT_TRUE };

@@ -1,6 +1,7 @@
 #include "sidecar/core/failover_timing.h"
 
-/* Where the deletion was not seen, a later revision takes its place. */
+/* Returns the revision at which the leader key was lost. If the deletion was not seen, a later
+ * revision is used instead. */
 static int64_t loss_revision(const struct store_view *store, struct key_progress progress)
 {
     if (progress.leader_deleted_revision > progress.renewed_revision)
@@ -11,7 +12,7 @@ static int64_t loss_revision(const struct store_view *store, struct key_progress
 void failover_timing_see(struct failover_timing *timing, const struct store_view *store,
                          struct key_progress progress, struct mono now)
 {
-    /* A whole term of another leader can pass while the watch is down. */
+    /* Another leader may have come and gone while the watch was disconnected. */
     bool missed = progress.renewed_revision > timing->leader_lost_revision;
     if (store->leader_exists)
         timing->leader_lost_revision = 0;
@@ -35,7 +36,7 @@ void failover_timing_fill(const struct failover_timing *timing, struct store_vie
     struct failover_request *request = &store->failover;
     if (!request->exists)
         return;
-    /* A process that has just started must not take an old request for a new one. */
+    /* A process that has just started must not mistake an old request for a new one. */
     bool known = timing->request_seen_at.ms != MONO_NEVER.ms;
     request->age_ms = known ? mono_diff(now, timing->request_seen_at) : INT64_MAX;
     request->after_leader_loss =

@@ -1,6 +1,6 @@
 #pragma once
-/* When a /failover request was written. It can accept a loss only if it is recent, and was written after the
- * leader key disappeared (design part 4). */
+/* Tracks when a /failover request was written. A request can accept a loss of commits only if it is
+ * recent and was written after the leader key disappeared (docs/design.md, "Leader race"). */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -9,25 +9,26 @@
 
 /* All zero: nothing is known. */
 struct failover_timing {
-    int64_t leader_lost_revision; /* not earlier than the key's deletion; 0: it exists */
+    int64_t leader_lost_revision; /* at or after the leader key's deletion; 0: the key exists */
     int64_t request_revision;
-    struct mono request_seen_at; /* MONO_NEVER: it was there when the keys were first read */
+    struct mono request_seen_at; /* MONO_NEVER: the request existed when the keys were first read */
     bool read_once;
 };
 
-/* How far this member has followed etcd. */
+/* The etcd revisions that this member has seen so far. */
 struct key_progress {
     bool loaded;
     int64_t revision;
-    int64_t renewed_revision;        /* of the renewal record (L7), which only a leader writes */
-    int64_t leader_deleted_revision; /* at which the key was reported absent; 0: it was not */
+    int64_t renewed_revision; /* of the renewal record (L7), which only a leader writes */
+    /* at which the leader key was reported absent; 0: it was not */
+    int64_t leader_deleted_revision;
 };
 
-/* After each change of the keys. */
+/* Call this after each change of the cluster's keys in etcd. */
 void failover_timing_see(struct failover_timing *timing, const struct store_view *store,
                          struct key_progress progress, struct mono now);
-/* S6: etcd was replaced or restored. */
+/* S6: call this when etcd has been replaced or restored. */
 void failover_timing_forget(struct failover_timing *timing);
-/* Sets store->failover.age_ms and after_leader_loss. */
+/* Sets the age of the /failover request in the view, and whether it followed the leader's loss. */
 void failover_timing_fill(const struct failover_timing *timing, struct store_view *store,
                           struct mono now);

@@ -12,48 +12,50 @@ static enum failsafe_answer refuse(enum failsafe_answer answer, char why[LIMIT_R
     return answer;
 }
 
-/* What ends with our own Postgres as primary. */
+/* These actions end with the local PostgreSQL running as primary. */
 static bool about_to_lead(enum action running)
 {
     return running == ACT_TAKE || running == ACT_BOOTSTRAP || running == ACT_ADOPT ||
            running == ACT_RETAKE;
 }
 
-static bool leads(const struct view *view, const struct failsafe_ask *ask)
+static bool sender_is_leader(const struct view *view, const struct failsafe_ask *request)
 {
     const struct store_view *store = &view->store;
-    return store->leader_exists && strcmp(store->leader, ask->name) == 0 &&
-           (ask->create_revision == 0 || ask->create_revision == store->leader_create_revision);
+    return store->leader_exists && strcmp(store->leader, request->name) == 0 &&
+           (request->create_revision == 0 ||
+            request->create_revision == store->leader_create_revision);
 }
 
 enum failsafe_answer failsafe_judge(const struct view *view, enum action running,
-                                    const struct failsafe_ask *ask, char ret_why[LIMIT_REASON])
+                                    const struct failsafe_ask *request, char ret_why[LIMIT_REASON])
 {
-    if (ask->member[0] != '\0' && strcmp(ask->member, view->self) != 0)
+    if (request->member[0] != '\0' && strcmp(request->member, view->self) != 0)
         return refuse(FAILSAFE_REFUSED, ret_why, "the request is addressed to another member");
     if (view->store.loaded && !view->policy.failsafe)
         return refuse(FAILSAFE_OFF, ret_why, "failsafe_mode is off");
     if (view->lease.owns_key || view_holds_lease(view) || view_is_primary(view) ||
         about_to_lead(running))
         return refuse(FAILSAFE_LEADING, ret_why, "Running as a leader");
-    if (view->store.loaded && view->store.reachable && !leads(view, ask))
+    if (view->store.loaded && view->store.reachable && !sender_is_leader(view, request))
         return refuse(
             FAILSAFE_REFUSED, ret_why,
             "etcd is reachable from this member, and the sender does not hold the leader key");
     return FAILSAFE_ACCEPTED;
 }
 
-void failsafe_promise(struct memory *memory, struct mono now, const struct failsafe_ask *ask,
+void failsafe_promise(struct memory *memory, struct mono now, const struct failsafe_ask *request,
                       int64_t own_ttl_ms)
 {
-    int64_t ttl_ms = ask->ttl_ms > own_ttl_ms ? ask->ttl_ms : own_ttl_ms;
+    int64_t ttl_ms = request->ttl_ms > own_ttl_ms ? request->ttl_ms : own_ttl_ms;
     memory->promised_until = mono_max(memory->promised_until, mono_add(now, ttl_ms));
-    (void)text_copy(memory->promised_to, LIMIT_NAME, ask->name);
+    (void)text_copy(memory->promised_to, LIMIT_NAME, request->name);
 }
 
-/* "With failsafe on, a restarted sidecar does not race for one ttl": the longest that the holder can
- * have told a former process here. */
-static struct mono quiet_until(const struct view *view)
+/* L6: a restarted sidecar stays out of the leader race for one ttl, because the previous process
+ * may have acknowledged a failsafe request. The wait is the longest ttl that the leader can have
+ * sent in such a request. */
+static struct mono startup_wait_end(const struct view *view)
 {
     int64_t ttl_ms = view->policy.ttl_ms;
     if (view->store.renewed_ttl_ms > ttl_ms)
@@ -61,8 +63,9 @@ static struct mono quiet_until(const struct view *view)
     return mono_add(view->memory.started_at, ttl_ms);
 }
 
-/* A holder that /failsafe does not name has not written it since it leads: it has no way round the lease
- * (failsafe_others), and the taking of the key compares this very /failsafe. */
+/* If /failsafe does not list the last leader, that leader has never written the key and cannot use
+ * failsafe mode (failsafe_others), so no member is excluded. The transaction that acquires the
+ * leader key checks that /failsafe is unchanged. */
 bool failsafe_leaves_out(const struct view *view, const char *name)
 {
     const struct store_view *store = &view->store;
@@ -88,7 +91,7 @@ bool failsafe_bars(const struct view *view, char ret_why[LIMIT_REASON])
     }
     if (!store->holder.exists || store->failsafe.n == 0)
         return false;
-    if (mono_before(view->now, quiet_until(view))) {
+    if (mono_before(view->now, startup_wait_end(view))) {
         (void)snprintf(ret_why, LIMIT_REASON,
                        "the sidecar has just started; waiting until any earlier failsafe "
                        "acknowledgement has expired (failsafe_mode)");
@@ -103,14 +106,14 @@ bool failsafe_bars(const struct view *view, char ret_why[LIMIT_REASON])
     return true;
 }
 
-/* Who is named anew has promised nothing, nor has who may race because nobody is named any more: not
- * while the holding may rest on what the others promised, us or the process before us. */
-static struct names without_new_ones(const struct view *view, const struct names *wanted)
+/* A newly listed member has given no acknowledgement, and an empty /failsafe lets every member
+ * race. No member is therefore added, and the list is not emptied, while leadership may depend on
+ * acknowledgements given to this process or to the previous one. */
+static struct names restrict_while_acks_valid(const struct view *view, const struct names *wanted)
 {
     const struct names *now = &view->store.failsafe;
-    bool promises_live =
-        view->lease.inherited || mono_before(view->now, view->lease.promised_until);
-    if (!promises_live)
+    bool acks_valid = view->lease.inherited || mono_before(view->now, view->lease.promised_until);
+    if (!acks_valid)
         return *wanted;
     if (wanted->n == 0)
         return *now;
@@ -125,7 +128,7 @@ struct names failsafe_members(const struct view *view)
 {
     struct names names = { .n = 0 };
     if (!view->policy.failsafe)
-        return without_new_ones(view, &names);
+        return restrict_while_acks_valid(view, &names);
     names_add(&names, view->self);
     for (size_t i = 0; i < view->store.n_peers; i++) {
         const struct peer *peer = &view->store.peers[i];
@@ -134,7 +137,7 @@ struct names failsafe_members(const struct view *view)
         if ((peer->has_key && peer->member.api_url[0] != '\0') || stays)
             names_add(&names, peer->member.name);
     }
-    return without_new_ones(view, &names);
+    return restrict_while_acks_valid(view, &names);
 }
 
 bool failsafe_others(const struct view *view, struct names *ret_others)

@@ -1,56 +1,64 @@
 #pragma once
-/* L6: the way round the lease while etcd is down for everybody. Pure: who stands in /failsafe, whom a
- * primary asks, what the one that was asked answers and what it is bound to by that. The round itself
- * is act/failsafe_round.h, what it moves is lease_promised (cluster/lease.h).
+/* L6: failsafe mode, which keeps the primary running without lease renewals while etcd is down.
+ * This module decides which members /failsafe lists, which of them a primary asks, how a member
+ * replies, and what its acknowledgement forbids. It does no I/O: act/failsafe_round.h sends the
+ * requests, and lease_promised (cluster/lease.h) extends the lease.
  *
- * Why I1 holds: nobody races whom /failsafe does not name (the taking of the key compares /failsafe),
- * and whoever it names has promised, or is not promised and the round did not count. */
+ * I1 holds because a member that /failsafe does not list does not race (acquiring the leader key
+ * compares /failsafe), and a round is valid only if every listed member has acknowledged it. */
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "sidecar/core/decide.h"
 #include "sidecar/core/view.h"
 
-/* What a primary asks with. */
+/* A primary's POST /failsafe request. */
 struct failsafe_ask {
     char name[LIMIT_NAME];
-    int64_t create_revision; /* of its key; 0: not told (Patroni) */
-    int64_t ttl_ms;          /* that it counts with; 0: not told */
-    char member[LIMIT_NAME]; /* whom it takes us for; "" not told (Patroni) */
+    int64_t create_revision; /* of the sender's leader key; 0: not sent (Patroni) */
+    int64_t ttl_ms;          /* the ttl that the sender uses; 0: not sent */
+    char member[LIMIT_NAME]; /* the intended recipient; "": not sent (Patroni) */
 };
 
 enum failsafe_answer {
     FAILSAFE_ACCEPTED,
-    FAILSAFE_OFF,     /* the mode is not on */
-    FAILSAFE_LEADING, /* we lead, or are about to */
-    FAILSAFE_REFUSED, /* there is a quorum, and no lease of the asker; or another member is meant */
+    FAILSAFE_OFF,     /* failsafe_mode is off */
+    FAILSAFE_LEADING, /* this member is the leader, or is about to be */
+    /* etcd is reachable and the sender does not hold the leader key, or the request is addressed to
+     * another member. */
+    FAILSAFE_REFUSED,
 };
 
-/* `running`: the plan that runs here, ACT_WAIT none. `ret_why` is filled unless accepted. Where the
- * store was not read yet nobody knows whether the mode is on: a promise binds nobody but us, so it is
- * given. */
+/* Decides the reply to a failsafe request. `running` is the action of the running plan, or
+ * ACT_WAIT. `ret_why` is set unless the request is accepted. Before etcd has been read, it is
+ * unknown whether failsafe_mode is on. The request is then accepted, because an acknowledgement
+ * restricts only this member. */
 enum failsafe_answer failsafe_judge(const struct view *view, enum action running,
-                                    const struct failsafe_ask *ask, char ret_why[LIMIT_REASON]);
-/* "An acknowledgement is a promise not to race for one ttl", counted from receiving: the longer of
- * both sides' ttl. */
-void failsafe_promise(struct memory *memory, struct mono now, const struct failsafe_ask *ask,
+                                    const struct failsafe_ask *request, char ret_why[LIMIT_REASON]);
+/* Records an acknowledgement: this member stays out of the leader race for one ttl from receiving
+ * the request. The longer of the two members' ttl values applies. */
+void failsafe_promise(struct memory *memory, struct mono now, const struct failsafe_ask *request,
                       int64_t own_ttl_ms);
 
-/* Must this node leave the key alone, because a former holder may go on without etcd? True with
- * `ret_why`: it has promised, a former process here may have, or /failsafe does not name it. Never once
- * the holder has marked its record as released. */
+/* Must this member stay out of the leader race because the last leader may be running without etcd?
+ * Returns true and sets `ret_why` if this member has acknowledged a request, if a previous sidecar
+ * process may have, or if /failsafe does not list it. Always returns false once the holder record
+ * is marked as released. */
 bool failsafe_bars(const struct view *view, char ret_why[LIMIT_REASON]);
 
-/* Does /failsafe keep this member from the race, as long as the former holder may go on? */
+/* Is `name` excluded from the leader race because /failsafe does not list it and the last leader
+ * may still be running? */
 bool failsafe_leaves_out(const struct view *view, const char *name);
 
-/* As leader: who /failsafe should name. Nobody where the mode is off. Who stands in /sync stays in it
- * without a member key, too. While promises live nobody is named who gave none, and it is not emptied. */
+/* Returns the members that the leader should list in /failsafe, or none if the mode is off. A
+ * member of /sync stays listed even without a member key. While acknowledgements are valid, no
+ * member is added and the list is not emptied. */
 struct names failsafe_members(const struct view *view);
-/* As leader: whom a round has to ask, which is everybody else in /failsafe as last committed. False:
- * there is no way round the lease. */
+/* Gets the members that the leader must ask in a round: all others in the last committed /failsafe.
+ * Returns false if failsafe mode is not available. */
 bool failsafe_others(const struct view *view, struct names *ret_others);
 
-/* When the next round is due: while renewals count never (each moves it on), nor before the first one after
- * an adoption; for the first time once 5/8 of the ttl are left, when a renewal and the one beside it had no answer. */
+/* Returns when a failsafe round is due: when 5/8 of the ttl remains, by which time two renewal
+ * attempts have gone unanswered. Each confirmed renewal postpones that time. No round is due
+ * between an adoption and the first confirmed renewal. */
 struct mono failsafe_due(const struct lease *lease);

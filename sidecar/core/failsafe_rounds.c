@@ -18,7 +18,7 @@ void failsafe_rounds_cancel(struct failsafe_rounds *rounds)
     rounds->open = 0;
 }
 
-static enum failsafe_progress progress(struct failsafe_rounds *rounds)
+static enum failsafe_progress finish_if_all_replied(struct failsafe_rounds *rounds)
 {
     if (rounds->open > 0)
         return FAILSAFE_WAITING;
@@ -39,7 +39,7 @@ enum failsafe_progress failsafe_rounds_begin(struct failsafe_rounds *rounds,
     rounds->sent = now;
     rounds->ttl_ms = ttl_ms;
     rounds->open = others;
-    return progress(rounds);
+    return finish_if_all_replied(rounds);
 }
 
 int64_t failsafe_rounds_timeout_ms(const struct failsafe_rounds *rounds)
@@ -52,7 +52,7 @@ enum failsafe_progress failsafe_rounds_reply(struct failsafe_rounds *rounds, boo
 {
     if (accepted) {
         rounds->open--;
-        return progress(rounds);
+        return finish_if_all_replied(rounds);
     }
     failsafe_rounds_cancel(rounds);
     rounds->retry_at = mono_add(now, rounds->ttl_ms / 16);

@@ -1,7 +1,8 @@
 #pragma once
-/* L6: when a primary asks the other members of /failsafe to acknowledge it, and when a round counts. A
- * round that all accept holds the lease until its start + ttl, and the next one starts ttl/4 after it.
- * One refusal or timeout fails the round, and the next one starts after ttl/16. */
+/* L6: schedules the rounds in which a primary asks the other members of /failsafe to acknowledge
+ * it. A round that all accept extends the lease to the round's start + ttl, and the next round
+ * starts ttl/4 after this one. One refusal or timeout fails the round, and the next one starts
+ * after ttl/16. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -11,30 +12,31 @@
 /* Starts as all zeros. */
 struct failsafe_rounds {
     bool under_way;
-    struct mono sent;     /* before the round's first request left */
-    int64_t ttl_ms;       /* that the members were told */
-    size_t open;          /* replies to come */
-    struct mono accepted; /* `sent` of the last round that all accepted; 0: none */
+    struct mono sent;     /* taken before the round's first request was sent */
+    int64_t ttl_ms;       /* the ttl that was sent to the members */
+    size_t open;          /* the number of outstanding replies */
+    struct mono accepted; /* the start of the last round that all members accepted; 0: none */
     struct mono retry_at; /* after a failed round; 0: none */
 };
 
 enum failsafe_progress {
     FAILSAFE_IDLE,    /* no round began */
-    FAILSAFE_WAITING, /* for replies */
-    FAILSAFE_COUNTS,  /* call keeper_promised with `accepted` and `ttl_ms` */
-    FAILSAFE_FAILED,  /* drop the requests that are still open */
+    FAILSAFE_WAITING, /* replies are outstanding */
+    FAILSAFE_COUNTS,  /* all accepted: call keeper_promised with `accepted` and `ttl_ms` */
+    FAILSAFE_FAILED,  /* the caller cancels the outstanding requests */
 };
 
-/* When the next round is due; MONO_NEVER: none is. */
+/* Returns when the next round is due, or MONO_NEVER. */
 struct mono failsafe_rounds_due(const struct failsafe_rounds *rounds, const struct lease *lease);
-/* Begins a round if one is due. `ttl_ms`: keeper_promise_ms. FAILSAFE_WAITING: ask all `others`. */
+/* Begins a round if one is due. `ttl_ms` is the result of keeper_promise_ms, and `others` is the
+ * number of members to ask. On FAILSAFE_WAITING the caller sends each of them a request. */
 enum failsafe_progress failsafe_rounds_begin(struct failsafe_rounds *rounds,
                                              const struct lease *lease, int64_t ttl_ms,
                                              size_t others, struct mono now);
 /* The timeout of each request. */
 int64_t failsafe_rounds_timeout_ms(const struct failsafe_rounds *rounds);
-/* One member's reply to the round under way. A timeout is a refusal. */
+/* Records one member's reply in the current round. A timeout counts as a refusal. */
 enum failsafe_progress failsafe_rounds_reply(struct failsafe_rounds *rounds, bool accepted,
                                              struct mono now);
-/* The members have changed: the round under way does not count. */
+/* Abandons the current round, because the list of members has changed. */
 void failsafe_rounds_cancel(struct failsafe_rounds *rounds);

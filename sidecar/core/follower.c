@@ -12,8 +12,8 @@ void follower_init(struct follower *follower, const char *member, struct mono no
 }
 
 /* PostgreSQL compares names of synchronous standbys without regard to case. */
-static const struct walsender *sender_of(const struct follower *follower,
-                                         const struct pg_view *primary)
+static const struct walsender *find_walsender(const struct follower *follower,
+                                              const struct pg_view *primary)
 {
     for (size_t i = 0; i < primary->n_walsenders; i++)
         if (strcasecmp(primary->walsenders[i].name, follower->name) == 0)
@@ -23,14 +23,14 @@ static const struct walsender *sender_of(const struct follower *follower,
 
 void follower_see(struct follower *follower, const struct pg_view *primary, struct mono at)
 {
-    const struct walsender *sender = sender_of(follower, primary);
+    const struct walsender *sender = find_walsender(follower, primary);
     if (sender != NULL)
         follower->walsender_gone = MONO_NEVER;
     else if (follower->walsender_gone.ms == MONO_NEVER.ms)
         follower->walsender_gone = at;
     if (primary->waiters == 0)
         follower->progress_at = at;
-    /* One that has just come back tells no position before its standby's first answer. */
+    /* A new WAL sender shows no flush position until its standby's first reply. */
     if (sender == NULL || sender->flush == LSN_NONE)
         return;
     /* A commit that still waits although it is flushed is a remote_apply commit. */
@@ -55,7 +55,8 @@ void followers_see(struct follower followers[LIMIT_MEMBERS], const struct pg_vie
             follower_see(&followers[i], primary, at);
 }
 
-/* The time in which the primary itself did not answer is no evidence against its standbys. */
+/* Time during which the primary itself did not answer the probe is not counted against its
+ * standbys. */
 void followers_fill(struct follower followers[LIMIT_MEMBERS], const struct pg_view *primary,
                     struct mono at, struct view *view)
 {

@@ -1,5 +1,6 @@
 #pragma once
-/* S5: whether each standby is connected and makes progress, as the primary sees it across reconnections. */
+/* S5: tracks on the primary whether each standby is connected and makes progress. The state
+ * survives a standby's reconnection. */
 #include "base/instant.h"
 #include "base/limits.h"
 #include "sidecar/core/view.h"
@@ -8,20 +9,23 @@ struct follower {
     char name[LIMIT_NAME];
     struct mono walsender_gone;
     struct mono progress_at;
-    /* Flush position; LSN_NONE: none told yet. One that comes back begins further behind. */
+    /* The highest flush LSN seen; LSN_NONE: none yet. A standby that reconnects can report a lower
+     * one at first. */
     lsn_t furthest;
-    lsn_t replayed;    /* the same for replay */
-    lsn_t replay_goal; /* of the last commit that waited for its replay */
+    lsn_t replayed;    /* the highest replay LSN seen */
+    lsn_t replay_goal; /* the LSN of the last commit that waited for this standby's replay */
 };
 
-/* What was before we knew it is not known: it has made progress now. */
+/* The standby's earlier progress is unknown, so it counts as having made progress at `now`. */
 void follower_init(struct follower *follower, const char *member, struct mono now);
-/* The primary's answer of `at`. */
+/* Updates the follower from the probe of the primary that was answered at `at`. */
 void follower_see(struct follower *follower, const struct pg_view *primary, struct mono at);
 
-/* `followers` has one entry for each of view->store.peers. All zero is empty. */
+/* Updates all followers. The array has one entry for each peer in the view, and starts zeroed. */
 void followers_see(struct follower followers[LIMIT_MEMBERS], const struct pg_view *primary,
                    struct mono at);
-/* Sets walsender_gone, progress_at and replay_owed of each peer. `primary` is the last answer, of `at`. */
+/* Copies each follower's state to its peer in the view: since when it is disconnected, when it last
+ * made progress, and whether a commit still needs its replay. `primary` is the result of the last
+ * probe, which was answered at `at`. */
 void followers_fill(struct follower followers[LIMIT_MEMBERS], const struct pg_view *primary,
                     struct mono at, struct view *view);

@@ -1,8 +1,8 @@
 #pragma once
-/* Does a running plan give way to what is wanted now? decide_interrupts() says so of its action; here it is
- * known how far the plan has got. Pure. */
+/* Decides whether a newly wanted action preempts the running plan. decide_interrupts() compares
+ * only the two actions; this also considers the step that the plan has reached. */
 #include <stdbool.h>
 
 #include "sidecar/core/plan.h"
 
-bool plan_gives_way(enum action running, enum step_kind at, enum action wanted);
+bool plan_gives_way(enum action running, enum step_kind current_step, enum action wanted);

@@ -1,20 +1,20 @@
 #include "sidecar/core/guard_watch.h"
 
-enum { OVERDUE_MS = 500 }; /* killed processes exit sooner, unless a disk hangs */
+enum { OVERDUE_MS = 500 }; /* killed processes exit within this time, unless a disk hangs */
 
 void guard_watch_judge(struct guard_watch *watch, const struct view *view, struct guard_facts facts,
                        enum action running, struct effects *effects)
 {
-    bool silent = view->lease.owns_key && !view->lease.lifted && !view->guard.gone &&
-                  (!view->guard.connected || facts.dying);
-    if (!silent)
+    bool unconfirmed = view->lease.owns_key && !view->lease.lifted && !view->guard.gone &&
+                       (!view->guard.connected || facts.dying);
+    if (!unconfirmed)
         watch->silent_since = MONO_NEVER;
     else if (mono_before(view->now, watch->silent_since))
         watch->silent_since = view->now;
-    bool overdue = silent && mono_diff(view->now, watch->silent_since) > OVERDUE_MS;
+    bool overdue = unconfirmed && mono_diff(view->now, watch->silent_since) > OVERDUE_MS;
     effects->guard_silent = overdue && !watch->overdue;
     watch->overdue = overdue;
-    /* A guard that was told of the handover, or is being told, exits by itself. */
+    /* A guard exits by itself after ACT_STOPPED has reported the handover to it. */
     bool exits = view->memory.handed_over || running == ACT_STOPPED;
     effects->replace_guard = view->guard.dead && facts.ours && !exits;
     watch->suspended = overdue || effects->replace_guard;

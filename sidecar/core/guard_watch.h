@@ -1,25 +1,27 @@
 #pragma once
-/* G1: while PostgreSQL may run and no guard confirms its state, the lease is neither renewed nor
- * released, so that it runs out after the guard's deadline. Part of core/machine.h. */
+/* G1: while PostgreSQL may be running and no guard confirms its state, the lease is neither renewed
+ * nor released, so that it expires after the guard's deadline. Part of core/machine.h. */
 #include <stdbool.h>
 
 #include "sidecar/core/effects.h"
 #include "sidecar/core/view.h"
 
-/* What the view does not say of the guard. */
+/* Facts about the guard that are not in the view. */
 struct guard_facts {
-    bool ours;  /* this process started it, and replaces it when it is lost */
-    bool dying; /* it has killed PostgreSQL, and some processes have not exited yet */
+    bool ours;  /* this process started the guard, and replaces it if it dies */
+    bool dying; /* the guard has killed PostgreSQL, and some processes have not exited yet */
 };
 
 struct guard_watch {
-    struct mono silent_since; /* MONO_NEVER: the guard is not silent */
-    bool overdue;             /* it has been silent for too long */
-    bool suspended;           /* lease renewal: the guard is overdue, or lost */
+    /* Since when the guard has not confirmed PostgreSQL's state; MONO_NEVER: no report is
+     * missing. */
+    struct mono silent_since;
+    bool overdue;   /* the report has been missing for too long */
+    bool suspended; /* lease renewal is suspended because the guard is overdue or dead */
 };
 
-/* `running`: the action of the running plan, or ACT_WAIT. */
+/* Updates the state in each cycle. `running` is the action of the running plan, or ACT_WAIT. */
 void guard_watch_judge(struct guard_watch *watch, const struct view *view, struct guard_facts facts,
                        enum action running, struct effects *effects);
-/* Silent, but not overdue yet. */
+/* Returns true if the guard's report is missing but not overdue yet. */
 bool guard_watch_is_waiting(const struct guard_watch *watch);

@@ -5,7 +5,8 @@
 #include "base/text.h"
 #include "sidecar/core/rules.h"
 
-/* pg_rewind finds nothing to do between two different timelines of one number. */
+/* Rewinds are limited because pg_rewind does nothing if two different timelines have the same
+ * number. */
 enum { REWINDS_MAX = 2 };
 enum { SEARCH_AGAIN_MS = 30000 };
 
@@ -14,7 +15,8 @@ void text_into(char to[LIMIT_NAME], const char *from)
     (void)text_copy(to, LIMIT_NAME, from);
 }
 
-/* The leader's history where its content is known: it publishes it in `confirmed` (S7). */
+/* Returns the leader's timeline history, or NULL if it is not known. The leader publishes it in
+ * pgvigil/confirmed (S7). */
 static const struct timeline *leader_timeline(const struct view *view)
 {
     static const struct timeline first = { .tli = 1 };
@@ -30,8 +32,9 @@ static const struct timeline *leader_timeline(const struct view *view)
     return NULL;
 }
 
-/* A standby leader may have yet to reach a timeline switch that its predecessor passed on to us. */
-static bool leader_trails(const struct view *view, const struct timeline *timeline)
+/* A standby leader may not have reached a timeline switch that this member has already received
+ * from the previous standby leader. */
+static bool standby_leader_is_behind(const struct view *view, const struct timeline *timeline)
 {
     const struct member *leader = &view_peer(view, view->store.leader)->member;
     return leader->role == MEMBER_ROLE_STANDBY_LEADER &&
@@ -56,8 +59,10 @@ static bool may_trim(const struct view *view)
            (view->policy.use_rewind || view->policy.clone_on_divergence);
 }
 
-/* The position is past the fork. A record that is only partly here is never replayed. */
-static enum history_verdict past_the_fork(const struct view *view, const struct timeline *leader)
+/* This member's WAL position is past the point where the leader's timeline forked. That is harmless
+ * if only a partial record lies there, because such a record is never replayed. */
+static enum history_verdict verdict_past_fork(const struct view *view,
+                                              const struct timeline *leader)
 {
     const struct pg_view *pg = &view->pg;
     if (pg->state != PG_UP || pg->replayed == LSN_NONE ||
@@ -68,8 +73,8 @@ static enum history_verdict past_the_fork(const struct view *view, const struct 
     return may_trim(view) ? HISTORY_SURPLUS : HISTORY_DIVERGED;
 }
 
-/* The control file of a crashed primary or of a standby does not tell where the WAL ends. */
-static enum history_verdict stopped_before_the_fork(const struct view *view)
+/* The control file of a crashed primary or of a standby does not show where the WAL ends. */
+static enum history_verdict verdict_stopped_before_fork(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     lsn_t fork = history_fork(view);
@@ -81,65 +86,66 @@ static enum history_verdict stopped_before_the_fork(const struct view *view)
     return continues ? HISTORY_DIVERGED : HISTORY_UNKNOWN;
 }
 
-static enum history_verdict compare(const struct view *view)
+static enum history_verdict compare_with_leader(const struct view *view)
 {
     const struct timeline *leader = leader_timeline(view);
     const struct pg_view *pg = &view->pg;
     if (leader == NULL || pg->timeline.tli == 0 || !timeline_comparable(leader, &pg->timeline))
         return HISTORY_UNKNOWN;
-    if (timeline_equal(leader, &pg->timeline) || leader_trails(view, leader))
+    if (timeline_equal(leader, &pg->timeline) || standby_leader_is_behind(view, leader))
         return HISTORY_SAME;
-    /* A stopped primary's last record begins at its position: it must lie before the fork. */
+    /* A stopped primary's last record begins at its position, and must lie before the fork. */
     bool stopped = pg->state == PG_DOWN;
     if (!timeline_contains(leader, &pg->timeline, pg->position + (stopped && pg->was_primary)))
-        return past_the_fork(view, leader);
-    return stopped ? stopped_before_the_fork(view) : HISTORY_SAME;
+        return verdict_past_fork(view, leader);
+    return stopped ? verdict_stopped_before_fork(view) : HISTORY_SAME;
 }
 
 enum history_verdict history_against_leader(const struct view *view)
 {
     if (view->pg.rewinding)
         return HISTORY_DIVERGED;
-    enum history_verdict verdict = compare(view);
+    enum history_verdict verdict = compare_with_leader(view);
     return verdict == HISTORY_UNKNOWN && view->memory.rewind_checked ? HISTORY_SAME : verdict;
 }
 
-static bool can_search(const struct view *view)
+static bool can_search_wal(const struct view *view)
 {
     const struct timeline *leader = leader_timeline(view);
     return leader != NULL && leader->tli > view->pg.timeline.tli && history_fork(view) != LSN_NONE;
 }
 
-/* I2: a search without a result, after a read error or a timeout, must not decide for ever. */
-static bool search_is_due_again(const struct view *view)
+/* I2: a WAL search that had no result, after a read error or a timeout, is repeated later. */
+static bool wal_search_retry_is_due(const struct view *view)
 {
     struct mono last = view->memory.wal_searched_at;
     return view->pg.end_sought && last.ms != 0 && mono_diff(view->now, last) >= SEARCH_AGAIN_MS &&
-           can_search(view);
+           can_search_wal(view);
 }
 
 bool history_needs_search(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
-    if (pg->end_sought || !can_search(view))
+    if (pg->end_sought || !can_search_wal(view))
         return false;
     enum history_verdict verdict = history_against_leader(view);
     return pg->was_primary ? verdict == HISTORY_UNKNOWN : verdict == HISTORY_SAME && may_trim(view);
 }
 
-/* Nobody has WAL for a standby that has diverged: asked all the same, Postgres logs a refusal at each
- * wal_retrieve_retry_interval. Where that is not certain it goes on asking. */
-static bool stay_out(const struct view *view, struct decision *decision,
-                     enum history_verdict verdict, const char *why)
+/* A standby that has diverged is disconnected from its upstream, because PostgreSQL would log an
+ * error at every wal_retrieve_retry_interval. If the divergence is not certain, it keeps trying to
+ * stream. */
+static bool decide_needs_reinit(const struct view *view, struct decision *decision,
+                                enum history_verdict verdict, const char *why)
 {
-    bool asks = view->pg.state == PG_UP && view->pg.upstream[0] != '\0';
-    bool in_vain = asks && verdict == HISTORY_DIVERGED;
+    bool has_upstream = view->pg.state == PG_UP && view->pg.upstream[0] != '\0';
+    bool disconnect = has_upstream && verdict == HISTORY_DIVERGED;
     enum action otherwise =
-        verdict == HISTORY_UNKNOWN && search_is_due_again(view) ? ACT_READ_WAL : ACT_WAIT;
-    if (in_vain)
+        verdict == HISTORY_UNKNOWN && wal_search_retry_is_due(view) ? ACT_READ_WAL : ACT_WAIT;
+    if (disconnect)
         decision->peer[0] = '\0';
     decision->needs_reinit = true;
-    return say(decision, in_vain ? ACT_FOLLOW : otherwise,
+    return say(decision, disconnect ? ACT_FOLLOW : otherwise,
                "cannot follow %s: timelines %s diverged and %s%s; run \"pgvigilctl reinit %s\"",
                view->store.leader, verdict == HISTORY_DIVERGED ? "have" : "may have", why,
                history_room_note(view), view->self);
@@ -167,15 +173,17 @@ bool history_wal_missing(const struct view *view, struct decision *decision)
 {
     bool removes = (view->policy.clone_on_divergence || view->policy.clone_on_rewind_failure) &&
                    !view->pg.archive;
-    bool known_store = view->store.same_cluster || view->accept_restored; /* S6 */
+    bool etcd_trusted = view->store.same_cluster || view->accept_restored; /* S6 */
     /* In strict mode the leader removes its last standby only on request, which the plan makes. */
-    bool asks_out = view->policy.sync_strict && names_has(&view->store.sync.standbys, view->self);
-    bool awaits_removal = sync_names(&view->store.sync, view->self) && !asks_out;
-    /* The leader removes WAL faster than a clone takes: the next one would fare no better, and load it again. */
+    bool requests_removal =
+        view->policy.sync_strict && names_has(&view->store.sync.standbys, view->self);
+    bool awaits_removal = sync_names(&view->store.sync, view->self) && !requests_removal;
+    /* The last clone never streamed, so the leader removes WAL faster than a clone completes.
+     * Another clone would fail in the same way and only add load. */
     if (view->memory.clone_unproven)
         return false;
     if (!view->pg.wal_missing || strcmp(view->pg.upstream, view->store.leader) != 0 ||
-        !(removes || history_may_set_aside(view)) || !known_store || !leader_is_ready(view) ||
+        !(removes || history_may_set_aside(view)) || !etcd_trusted || !leader_is_ready(view) ||
         awaits_removal)
         return false;
     text_into(decision->peer, view->store.leader);
@@ -186,39 +194,39 @@ bool history_wal_missing(const struct view *view, struct decision *decision)
                view->store.leader);
 }
 
-/* PostgreSQL's word on a pg_rewind that did not get to its end: take a new base backup. */
+/* PostgreSQL's manual recommends a new base backup after a pg_rewind that did not finish. */
 bool history_rewind_failed(const struct view *view)
 {
     return view->memory.rewind_failed || view->pg.rewinding || view->memory.rewinds >= REWINDS_MAX;
 }
 
 static bool rewind_or_clone(const struct view *view, struct decision *decision,
-                            enum history_verdict verdict, const char *fact)
+                            enum history_verdict verdict, const char *relation)
 {
-    bool useless = view->memory.rewinds >= REWINDS_MAX;
+    bool too_many_rewinds = view->memory.rewinds >= REWINDS_MAX;
     bool failed = history_rewind_failed(view);
     if (view->policy.use_rewind && !failed)
-        return say(decision, ACT_REWIND, "the local timeline %s that of %s", fact,
+        return say(decision, ACT_REWIND, "the local timeline %s that of %s", relation,
                    view->store.leader);
     const char *outcome = view->pg.rewinding ? "pg_rewind was interrupted"
-                          : useless          ? "pg_rewind did not help"
+                          : too_many_rewinds ? "pg_rewind did not help"
                                              : "pg_rewind failed";
     const char *why = failed ? outcome : "use_pg_rewind is off";
     if (verdict != HISTORY_DIVERGED)
-        return stay_out(view, decision, verdict, why);
+        return decide_needs_reinit(view, decision, verdict, why);
     if (failed && view->policy.clone_on_rewind_failure)
         return say(decision, ACT_RECLONE, "%s and the configuration allows a clone", outcome);
     if (!view->policy.use_rewind && view->policy.clone_on_divergence)
         return say(decision, ACT_RECLONE,
-                   "the local timeline %s that of %s, and the configuration allows a clone", fact,
-                   view->store.leader);
+                   "the local timeline %s that of %s, and the configuration allows a clone",
+                   relation, view->store.leader);
     decision->keeps_data = failed && history_may_set_aside(view);
     if (decision->keeps_data)
         return say(decision, ACT_RECLONE, "%s; moving the old data aside (auto_reclone)", why);
-    return stay_out(view, decision, verdict, why);
+    return decide_needs_reinit(view, decision, verdict, why);
 }
 
-/* Our timeline began at a recovery target, and the cluster has never been on it. */
+/* This member's timeline began at a recovery target, and the cluster has never been on it. */
 static bool recovered_by_hand(const struct view *view)
 {
     const struct timeline *own = &view->pg.timeline;
@@ -229,35 +237,37 @@ static bool recovered_by_hand(const struct view *view)
 
 bool history_mend(const struct view *view, struct decision *decision, enum history_verdict verdict)
 {
-    const char *fact = verdict == HISTORY_UNKNOWN ? "may have diverged from" : "has diverged from";
+    const char *relation =
+        verdict == HISTORY_UNKNOWN ? "may have diverged from" : "has diverged from";
     if (view->store.recording)
         return say(decision, ACT_WAIT,
                    "the local timeline %s that of %s; waiting for the latest /sync revision to be "
                    "saved to the state file",
-                   fact, view->store.leader);
-    /* S6: keys of yesterday may name a leader that lacks what only we have. */
+                   relation, view->store.leader);
+    /* S6: a restored etcd may name a leader that lacks commits which only this member has. */
     if (!view->store.same_cluster && !view->accept_restored)
         return say(decision, ACT_WAIT,
                    "the local timeline %s that of %s, but etcd may have been replaced or "
                    "restored; not rewinding until you run \"pgvigilctl accept MEMBER\" for this "
                    "member, which discards its diverged commits",
-                   fact, view->store.leader);
+                   relation, view->store.leader);
     text_into(decision->peer, view->store.leader);
     if (!leader_is_ready(view))
         return say(decision, ACT_WAIT, "the local timeline %s that of %s, which is not ready yet",
-                   fact, view->store.leader);
+                   relation, view->store.leader);
     if (sync_names(&view->store.sync, view->self))
         return say(
             decision, ACT_WAIT,
-            "the local timeline %s that of %s; waiting because /sync still names this member", fact,
-            view->store.leader);
+            "the local timeline %s that of %s; waiting because /sync still names this member",
+            relation, view->store.leader);
     if (recovered_by_hand(view))
-        return stay_out(view, decision, verdict,
-                        "this member was recovered to a target by hand. Its data is kept: see "
-                        "docs/restore.md to go back in time, or discard it");
+        return decide_needs_reinit(
+            view, decision, verdict,
+            "this member was recovered to a target by hand. Its data is kept: see "
+            "docs/restore.md to go back in time, or discard it");
     if (verdict == HISTORY_SURPLUS)
         return say(decision, ACT_TRIM_WAL,
                    "this standby has received WAL that %s lacks, and has not replayed it",
                    view->store.leader);
-    return rewind_or_clone(view, decision, verdict, fact);
+    return rewind_or_clone(view, decision, verdict, relation);
 }

@@ -1,42 +1,43 @@
 #pragma once
-/* Our WAL against the leader's (design part 6): by content of the histories, never by guess. */
+/* Compares this member's WAL with the leader's by the content of the timeline histories, and
+ * decides how a diverged member rejoins (docs/design.md, "Rejoining"). */
 #include <stdbool.h>
 
 #include "sidecar/core/decide.h"
 #include "sidecar/core/view.h"
 
 enum history_verdict {
-    HISTORY_SAME,     /* our WAL is on the leader's way: follow */
-    HISTORY_DIVERGED, /* it holds what the leader does not have */
+    HISTORY_SAME,     /* the local WAL is part of the leader's history, so it can follow */
+    HISTORY_DIVERGED, /* this member has WAL that the leader lacks */
     HISTORY_SURPLUS,  /* a standby has received such WAL, and has not replayed any of it */
-    HISTORY_UNKNOWN,  /* the leader's history is not known, or our end is not */
+    HISTORY_UNKNOWN,  /* the leader's history or the end of the local WAL is not known */
 };
 
-/* The content of the leader's history is known, not only its number. */
+/* Is the content of the leader's timeline history known, and not only its timeline number? */
 bool history_is_told(const struct view *view);
 enum history_verdict history_against_leader(const struct view *view);
-/* Where the leader's history leaves ours; LSN_NONE: it is not known. */
+/* Returns the LSN at which the leader's history forks from ours, or LSN_NONE if it is not known. */
 lsn_t history_fork(const struct view *view);
 
 /* A stopped server may have WAL past the leader's fork, and it has not been searched yet. */
 bool history_needs_search(const struct view *view);
 
-/* What is to be done about a verdict that is not HISTORY_SAME: trim the WAL, rewind, clone again, or wait
- * and say why. I2: only HISTORY_DIVERGED allows a clone. Always true. */
+/* Decides how to handle a verdict other than HISTORY_SAME: trim the WAL, rewind, clone again, or
+ * wait and give the reason. I2: only HISTORY_DIVERGED allows a clone. Always returns true. */
 bool history_mend(const struct view *view, struct decision *decision, enum history_verdict verdict);
 
-/* Nothing diverged, but what comes next is nowhere to be had: clone again where the configuration allows
- * that for a member that cannot follow; else false. */
+/* Decides to clone again if the leader no longer has the WAL that this standby needs and the
+ * configuration allows a clone. Otherwise returns false. */
 bool history_wal_missing(const struct view *view, struct decision *decision);
 
 /* pg_rewind has failed, was interrupted, or keeps leaving this member diverged. */
 bool history_rewind_failed(const struct view *view);
 
-/* auto_reclone allows a clone beside the old data. */
+/* May auto_reclone move the old data aside and clone? */
 bool history_may_set_aside(const struct view *view);
 
-/* Copies a name into a decision's field. */
+/* Copies a member name into a field of a decision. */
 void text_into(char to[LIMIT_NAME], const char *from);
 
-/* Part of a reason: why there is no automatic reclone, or "". */
+/* Returns a clause for a decision's reason if a lack of space prevents auto_reclone, or "". */
 const char *history_room_note(const struct view *view);

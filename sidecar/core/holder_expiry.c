@@ -10,8 +10,8 @@ void holder_expiry_see_renewal(struct holder_expiry *expiry, int64_t revision, i
     expiry->renewed_ttl_ms = ttl_ms;
 }
 
-/* An etcd member of an older term may never have heard of the lease. The grant precedes the holder record,
- * so a member that has applied the record knows the lease if it exists. */
+/* An etcd member in an older raft term may not know the lease yet. The grant precedes the holder
+ * record, so an etcd member that has applied the record knows the lease if it exists. */
 bool holder_expiry_see_lease(struct holder_expiry *expiry, const struct holder_lease_reply *reply)
 {
     bool current = reply->term >= reply->known_term && reply->revision >= reply->record_revision;

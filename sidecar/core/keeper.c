@@ -1,8 +1,8 @@
 #include "sidecar/core/keeper.h"
 
 enum {
-    RETRY_MS = 50,      /* after an attempt that failed at once: on another endpoint */
-    RETRY_TERM_MS = 10, /* after one that saw an election: on the same endpoint */
+    RETRY_MS = 50,      /* delay before trying another endpoint after a failed attempt */
+    RETRY_TERM_MS = 10, /* delay before retrying the same endpoint after a raft election */
     GRANT_RETRY_MS = 250,
 };
 
@@ -15,13 +15,14 @@ struct keeper_effects keeper_take_effects(struct keeper *keeper)
     return effects;
 }
 
-static void arm(struct keeper *keeper, struct mono at)
+static void arm_timer(struct keeper *keeper, struct mono at)
 {
     keeper->effects.arm = true;
     keeper->effects.timer = at;
 }
 
-/* A renewal that was under way when the key changed hands must not be applied (cluster/lease.h). */
+/* A renewal that was in progress when the key's ownership changed must not be applied
+ * (cluster/lease.h). */
 static void cancel_renewals(struct keeper *keeper)
 {
     keeper->effects.cancel_renewals = true;
@@ -40,7 +41,7 @@ static void cancel_move_grant(struct keeper *keeper)
     keeper->effects.cancel_move_grant = true;
 }
 
-static void key_changes_hands(struct keeper *keeper)
+static void cancel_on_ownership_change(struct keeper *keeper)
 {
     cancel_renewals(keeper);
     cancel_move_grant(keeper);
@@ -50,8 +51,8 @@ static void key_changes_hands(struct keeper *keeper)
     keeper->effects.changed = true;
 }
 
-/* L3: the guard kills at the end of the lease less the margin. */
-static void offer_deadline(struct keeper *keeper)
+/* L3: the guard kills PostgreSQL at the end of the lease minus the margin. */
+static void send_guard_deadline(struct keeper *keeper)
 {
     const struct lease *lease = &keeper->lease;
     if (lease->owns_key) {
@@ -70,34 +71,36 @@ void keeper_repeat(struct keeper *keeper, struct mono now)
 {
     const struct lease *lease = &keeper->lease;
     if (lease->owns_key && lease->held_once && mono_before(now, lease->held_until))
-        offer_deadline(keeper);
+        send_guard_deadline(keeper);
 }
 
 /* --- the length of the lease --- */
 
-/* etcd counts in whole seconds. */
-static int64_t wanted_ms(const struct keeper *keeper)
+/* etcd's lease TTLs are whole seconds. */
+static int64_t requested_ttl_ms(const struct keeper *keeper)
 {
     return keeper->policy.ttl_ms / 1000 * 1000;
 }
 
-/* What etcd grants when asked for the ttl. */
-static int64_t grantable_ms(const struct keeper *keeper)
+/* The lease length that etcd is expected to grant for the configured ttl. */
+static int64_t expected_grant_ms(const struct keeper *keeper)
 {
-    return keeper->floor_ms > wanted_ms(keeper) ? keeper->floor_ms : wanted_ms(keeper);
+    return keeper->floor_ms > requested_ttl_ms(keeper) ? keeper->floor_ms
+                                                       : requested_ttl_ms(keeper);
 }
 
-/* etcd's minimum is 1.5 election timeouts. A longer lease than requested is used, and counts for the ttl
- * only. */
-static void note_floor(struct keeper *keeper, int64_t granted_ms)
+/* etcd grants no lease shorter than 1.5 election timeouts. A lease that is longer than requested is
+ * used, but this process relies on it only for the configured ttl. */
+static void record_etcd_min_ttl(struct keeper *keeper, int64_t granted_ms)
 {
-    keeper->floor_ms = granted_ms > wanted_ms(keeper) ? granted_ms : 0;
+    keeper->floor_ms = granted_ms > requested_ttl_ms(keeper) ? granted_ms : 0;
 }
 
-static void note_length(struct keeper *keeper, int64_t granted_ms)
+static void record_granted_ttl(struct keeper *keeper, int64_t granted_ms)
 {
     keeper->granted_ms = granted_ms;
-    keeper->lease.ttl_ms = granted_ms < wanted_ms(keeper) ? granted_ms : wanted_ms(keeper);
+    keeper->lease.ttl_ms =
+        granted_ms < requested_ttl_ms(keeper) ? granted_ms : requested_ttl_ms(keeper);
 }
 
 int64_t keeper_promise_ms(const struct keeper *keeper)
@@ -105,9 +108,9 @@ int64_t keeper_promise_ms(const struct keeper *keeper)
     return keeper->lease.ttl_ms < keeper->traced_ms ? keeper->lease.ttl_ms : keeper->traced_ms;
 }
 
-/* --- rounds --- */
+/* --- renewal rounds --- */
 
-static int64_t round_ms(const struct keeper *keeper)
+static int64_t renewal_interval_ms(const struct keeper *keeper)
 {
     int64_t ttl_ms = lease_length_ms(&keeper->lease);
     if (keeper->lease.owns_key)
@@ -115,7 +118,7 @@ static int64_t round_ms(const struct keeper *keeper)
     return keeper->policy.witness ? ttl_ms / 2 : ttl_ms * 2 / 5;
 }
 
-static int64_t attempt_ms(const struct keeper *keeper)
+static int64_t attempt_interval_ms(const struct keeper *keeper)
 {
     return lease_length_ms(&keeper->lease) / (keeper->lease.owns_key ? 8 : 16);
 }
@@ -125,25 +128,25 @@ static bool may_renew(const struct keeper *keeper)
     return keeper->lease.id != 0 && !keeper->suspended && !keeper->stalled && !keeper->move.sending;
 }
 
-static void begin_round(struct keeper *keeper, struct mono now)
+static void begin_renewal_round(struct keeper *keeper, struct mono now)
 {
     keeper->round_began = now;
     keeper->round_over = !may_renew(keeper);
     if (!keeper->round_over)
         keeper->effects.renew = KEEPER_FIRST_ATTEMPT;
-    arm(keeper, mono_add(now, attempt_ms(keeper)));
+    arm_timer(keeper, mono_add(now, attempt_interval_ms(keeper)));
 }
 
-static void next_round_at(struct keeper *keeper, struct mono at)
+static void schedule_renewal_round(struct keeper *keeper, struct mono at)
 {
     cancel_renewals(keeper);
     keeper->round_over = true;
-    arm(keeper, at);
+    arm_timer(keeper, at);
 }
 
-static void end_round(struct keeper *keeper)
+static void end_renewal_round(struct keeper *keeper)
 {
-    next_round_at(keeper, mono_add(keeper->round_began, round_ms(keeper)));
+    schedule_renewal_round(keeper, mono_add(keeper->round_began, renewal_interval_ms(keeper)));
 }
 
 /* --- getting and losing a lease --- */
@@ -164,22 +167,22 @@ void keeper_granted(struct keeper *keeper, const struct keeper_grant *grant, str
 {
     keeper->granting = false;
     if (grant->id == 0) {
-        arm(keeper, mono_add(now, GRANT_RETRY_MS));
+        arm_timer(keeper, mono_add(now, GRANT_RETRY_MS));
         return;
     }
-    note_floor(keeper, grant->ttl_s * 1000);
-    note_length(keeper, grant->ttl_s * 1000);
+    record_etcd_min_ttl(keeper, grant->ttl_s * 1000);
+    record_granted_ttl(keeper, grant->ttl_s * 1000);
     keeper->lease.id = grant->id;
     keeper->round_over = true;
-    arm(keeper, mono_add(now, round_ms(keeper)));
+    arm_timer(keeper, mono_add(now, renewal_interval_ms(keeper)));
     keeper->effects.changed = true;
 }
 
 void keeper_forget(struct keeper *keeper, struct mono now)
 {
-    key_changes_hands(keeper);
+    cancel_on_ownership_change(keeper);
     lease_forget_id(&keeper->lease);
-    next_round_at(keeper, now);
+    schedule_renewal_round(keeper, now);
 }
 
 void keeper_give_up(struct keeper *keeper, struct mono now)
@@ -199,7 +202,8 @@ void keeper_missed(struct keeper *keeper, int64_t lease_id, struct mono now)
     if (lease_id == 0 || keeper->lease.id != lease_id)
         return;
     if (keeper->lease.owns_key)
-        next_round_at(keeper, now); /* a renewal finds out what became of the key */
+        schedule_renewal_round(keeper,
+                               now); /* the renewal shows whether the leader key still exists */
     else
         lease_expired(keeper, now);
 }
@@ -209,7 +213,7 @@ void keeper_set_ttl(struct keeper *keeper, int64_t ttl_ms, struct mono now)
     if (keeper->policy.ttl_ms == ttl_ms)
         return;
     keeper->policy.ttl_ms = ttl_ms;
-    /* Requests under way asked for the previous ttl. */
+    /* The requests in progress asked for the previous ttl. */
     cancel_grant(keeper);
     cancel_move_grant(keeper);
     if (!keeper->lease.owns_key)
@@ -218,14 +222,14 @@ void keeper_set_ttl(struct keeper *keeper, int64_t ttl_ms, struct mono now)
 
 /* --- moving the key to another lease --- */
 
-static void key_moved(struct keeper *keeper, int64_t revision, struct mono now)
+static void finish_lease_move(struct keeper *keeper, int64_t revision, struct mono now)
 {
     cancel_move_grant(keeper);
-    note_length(keeper, keeper->move.ttl_ms);
+    record_granted_ttl(keeper, keeper->move.ttl_ms);
     lease_move_finish(&keeper->move, &keeper->lease, revision);
     keeper_repeat(keeper, now); /* L7: a new process adopts the key by the guard's cookie */
     keeper->effects.moved = keeper->effects.changed = true;
-    begin_round(keeper, now);
+    begin_renewal_round(keeper, now);
 }
 
 void keeper_move_granted(struct keeper *keeper, const struct keeper_grant *grant)
@@ -234,11 +238,11 @@ void keeper_move_granted(struct keeper *keeper, const struct keeper_grant *grant
         keeper->move.granting = false; /* the next renewal asks again */
         return;
     }
-    note_floor(keeper, grant->ttl_s * 1000);
+    record_etcd_min_ttl(keeper, grant->ttl_s * 1000);
     if (!lease_move_granted(&keeper->move, &keeper->lease, grant->id, grant->ttl_s * 1000,
                             grant->sent))
         return;
-    cancel_renewals(keeper); /* they would find the key under a lease that they do not know */
+    cancel_renewals(keeper); /* they would find the key under an unexpected lease */
     keeper->effects.move = true;
 }
 
@@ -246,18 +250,18 @@ void keeper_move_ended(struct keeper *keeper, enum err_code code, int64_t revisi
 {
     keeper->move.sending = false;
     if (code == ERR_OK) {
-        key_moved(keeper, revision, now);
+        finish_lease_move(keeper, revision, now);
         return;
     }
-    if (code != ERR_TIMEOUT) /* otherwise it may still apply: lease_move_seen looks for it */
+    if (code != ERR_TIMEOUT) /* after a timeout the move may still apply; see lease_move_seen */
         keeper->move.lease_id = 0;
-    begin_round(keeper, now);
+    begin_renewal_round(keeper, now);
 }
 
 /* --- renewal --- */
 
-/* Design part 2: "renewal stops when neither a cycle nor a local probe has completed for
- * stall_limit". */
+/* Renewal stops when neither a cycle nor a local probe has completed within the stall limit, so
+ * that a hung sidecar cannot keep the leader key. */
 static bool is_stalled(const struct keeper *keeper, struct mono now)
 {
     const struct keeper_policy *policy = &keeper->policy;
@@ -271,7 +275,7 @@ void keeper_timer(struct keeper *keeper, struct mono now)
         request_lease(keeper);
         return;
     }
-    if (!keeper->lease.owns_key && keeper->granted_ms != grantable_ms(keeper)) {
+    if (!keeper->lease.owns_key && keeper->granted_ms != expected_grant_ms(keeper)) {
         keeper_forget(keeper, now); /* the ttl has changed */
         return;
     }
@@ -280,19 +284,20 @@ void keeper_timer(struct keeper *keeper, struct mono now)
         cancel_renewals(keeper);
     }
     if (!may_renew(keeper)) {
-        arm(keeper, mono_add(now, round_ms(keeper)));
+        arm_timer(keeper, mono_add(now, renewal_interval_ms(keeper)));
     } else if (keeper->round_over) {
-        begin_round(keeper, now);
+        begin_renewal_round(keeper, now);
     } else {
         keeper->effects.renew = KEEPER_NEXT_ATTEMPT;
-        arm(keeper, mono_add(now, attempt_ms(keeper)));
+        arm_timer(keeper, mono_add(now, attempt_interval_ms(keeper)));
     }
 }
 
-/* A renewal counts only if it wrote its trace. If just S7's comparisons failed, the next attempt goes
- * without them. E5: while etcd is out of space nobody can take the key either, so the last trace
- * stands. */
-static struct lease_renewal with_trace(struct keeper *keeper, const struct keeper_reply *reply)
+/* A renewal is confirmed only if it wrote the renewal record (L7). If only the comparisons for the
+ * confirmed position (S7) failed, the next attempt omits them. E5: while etcd is out of space, no
+ * other member can acquire the key either, so the last renewal record stays valid. */
+static struct lease_renewal check_renewal_record(struct keeper *keeper,
+                                                 const struct keeper_reply *reply)
 {
     const struct lease *lease = &keeper->lease;
     struct lease_renewal renewal = reply->renewal;
@@ -307,21 +312,22 @@ static struct lease_renewal with_trace(struct keeper *keeper, const struct keepe
     return renewal;
 }
 
-static void schedule_after(struct keeper *keeper, enum lease_verdict verdict, struct mono now)
+static void schedule_after_renewal(struct keeper *keeper, enum lease_verdict verdict,
+                                   struct mono now)
 {
     if (verdict == LEASE_COUNTS || verdict == LEASE_LATE) {
         keeper->effects.prefer_endpoint = true;
-        end_round(keeper);
+        end_renewal_round(keeper);
     } else if (verdict == LEASE_KEY_LOST) {
         keeper->effects.prefer_endpoint = true;
-        next_round_at(keeper, now); /* finds out whether the lease itself still lives */
+        schedule_renewal_round(keeper, now); /* to find out whether the lease itself still exists */
     } else if (verdict == LEASE_TERM_MOVED) {
-        keeper->effects.retry_endpoint = true; /* it replies, and its term is known now */
-        arm(keeper, mono_add(now, RETRY_TERM_MS));
+        keeper->effects.retry_endpoint = true; /* the endpoint replies, and its term is now known */
+        arm_timer(keeper, mono_add(now, RETRY_TERM_MS));
     } else if (verdict == LEASE_GONE && !keeper->lease.owns_key) {
         lease_expired(keeper, now);
-    } else { /* with LEASE_GONE, the next attempt reads that the key is gone too */
-        arm(keeper, mono_add(now, RETRY_MS));
+    } else { /* after LEASE_GONE, the next attempt finds that the key is gone too */
+        arm_timer(keeper, mono_add(now, RETRY_MS));
     }
 }
 
@@ -329,25 +335,25 @@ enum lease_verdict keeper_renewed(struct keeper *keeper, const struct keeper_rep
                                   const struct lease_holder *holder, struct mono now)
 {
     struct lease *lease = &keeper->lease;
-    struct lease_renewal renewal = with_trace(keeper, reply);
+    struct lease_renewal renewal = check_renewal_record(keeper, reply);
     if (lease_move_seen(&keeper->move, lease, &renewal)) {
         cancel_renewals(keeper);
-        key_moved(keeper, renewal.key_mod_revision, now);
+        finish_lease_move(keeper, renewal.key_mod_revision, now);
         return LEASE_VERDICT_MAX;
     }
     if (renewal.complete && renewal.keepalive_ttl_s > 0)
-        note_length(keeper, renewal.keepalive_ttl_s * 1000);
+        record_granted_ttl(keeper, renewal.keepalive_ttl_s * 1000);
     enum lease_verdict verdict =
         lease->owns_key ? lease_apply(lease, &renewal) : lease_prove(lease, &renewal);
     keeper->effects.changed = true;
-    schedule_after(keeper, verdict, now);
+    schedule_after_renewal(keeper, verdict, now);
     if (verdict != LEASE_COUNTS)
         return verdict;
-    if (lease->owns_key) /* otherwise the others were told nothing new */
+    if (lease->owns_key) /* only the leader writes a renewal record */
         keeper->traced_ms = renewal.traced_ms;
-    offer_deadline(keeper);
-    if (keeper->granted_ms != grantable_ms(keeper) &&
-        lease_move_begin(&keeper->move, lease, holder, grantable_ms(keeper), now))
+    send_guard_deadline(keeper);
+    if (keeper->granted_ms != expected_grant_ms(keeper) &&
+        lease_move_begin(&keeper->move, lease, holder, expected_grant_ms(keeper), now))
         keeper->effects.move_grant = true;
     return verdict;
 }
@@ -358,7 +364,7 @@ void keeper_alive(struct keeper *keeper, struct mono at)
     if (!keeper->stalled)
         return;
     keeper->stalled = false;
-    next_round_at(keeper, at);
+    schedule_renewal_round(keeper, at);
 }
 
 void keeper_suspend(struct keeper *keeper, bool suspended, struct mono now)
@@ -366,15 +372,15 @@ void keeper_suspend(struct keeper *keeper, bool suspended, struct mono now)
     if (keeper->suspended == suspended)
         return;
     keeper->suspended = suspended;
-    next_round_at(keeper, now);
+    schedule_renewal_round(keeper, now);
 }
 
-/* --- holding without etcd: L6, L8 --- */
+/* --- leadership without etcd (L6, L8) --- */
 
 void keeper_set_lift(struct keeper *keeper, bool lifted, bool keep, struct mono now)
 {
     if (keeper->keeps_lift && !keep)
-        next_round_at(keeper, now);
+        schedule_renewal_round(keeper, now);
     keeper->lease.lifted = lifted;
     keeper->keeps_lift = keep;
 }
@@ -386,12 +392,12 @@ void keeper_set_standby(struct keeper *keeper, bool stands_by)
 
 void keeper_promised(struct keeper *keeper, struct mono sent, int64_t ttl_ms)
 {
-    /* L7: if the ttl was lowered since the members were asked, the traces tell the lower one. */
-    int64_t most_ms = keeper_promise_ms(keeper);
+    /* L7: if the ttl was lowered after the round began, the renewal record has the lower value. */
+    int64_t limit_ms = keeper_promise_ms(keeper);
     if (keeper->suspended || keeper->stalled ||
-        !lease_promised(&keeper->lease, sent, ttl_ms < most_ms ? ttl_ms : most_ms))
+        !lease_promised(&keeper->lease, sent, ttl_ms < limit_ms ? ttl_ms : limit_ms))
         return;
-    offer_deadline(keeper);
+    send_guard_deadline(keeper);
     keeper->effects.changed = true;
 }
 
@@ -405,28 +411,29 @@ void keeper_tries(struct keeper *keeper)
 bool keeper_took(struct keeper *keeper, int64_t lease_id, const struct lease_taken *taken)
 {
     if (keeper->lease.id != lease_id)
-        return false; /* lost meanwhile: the key goes with it */
-    key_changes_hands(keeper);
+        return false; /* the lease was lost meanwhile, and the key expires with it */
+    cancel_on_ownership_change(keeper);
     lease_take(&keeper->lease, taken);
     if (keeper->lease.held_once) {
         keeper->traced_ms = keeper->lease.ttl_ms;
-        offer_deadline(keeper);
+        send_guard_deadline(keeper);
     }
-    begin_round(keeper, taken->now);
+    begin_renewal_round(keeper, taken->now);
     return true;
 }
 
-/* The lease granted at our start is left to expire: the member key moves away from it first. */
+/* The lease that was granted when this process started is left to expire. The member key moves to
+ * the adopted lease before then. */
 void keeper_adopted(struct keeper *keeper, const struct lease_adoption *adoption, struct mono now)
 {
-    key_changes_hands(keeper);
+    cancel_on_ownership_change(keeper);
     cancel_grant(keeper);
-    /* The smallest margin and ttl that the previous process can have counted with. */
+    /* Assume the smallest margin and ttl that the previous process can have used. */
     int64_t margin_ms = lease_margin_ms(0, false);
     bool running = adoption->guard_deadline.ms != MONO_NEVER.ms;
     keeper->lease = (struct lease){
         .id = adoption->lease_id,
-        .ttl_ms = wanted_ms(keeper),
+        .ttl_ms = requested_ttl_ms(keeper),
         .owns_key = true,
         .inherited = true,
         .create_revision = adoption->create_revision,
@@ -437,15 +444,15 @@ void keeper_adopted(struct keeper *keeper, const struct lease_adoption *adoption
         .lifted = keeper->lease.lifted,
         .tried = keeper->lease.tried,
     };
-    begin_round(keeper, now);
+    begin_renewal_round(keeper, now);
 }
 
 void keeper_let_go(struct keeper *keeper)
 {
-    key_changes_hands(keeper);
+    cancel_on_ownership_change(keeper);
     keeper->lease.owns_key = false;
     keeper->lease.keyless = false;
     keeper->lease.held_once = false;
     keeper->lease.promised_until = (struct mono){ 0 };
-    end_round(keeper);
+    end_renewal_round(keeper);
 }

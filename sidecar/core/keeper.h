@@ -1,12 +1,13 @@
 #pragma once
-/* This process's lease as a state machine (L1 to L3, L5 to L8): events in, effects out. It alone writes
- * struct lease. After each event the caller runs keeper_take_effects and carries them out; the callers
- * are act/lease_keeper.c and the simulation.
+/* The state machine for this process's etcd lease (L1 to L3, L5 to L8). It takes events and
+ * produces effects, and is the only code that writes struct lease. After each event the caller runs
+ * keeper_take_effects and carries out the result. The callers are act/lease_keeper.c and the
+ * simulation.
  *
- * The holder of the leader key starts a round of renewal every ttl/4, and another attempt on the next
- * endpoint after each ttl/8 without a good reply. The first good reply ends the round. Other members
- * renew every 2/5 of the ttl and try again after ttl/16, so that one missing reply does not make etcd
- * count as unreachable (ttl/2). */
+ * The holder of the leader key starts a renewal round every ttl/4, and another attempt on the next
+ * endpoint after each ttl/8 without a valid reply. The first valid reply ends the round. Other
+ * members renew every 2/5 of the ttl and try again after ttl/16, so that one missing reply does not
+ * make etcd count as unreachable (ttl/2). */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -17,31 +18,33 @@
 /* The caller carries out the cancellations first. */
 struct keeper_effects {
     bool cancel_renewals, cancel_grant, cancel_move_grant, cancel_move;
-    int64_t revoke;  /* this lease, without waiting for the reply; 0: none */
-    bool grant;      /* request a lease of policy.ttl_ms; ends in keeper_granted */
-    bool move_grant; /* the same for a move; ends in keeper_move_granted */
-    bool move;       /* send lease_move_txn; ends in keeper_move_ended */
+    int64_t revoke;  /* a lease to revoke without waiting for the reply; 0: none */
+    bool grant;      /* request a lease of policy.ttl_ms, then call keeper_granted */
+    bool move_grant; /* request a lease to move the key to, then call keeper_move_granted */
+    bool move;       /* send lease_move_txn, then call keeper_move_ended */
     enum keeper_renew {
         KEEPER_NO_RENEWAL,
-        KEEPER_FIRST_ATTEMPT, /* on the current endpoint; ends in keeper_renewed */
-        KEEPER_NEXT_ATTEMPT, /* on the next one, beside the first or in place of the older of two */
+        KEEPER_FIRST_ATTEMPT, /* renew on the current endpoint, then call keeper_renewed */
+        /* Also renew on the next endpoint. If two attempts are in progress, replace the older
+         * one. */
+        KEEPER_NEXT_ATTEMPT,
     } renew;
     bool prefer_endpoint; /* the endpoint that just replied becomes the current one */
-    bool retry_endpoint;  /* it gets the next attempt */
+    bool retry_endpoint;  /* that endpoint gets the next attempt */
     bool offer;           /* send the guard `deadline` and the keeper's cookie */
     struct mono deadline;
-    bool arm; /* call keeper_timer at `timer`, in place of any earlier time */
+    bool arm; /* call keeper_timer at `timer`, which replaces any time set before */
     struct mono timer;
     bool changed;    /* the view is stale */
-    bool moved;      /* the key is under a lease of the new length now */
-    int64_t expired; /* this lease turned out to be gone; 0: none */
+    bool moved;      /* the leader key is now attached to a lease of the new length */
+    int64_t expired; /* a lease that was found to have expired; 0: none */
 };
 
 struct keeper_policy {
     int64_t ttl_ms;
-    bool cpu_limited;       /* L3's margin */
+    bool cpu_limited;       /* the container has a CPU limit, which widens the margin of L3 */
     int64_t stall_limit_ms; /* 0: ttl */
-    bool witness;           /* has no guard and never takes the key */
+    bool witness;           /* a witness has no guard and never acquires the leader key */
 };
 
 struct keeper {
@@ -50,19 +53,21 @@ struct keeper {
     bool granting;
     int64_t granted_ms; /* the length of the lease in etcd */
     int64_t floor_ms;   /* etcd's minimum length if that is above ttl, otherwise 0 */
-    int64_t traced_ms;  /* the ttl that the last counted renewal told the others */
+    int64_t traced_ms;  /* the ttl in the renewal record of the last confirmed renewal */
     struct lease_move move;
 
     struct mono round_began;
     bool round_over;
-    bool skips_confirmed; /* S7's comparisons failed: the next attempt goes without txn_confirm */
-    bool suspended;       /* G1 */
-    bool stalled;         /* nothing completed within the stall limit */
+    bool skips_confirmed; /* S7's comparisons failed, so the next attempt omits txn_confirm */
+    bool suspended;       /* G1: renewal is suspended until the guard reports */
+    bool stalled;         /* no cycle or probe completed within the stall limit */
     struct mono alive_at;
 
-    bool stands_by;       /* R2: the guard of a standby leader gets no deadline */
-    bool keeps_lift;      /* L8: the guard gets no deadline */
-    int64_t cookie_lease; /* the key as the guard knows it, even after the key is gone */
+    bool stands_by;  /* R2: the guard of a standby leader gets no deadline */
+    bool keeps_lift; /* L8: fencing stays suspended, so the guard gets no deadline */
+    /* L7: the guard's cookie, which is the lease and create_revision of the leader key. It is kept
+     * after the key is gone. */
+    int64_t cookie_lease;
     int64_t cookie_create;
     struct keeper_effects effects;
 };
@@ -70,7 +75,8 @@ struct keeper {
 void keeper_init(struct keeper *keeper, const struct keeper_policy *policy, struct mono now);
 /* Returns the effects of the events since the last call, and forgets them. */
 struct keeper_effects keeper_take_effects(struct keeper *keeper);
-/* The ttl that a failsafe round may count with: what the others can know of. 0: none. */
+/* Returns the ttl that a failsafe round may use, or 0 if there is none. It is no longer than the
+ * ttl that the other members can read in the renewal record. */
 int64_t keeper_promise_ms(const struct keeper *keeper);
 
 /* --- the timer and replies --- */
@@ -82,22 +88,23 @@ struct keeper_grant {
 };
 
 struct keeper_reply {
-    struct lease_renewal renewal; /* traced_ms: lease.ttl_ms when txn_renew was built, or 0 */
+    /* Its renewal record ttl is lease.ttl_ms at the time when txn_renew was built, or 0. */
+    struct lease_renewal renewal;
     bool txn_succeeded;
-    bool no_space; /* E5: etcd refused the transaction, and a read took its place */
+    bool no_space; /* E5: etcd refused the transaction with NOSPACE, so a read was used instead */
 };
 
 void keeper_timer(struct keeper *keeper, struct mono now);
 void keeper_granted(struct keeper *keeper, const struct keeper_grant *grant, struct mono now);
-/* `holder`: the holder record as last seen. Returns LEASE_VERDICT_MAX if the renewal only showed that
- * the key has moved. */
+/* Processes the reply to a renewal. `holder` is the holder record as last seen. Returns
+ * LEASE_VERDICT_MAX if the renewal only showed that the key has moved to the new lease. */
 enum lease_verdict keeper_renewed(struct keeper *keeper, const struct keeper_reply *reply,
                                   const struct lease_holder *holder, struct mono now);
 void keeper_move_granted(struct keeper *keeper, const struct keeper_grant *grant);
 void keeper_move_ended(struct keeper *keeper, enum err_code code, int64_t revision,
                        struct mono now);
 
-/* --- from the control loop; act/lease_keeper.h describes each --- */
+/* --- events from the control loop, described in act/lease_keeper.h --- */
 
 void keeper_alive(struct keeper *keeper, struct mono at);
 void keeper_suspend(struct keeper *keeper, bool suspended, struct mono now);
@@ -107,28 +114,32 @@ void keeper_set_ttl(struct keeper *keeper, int64_t ttl_ms, struct mono now);
 void keeper_promised(struct keeper *keeper, struct mono sent, int64_t ttl_ms);
 void keeper_missed(struct keeper *keeper, int64_t lease_id, struct mono now);
 
-/* --- from the steps (core/store_step.h) --- */
+/* --- events from plan steps (core/store_step.h) --- */
 
-/* A transaction that takes the key is about to be sent under our lease. */
+/* Call this before sending a transaction that acquires the leader key under our lease. */
 void keeper_tries(struct keeper *keeper);
-/* We created the key under this lease (lease_take). False: that is no longer our lease. */
+/* Records that this process created the leader key under `lease_id` (see lease_take). Returns false
+ * if that is no longer its lease. */
 bool keeper_took(struct keeper *keeper, int64_t lease_id, const struct lease_taken *taken);
-/* L7: the key was rewritten under the lease that it had: that of a previous process of this name, whose
- * PostgreSQL runs under the guard's deadline, or our own after a renewal came too late. */
+/* L7: the leader key was rewritten under its existing lease. That lease belongs to this member's
+ * previous sidecar, whose PostgreSQL runs under the guard's deadline, or to this process after a
+ * renewal came too late. */
 struct lease_adoption {
     int64_t lease_id;
     int64_t create_revision;
-    int64_t mod_revision;       /* of the rewrite */
-    struct mono guard_deadline; /* shows that the lease was held until slightly later. MONO_NEVER:
-                                   PostgreSQL is down or has no deadline (L8); nothing is held yet */
+    int64_t mod_revision; /* of the rewrite */
+    /* The lease is known to be held until slightly after this deadline. MONO_NEVER: PostgreSQL is
+     * down or has no deadline (L8), so the lease does not count as held yet. */
+    struct mono guard_deadline;
 };
 void keeper_adopted(struct keeper *keeper, const struct lease_adoption *adoption, struct mono now);
-/* Offers the guard the current deadline again, unless it has passed. The guard forgets a deadline when
- * its child exits, and the next renewal may be ttl/4 away. */
+/* Sends the current deadline to the guard again, unless it has passed. The guard forgets a deadline
+ * when its child exits, and the next renewal may be ttl/4 away. */
 void keeper_repeat(struct keeper *keeper, struct mono now);
-/* L7: a release is about to be sent. Nothing is held from now on, whatever the reply. */
+/* L7: call this before sending a release. Leadership ends now, whatever the reply is. */
 void keeper_let_go(struct keeper *keeper);
-/* The lease was revoked, or it is unknown which keys it carries: stop renewing it and get another. */
+/* Stops renewing the lease and requests a new one. Use it if the lease was revoked, or if it is
+ * unknown which keys are attached to it. */
 void keeper_forget(struct keeper *keeper, struct mono now);
-/* Also revokes it. PostgreSQL must not be running as primary. */
+/* Like keeper_forget, but also revokes the lease. PostgreSQL must not be running as primary. */
 void keeper_give_up(struct keeper *keeper, struct mono now);

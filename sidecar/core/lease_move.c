@@ -1,12 +1,12 @@
 #include "sidecar/core/lease_move.h"
 
-/* A move whose reply was lost may still apply while its lease lives. */
-static bool in_doubt(const struct lease_move *move, struct mono now)
+/* A move whose reply was lost may still be applied while its new lease exists. */
+static bool move_is_in_doubt(const struct lease_move *move, struct mono now)
 {
     return move->lease_id != 0 && mono_before(now, mono_add(move->granted, 2 * move->ttl_ms));
 }
 
-static bool held_beyond(const struct lease *lease, struct mono end)
+static bool lease_is_held_beyond(const struct lease *lease, struct mono end)
 {
     return mono_before(end, lease->held_until);
 }
@@ -14,13 +14,14 @@ static bool held_beyond(const struct lease *lease, struct mono end)
 bool lease_move_begin(struct lease_move *move, const struct lease *lease,
                       const struct lease_holder *holder, int64_t length_ms, struct mono now)
 {
-    if (!lease->owns_key || move->granting || move->sending || in_doubt(move, now))
+    if (!lease->owns_key || move->granting || move->sending || move_is_in_doubt(move, now))
         return false;
-    /* L8: while fencing is suspended, or about to be, the holder record stays as it is. */
+    /* L8: while fencing is suspended, or about to be, the holder record must not change. */
     if (lease->lifted || !holder->exists || holder->lifted)
         return false;
     move->holder_revision = holder->mod_revision;
-    move->granting = lease_holds(lease, now) && !held_beyond(lease, mono_add(now, length_ms));
+    move->granting =
+        lease_holds(lease, now) && !lease_is_held_beyond(lease, mono_add(now, length_ms));
     return move->granting;
 }
 
@@ -30,7 +31,7 @@ bool lease_move_granted(struct lease_move *move, const struct lease *lease, int6
     move->granting = false;
     move->ttl_ms = ttl_ms;
     move->granted = sent;
-    move->sending = lease->owns_key && !held_beyond(lease, mono_add(sent, ttl_ms));
+    move->sending = lease->owns_key && !lease_is_held_beyond(lease, mono_add(sent, ttl_ms));
     move->lease_id = move->sending ? id : 0;
     return move->sending;
 }
@@ -58,7 +59,7 @@ void lease_move_finish(struct lease_move *move, struct lease *lease, int64_t rev
 {
     lease->id = move->lease_id;
     lease->mod_revision = revision;
-    /* No longer than either lease allows. */
+    /* The lease counts as held only for as long as both the old and the new one allow. */
     lease->held_until = mono_min(lease->held_until, mono_add(move->granted, move->ttl_ms));
     *move = (struct lease_move){ 0 };
 }

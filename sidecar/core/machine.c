@@ -13,10 +13,10 @@
 #include "sidecar/core/sync.h"
 
 enum {
-    RETRY_MS = 100, /* after a plan that failed; doubles up to … */
+    RETRY_MS = 100, /* the first delay after a failed plan; doubles up to RETRY_MAX_MS */
     RETRY_MAX_MS = 5000,
-    RACE_ASK_MS = 500,
-    VOTE_ASK_MS = 50, /* a vote is ready only after a reload */
+    RACE_POLL_MS = 500,
+    VOTE_POLL_MS = 50, /* a vote is ready only after a reload */
     CLOCK_JUMP_MS = 1000,
 };
 
@@ -34,17 +34,19 @@ void machine_init(struct machine *machine, struct view *view, struct mono now,
 
 /* --- decide --- */
 
-/* A5: a gap between cycles, or a wall clock that jumped against the monotonic one. */
-static void check_clocks(struct machine *machine, int64_t wall_offset_ms, struct effects *effects)
+/* Detects a process stall (a long gap between cycles) or a jump of the wall clock relative to the
+ * monotonic clock. */
+static void detect_time_jump(struct machine *machine, int64_t wall_offset_ms,
+                             struct effects *effects)
 {
     struct view *view = machine->view;
     int64_t gap_ms = mono_diff(view->now, machine->observed_at);
     bool jumped = llabs(wall_offset_ms - machine->wall_offset_ms) > CLOCK_JUMP_MS;
-    bool slept = machine->observed_at.ms != 0 && gap_ms > 3 * CYCLE_CALM_MS;
+    bool process_stalled = machine->observed_at.ms != 0 && gap_ms > 3 * CYCLE_CALM_MS;
     machine->wall_offset_ms = wall_offset_ms;
     machine->observed_at = view->now;
-    view->clear_head = !jumped && !slept;
-    if (slept)
+    view->clear_head = !jumped && !process_stalled;
+    if (process_stalled)
         effects->stalled_ms = gap_ms;
 }
 
@@ -68,10 +70,11 @@ static void update_memory(struct machine *machine)
         view->memory.rewind_failed = view->memory.rewind_checked = false;
 }
 
-static void update_orders(struct view *view, struct effects *effects)
+static void update_requests(struct view *view, struct effects *effects)
 {
     struct orders *orders = &view->orders;
-    /* Later, a standby again, it must not give up its data for a request from before it led. */
+    /* A member that becomes leader drops its reinit request. Otherwise the old request would delete
+     * its data when it is a standby again. */
     if (orders->reinit && view->lease.owns_key && !view->policy.standby_cluster) {
         orders->reinit = false;
         effects->reinit_canceled = true;
@@ -80,22 +83,22 @@ static void update_orders(struct view *view, struct effects *effects)
         orders->claim = false;
     if (orders->start_timeout_ms != 0)
         view->policy.primary_start_timeout_ms = orders->start_timeout_ms;
-    if (!orders->restart && view->pg.state == PG_UP) /* the next start is another one */
+    if (!orders->restart && view->pg.state == PG_UP) /* the timeout applies to one start only */
         orders->start_timeout_ms = 0;
 }
 
-static void observed(struct machine *machine, const struct machine_event *event,
-                     struct effects *effects)
+static void observe_and_decide(struct machine *machine, const struct machine_event *event,
+                               struct effects *effects)
 {
     struct view *view = machine->view;
-    check_clocks(machine, event->observed.wall_offset_ms, effects);
+    detect_time_jump(machine, event->observed.wall_offset_ms, effects);
     guard_watch_judge(&machine->guard, view, event->observed.guard, run_action(&machine->run),
                       effects);
     if (remote_founds_cluster(view) && machine->record.read && !machine->record.broken)
         view->accept_restored = true;
     effects->write_record = record_judge(&machine->record, view, event->observed.store);
     update_memory(machine);
-    update_orders(view, effects);
+    update_requests(view, effects);
     effects->cycle_now |= promotion_observe(view);
     machine->decision = decide(view);
     if (machine_defers_decision(machine))
@@ -104,8 +107,8 @@ static void observed(struct machine *machine, const struct machine_event *event,
 
 /* --- publish --- */
 
-/* Who would refuse to lead (S6) is no successor: nobody hands the key over to it, or waits for it. A list
- * of members that could not be written is no reason. */
+/* A member that would refuse to lead (S6) publishes nofailover, so that no other member hands the
+ * key over to it or waits for it. A failure to save only the member list is no reason for that. */
 void machine_show(const struct machine *machine, struct member *member)
 {
     const struct view *view = machine->view;
@@ -117,20 +120,23 @@ void machine_show(const struct machine *machine, struct member *member)
         tags_forbid_failover(&member->tags);
     stall_show(view, member);
     replay_show(view, member);
-    /* In strict mode, only this gets the last standby out of /sync while it streams (sync_awaits_clone). */
+    /* In strict mode, the leader removes its last streaming standby from /sync only if the standby
+     * publishes this state (sync_awaits_clone). */
     if (run_action(&machine->run) == ACT_RECLONE && run_step(&machine->run)->kind == STEP_AWAIT_OUT)
         member->state = MEMBER_CREATING_REPLICA;
     member->pause = view->policy.pause;
     member->votes = view->policy.sync_quorum;
-    /* A request ends a running checkpoint and adds another, which removes WAL too (STEP_AWAIT_CHECKPOINT). */
-    bool settles =
+    /* A requested checkpoint completes the running one and adds another, which also removes WAL. A
+     * member that rewinds must wait for both (STEP_AWAIT_CHECKPOINT). */
+    bool checkpoint_running =
         run_action(&machine->run) == ACT_SETTLE && run_step(&machine->run)->kind == STEP_CHECKPOINT;
-    member->checkpoint_pending = view_is_primary(view) && (!view->pg.checkpointed || settles);
+    member->checkpoint_pending =
+        view_is_primary(view) && (!view->pg.checkpointed || checkpoint_running);
 }
 
 /* --- the end of a plan --- */
 
-static bool presses(enum action action)
+static bool is_urgent(enum action action)
 {
     return action == ACT_FENCE || action == ACT_DEMOTE || action == ACT_TAKE ||
            action == ACT_PROMOTE || action == ACT_RELEASE;
@@ -138,19 +144,20 @@ static bool presses(enum action action)
 
 static void back_off(struct retry *retry, enum action action, struct mono now)
 {
-    int64_t pause_ms = retry->action == action && !presses(action) ? retry->pause_ms * 2 : RETRY_MS;
+    int64_t pause_ms =
+        retry->action == action && !is_urgent(action) ? retry->pause_ms * 2 : RETRY_MS;
     if (pause_ms > RETRY_MAX_MS)
         pause_ms = RETRY_MAX_MS;
     *retry = (struct retry){ action, pause_ms, mono_add(now, pause_ms) };
 }
 
-/* A server that is down is restarted by its start. */
-static bool restarts(enum action action)
+/* Starting a server that is down also fulfills a restart request. */
+static bool satisfies_restart_request(enum action action)
 {
     return action == ACT_RESTART || action == ACT_START_PRIMARY || action == ACT_START_STANDBY;
 }
 
-static void learn_from_success(struct view *view, enum action action)
+static void record_plan_success(struct view *view, enum action action)
 {
     pause_learn(view, action);
     if (action == ACT_RELOAD)
@@ -169,29 +176,29 @@ static void learn_from_success(struct view *view, enum action action)
         view->memory.handed_over = true;
 }
 
-/* A leader that went away says nothing of our data: again, after a pause. (Where pg_rewind had begun to
- * change them, their mark says so: pg.rewinding.) */
-static void learn_from_rewind(struct memory *memory, const struct ended *end)
+/* An unreachable leader does not count as a failed rewind, so the rewind is retried after a delay.
+ * If pg_rewind had already begun to change the data, a marker file records that (pg.rewinding). */
+static void record_rewind_result(struct memory *memory, const struct ended *end)
 {
     memory->rewind_checked = end->plan == OUTCOME_COMPLETED;
     memory->rewind_failed = end->plan == OUTCOME_FAILED && end->kind == STEP_REWIND &&
                             end->failure.code != ERR_UNREACHABLE;
 }
 
-static void plan_ended(struct machine *machine, struct effects *effects)
+static void handle_plan_end(struct machine *machine, struct effects *effects)
 {
     struct view *view = machine->view;
     const struct ended *end = &effects->ended;
     if (end->plan == OUTCOME_COMPLETED) {
         machine->retry = (struct retry){ .action = ACT_WAIT };
-        learn_from_success(view, end->action);
+        record_plan_success(view, end->action);
     }
     if (end->plan == OUTCOME_FAILED)
         back_off(&machine->retry, end->action, view->now);
-    if (end->plan != OUTCOME_INTERRUPTED && restarts(end->action))
+    if (end->plan != OUTCOME_INTERRUPTED && satisfies_restart_request(end->action))
         view->orders.restart = false;
     if (end->plan != OUTCOME_INTERRUPTED && end->action == ACT_REWIND)
-        learn_from_rewind(&view->memory, end);
+        record_rewind_result(&view->memory, end);
     if (end->action == ACT_READ_WAL)
         view->memory.wal_searched_at = view->now;
     /* ERR_REFUSED: the script was cut short because the promotion had become impossible. */
@@ -214,7 +221,7 @@ bool machine_defers_decision(const struct machine *machine)
            !plan_gives_way(run->plan.action, run_step(run)->kind, machine->decision.action);
 }
 
-static void plan(struct machine *machine, struct effects *effects)
+static void plan_next_action(struct machine *machine, struct effects *effects)
 {
     struct run *run = &machine->run;
     enum action action = machine->decision.action;
@@ -222,18 +229,18 @@ static void plan(struct machine *machine, struct effects *effects)
         return;
     if (run->running) {
         run_interrupt(run, machine->view, effects);
-        plan_ended(machine, effects);
+        handle_plan_end(machine, effects);
     }
-    bool pauses =
+    bool backing_off =
         machine->retry.action == action && mono_before(machine->view->now, machine->retry.at);
-    if (action == ACT_WAIT || pauses)
+    if (action == ACT_WAIT || backing_off)
         run->plan.n = 0;
     else
         run->plan = plan_make(machine->view, &machine->decision);
 }
 
-/* Does the plan wait for what a standby has received, or will it in a moment? */
-static bool hands_over(const struct run *run)
+/* Is the plan waiting for the successor to receive the last WAL, or about to? */
+static bool is_handing_over(const struct run *run)
 {
     if (run_action(run) != ACT_HANDOVER)
         return false;
@@ -241,7 +248,7 @@ static bool hands_over(const struct run *run)
     return kind == STEP_STOP_FAST || kind == STEP_KILL_TREE || kind == STEP_AWAIT_RECEIVED;
 }
 
-static void act(struct machine *machine, struct effects *effects)
+static void advance_plan(struct machine *machine, struct effects *effects)
 {
     struct run *run = &machine->run;
     if (run->running)
@@ -249,11 +256,11 @@ static void act(struct machine *machine, struct effects *effects)
     else if (run->plan.n > 0)
         run_begin(run, machine->view, effects);
     if (effects->ended.plan != OUTCOME_NONE)
-        plan_ended(machine, effects);
-    if (hands_over(run))
+        handle_plan_end(machine, effects);
+    if (is_handing_over(run))
         effects->ask_peers_ms = CYCLE_HANDOVER_MS;
     else if (machine->decision.ask_peers || stall_of_leader(machine->view))
-        effects->ask_peers_ms = machine->view->store.sync.quorum > 0 ? VOTE_ASK_MS : RACE_ASK_MS;
+        effects->ask_peers_ms = machine->view->store.sync.quorum > 0 ? VOTE_POLL_MS : RACE_POLL_MS;
 }
 
 /* --- the next cycle --- */
@@ -267,7 +274,7 @@ static bool is_busy(const struct machine *machine)
            guard_watch_is_waiting(&machine->guard) || sync_expects_joiner(view);
 }
 
-static void be_in_time(struct pace *pace, int64_t due_in_ms)
+static void schedule_no_later_than(struct pace *pace, int64_t due_in_ms)
 {
     if (due_in_ms > pace->in_ms + pace->slack_ms)
         return;
@@ -275,22 +282,23 @@ static void be_in_time(struct pace *pace, int64_t due_in_ms)
     pace->slack_ms = 0;
 }
 
-/* Soon while something is going on, and in time for the step's deadline and for L2. */
+/* The next cycle comes sooner while the member is busy, and in time for the step's deadline and for
+ * the demotion of L2. */
 struct pace machine_pace(const struct machine *machine)
 {
     const struct view *view = machine->view;
     const struct run *run = &machine->run;
     struct pace pace = { false, CYCLE_CALM_MS, CYCLE_SLACK_MS };
     if (is_busy(machine))
-        pace = (struct pace){ true, hands_over(run) ? CYCLE_HANDOVER_MS : CYCLE_BUSY_MS, 0 };
+        pace = (struct pace){ true, is_handing_over(run) ? CYCLE_HANDOVER_MS : CYCLE_BUSY_MS, 0 };
     if (run->running && run->deadline.ms != MONO_NEVER.ms)
-        be_in_time(&pace, mono_diff(run->deadline, view->now));
+        schedule_no_later_than(&pace, mono_diff(run->deadline, view->now));
     if (view_fresh_primary(view)) /* the former primary needs its slot */
-        be_in_time(&pace, view_fresh_for_ms(view));
+        schedule_no_later_than(&pace, view_fresh_for_ms(view));
     int64_t spare_ms = lease_left_ms(&view->lease, view->now) -
                        lease_demote_ms(&view->lease, view->policy.cpu_limited);
     if (view_is_primary(view) && spare_ms >= 0)
-        be_in_time(&pace, spare_ms + 1);
+        schedule_no_later_than(&pace, spare_ms + 1);
     return pace;
 }
 
@@ -302,13 +310,13 @@ struct effects machine_step(struct machine *machine, const struct machine_event 
     struct effects effects = { .cycle_now = false };
     switch (event->kind) { /* coverage: there is no other kind */
     case MACHINE_OBSERVED:
-        observed(machine, event, &effects);
+        observe_and_decide(machine, event, &effects);
         break;
     case MACHINE_PLAN:
-        plan(machine, &effects);
+        plan_next_action(machine, &effects);
         break;
     case MACHINE_ACT:
-        act(machine, &effects);
+        advance_plan(machine, &effects);
         break;
     case MACHINE_WITNESSED:
         machine->decision = (struct decision){
@@ -337,7 +345,7 @@ struct effects machine_step(struct machine *machine, const struct machine_event 
     case MACHINE_ACCEPT_LOSS:
         view->orders.accept_loss = effects.cycle_now = true;
         break;
-    case MACHINE_ACCEPT: /* an etcd that knows no cluster is to become this member's */
+    case MACHINE_ACCEPT: /* if etcd has no cluster, this member initializes it from its data */
         view->accept_restored = effects.cycle_now = true;
         view->orders.claim = view->store.initialize == 0;
         break;

@@ -1,12 +1,9 @@
 #pragma once
-/* The state machine of a data member: events in, effects out, no I/O and no clock. The sidecar and the
- * simulation both run it. A cycle is:
+/* The state machine of a data member: events in, effects out, no I/O and no clock. The sidecar and
+ * the simulation both run it. A cycle is:
  *
- *   observe   the caller fills the view
- *   decide    MACHINE_OBSERVED
- *   publish   the caller writes the member key (machine_show)
- *   plan      MACHINE_PLAN
- *   act       MACHINE_ACT
+ * observe the caller fills the view decide MACHINE_OBSERVED publish the caller writes the member
+ * key (machine_show) plan MACHINE_PLAN act MACHINE_ACT
  *
  * The other events may come at any time between these. Callers read the machine but never write it.
  * The same holds for the parts of the view that last from cycle to cycle: memory, orders and
@@ -22,14 +19,15 @@
 #include "sidecar/core/run.h"
 
 enum {
-    CYCLE_PACE_MS = 20,     /* the cycle at most so often, unless something ended */
-    CYCLE_HANDOVER_MS = 15, /* … while writes wait for a standby's word */
-    CYCLE_BUSY_MS = 100,    /* at least so often while something is going on */
-    CYCLE_CALM_MS = 1000,   /* so often always, … */
-    CYCLE_SLACK_MS = 350,   /* … or so much later, when something else wakes us */
+    CYCLE_PACE_MS = 20,     /* the minimum interval, unless an immediate cycle is requested */
+    CYCLE_HANDOVER_MS = 15, /* the interval while a handover waits for the successor's position */
+    CYCLE_BUSY_MS = 100,    /* the maximum interval while the member is busy */
+    CYCLE_CALM_MS = 1000,   /* the interval while it is idle */
+    CYCLE_SLACK_MS = 350,   /* an idle cycle may be this much later, to share another wake-up */
 };
 
-struct retry {          /* when a failed plan may be tried again */
+/* When a failed plan may be tried again. */
+struct retry {
     enum action action; /* ACT_WAIT: the last plan did not fail */
     int64_t pause_ms;
     struct mono at;
@@ -48,20 +46,20 @@ struct machine {
 };
 
 enum machine_event_kind {
-    MACHINE_OBSERVED,  /* the view is new: learn from it and decide */
-    MACHINE_PLAN,      /* interrupt an outranked plan; with none running, make the next one */
+    MACHINE_OBSERVED,  /* the view is updated: update the memory and decide */
+    MACHINE_PLAN,      /* interrupt a less urgent plan; if none runs, build the next one */
     MACHINE_ACT,       /* begin that plan, or advance the running one */
     MACHINE_WITNESSED, /* the whole cycle of a witness, which has nothing to decide */
     MACHINE_OPERATION_ENDED,
-    MACHINE_NO_OPERATION, /* the step that was to start is only a condition */
-    MACHINE_RESTART,      /* requests of an administrator */
+    MACHINE_NO_OPERATION, /* the step has no operation to start, only a condition */
+    MACHINE_RESTART,      /* this and the next three are an administrator's requests */
     MACHINE_RELOAD,
     MACHINE_REINIT,
     MACHINE_ACCEPT_LOSS,
-    MACHINE_ACCEPT,        /* S6: this etcd is trusted although the state file says otherwise */
+    MACHINE_ACCEPT,        /* S6: trust this etcd although it does not match the state file */
     MACHINE_PROMISED,      /* L6: a primary's POST /failsafe was acknowledged */
-    MACHINE_RECORD_LOADED, /* S6: the state file was read, */
-    MACHINE_RECORDED,      /* or written */
+    MACHINE_RECORD_LOADED, /* S6: the state file was read */
+    MACHINE_RECORDED,      /* S6: a write of the state file has ended */
 };
 
 struct machine_event {
@@ -77,7 +75,7 @@ struct machine_event {
             const struct err *err; /* may be NULL */
         } operation;
         struct {
-            int64_t timeout_ms; /* of the start; 0: as the settings say */
+            int64_t timeout_ms; /* for the start; 0: use primary_start_timeout */
         } restart;
         struct {
             bool from_leader;
@@ -96,22 +94,23 @@ struct machine_event {
     };
 };
 
-/* How a module hands an event to whoever runs the machine and carries out its effects. */
+/* Passes an event to the code that runs the machine and carries out its effects. */
 typedef void machine_send_fn(void *arg, const struct machine_event *event);
 
-/* Clears the view. */
+/* Also clears the view. */
 void machine_init(struct machine *machine, struct view *view, struct mono now,
                   int64_t wall_offset_ms);
 struct effects machine_step(struct machine *machine, const struct machine_event *event);
 
-/* A plan runs, and the decision is no reason to interrupt it. */
+/* Returns true if a plan is running and the current decision does not interrupt it. */
 bool machine_defers_decision(const struct machine *machine);
-/* Sets what the member key shows beside PostgreSQL's state: tags, pause and checkpoint_pending. */
+/* Sets the fields of the member key that depend on the machine, such as tags, pause and
+ * checkpoint_pending. */
 void machine_show(const struct machine *machine, struct member *member);
 
 struct pace {
-    bool busy; /* something is going on */
+    bool busy; /* a plan, a state change or a wait is in progress */
     int64_t in_ms, slack_ms;
 };
-/* After MACHINE_ACT: when the next cycle is due if no event comes first. */
+/* Returns when the next cycle is due if no event comes first. Call it after MACHINE_ACT. */
 struct pace machine_pace(const struct machine *machine);

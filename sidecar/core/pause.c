@@ -6,7 +6,8 @@
 #include "sidecar/core/rules.h"
 #include "sidecar/core/vote.h"
 
-/* An unmanaged primary gets this long to shut down and start under the guard, before another member leads. */
+/* An unmanaged primary gets this long to shut down and start under the guard, before another member
+ * leads. */
 enum { RESTART_IN_PLACE_MS = 30000 };
 
 static bool is_self(const struct view *view, const char *name)
@@ -14,21 +15,21 @@ static bool is_self(const struct view *view, const char *name)
     return strcmp(name, view->self) == 0;
 }
 
-static bool is_seen(const struct view *view)
+static bool unmanaged_server_seen(const struct view *view)
 {
     return view->pg.unmanaged == FACT_TRUE;
 }
 
-static bool is_seen_as_primary(const struct view *view)
+static bool unmanaged_primary_seen(const struct view *view)
 {
     return view->pg.unmanaged_primary == FACT_TRUE;
 }
 
-/* A switchover includes that the former primary follows the new one, where it can as it is: nothing is
- * rewound or removed for that. */
+/* A switchover during a pause also starts the former primary as a standby, if it can follow the new
+ * leader with its data unchanged. Nothing is rewound or removed for that. */
 static bool has_handed_over(const struct view *view)
 {
-    if (view->memory.pause.stays_down || is_seen(view))
+    if (view->memory.pause.stays_down || unmanaged_server_seen(view))
         return false;
     if (view_failover_due(view) && is_self(view, view->store.failover.leader))
         return true;
@@ -40,7 +41,7 @@ static bool has_handed_over(const struct view *view)
 static bool is_next_leader(const struct view *view)
 {
     return view_failover_due(view) && is_self(view, view->store.failover.candidate) &&
-           !(is_seen(view) && view_other_leads(view));
+           !(unmanaged_server_seen(view) && view_other_leads(view));
 }
 
 bool pause_start_is_requested(const struct view *view)
@@ -50,7 +51,7 @@ bool pause_start_is_requested(const struct view *view)
 }
 
 /* G1: the next rules would release the key or revoke its lease. */
-static bool gives_up_key(const struct view *view)
+static bool is_giving_up_key(const struct view *view)
 {
     const struct lease_holder *holder = &view->store.holder;
     /* A stopping node sends the release even if etcd has not responded lately. */
@@ -62,16 +63,18 @@ static bool gives_up_key(const struct view *view)
     return !view_self_leads(view) || !view_holds_lease(view) || view_failover_due(view);
 }
 
-/* L8: the holder record keeps the other members from racing. */
-static bool is_marked_here(const struct view *view)
+/* L8: the holder record names this member and has the fencing suspension flag, which keeps the
+ * other members out of the leader race. */
+static bool has_own_suspension_flag(const struct view *view)
 {
     const struct lease_holder *holder = &view->store.holder;
     return holder->exists && holder->lifted && !holder->released && is_self(view, holder->name);
 }
 
-/* This member was the last leader, or the last one that ran pgvigil has released the key. A lease of this
- * process in a released record would have to be revoked again, which ends the mark. */
-static bool may_mark(const struct view *view)
+/* The flag may be set if this member is or was the last leader, or if it runs an unmanaged primary
+ * and the last pgvigil leader has released the key. Without the key, the record must not name this
+ * process's lease: that lease would have to be revoked again, which clears the flag. */
+static bool may_set_suspension_flag(const struct view *view)
 {
     const struct store_view *store = &view->store;
     const struct lease_holder *holder = &store->holder;
@@ -82,34 +85,35 @@ static bool may_mark(const struct view *view)
         return false;
     if (is_self(view, holder->name))
         return true;
-    return holder->released && is_seen_as_primary(view) &&
+    return holder->released && unmanaged_primary_seen(view) &&
            (!sync_in_force(&store->sync) || is_self(view, store->sync.leader));
 }
 
-/* Without a holder record, pgvigil has never led: the server is one that a paused Patroni left running. */
+/* Without a holder record, pgvigil has never led: the server is one that a paused Patroni left
+ * running. */
 static bool may_run_as_primary(const struct view *view)
 {
-    return !view->store.holder.exists || is_marked_here(view) ||
-           (view->store.reachable && may_mark(view));
+    return !view->store.holder.exists || has_own_suspension_flag(view) ||
+           (view->store.reachable && may_set_suspension_flag(view));
 }
 
-/* Why no unmanaged server may run any longer; NULL: it may. */
-static const char *why_stop(const struct view *view)
+/* Returns the reason why an unmanaged server must not run any longer, or NULL if it may. */
+static const char *reason_to_stop_unmanaged(const struct view *view)
 {
     if (!view->policy.pause)
         return "the cluster is not paused";
-    if (is_seen_as_primary(view) && view_other_leads(view))
+    if (unmanaged_primary_seen(view) && view_other_leads(view))
         return "another member is the leader";
-    if (gives_up_key(view))
+    if (is_giving_up_key(view))
         return "this member is giving up the leader key";
-    if (is_seen_as_primary(view) && !may_run_as_primary(view))
+    if (unmanaged_primary_seen(view) && !may_run_as_primary(view))
         return "nothing in etcd prevents the promotion of another member";
     return pause_start_is_requested(view) ? "a request needs the data directory" : NULL;
 }
 
-/* I2. In pause a server can be started at any moment, so only a check that followed the reason to stop
- * it counts. */
-static bool is_vacant(const struct view *view)
+/* I2: during a pause a server can be started at any moment, so a check is evidence only if it ran
+ * after the reason to stop that server arose. */
+static bool no_unmanaged_server_runs(const struct view *view)
 {
     const struct pause_memory *memory = &view->memory.pause;
     return view->pg.unmanaged == FACT_FALSE && (memory->checked || !memory->exposed);
@@ -117,30 +121,32 @@ static bool is_vacant(const struct view *view)
 
 bool pause_may_clear_mark(const struct view *view)
 {
-    return !view->guard.tree_alive && is_vacant(view) &&
+    return !view->guard.tree_alive && no_unmanaged_server_runs(view) &&
            (!view->policy.pause || pause_start_is_requested(view));
 }
 
-/* Outside a pause, a server that does not answer at the member's address is left alone: an administrator
- * may be rescuing rows from data that cannot rejoin. */
-static bool needs_stop(const struct view *view)
+/* Outside a pause, a server that does not answer at the member's address is left alone: an
+ * administrator may be rescuing rows from data that cannot rejoin. */
+static bool unmanaged_needs_stop(const struct view *view)
 {
     if (view->memory.pause.exposed)
-        return !is_vacant(view);
+        return !no_unmanaged_server_runs(view);
     return view->pg.unmanaged_primary != FACT_UNKNOWN && view->store.holder.exists;
 }
 
-/* I1: precedes the rules that release the key, clear the mark or touch the data directory. */
+/* I1: this rule precedes those that release the key, clear the fencing suspension flag or touch the
+ * data directory. */
 bool rule_stop_unmanaged(const struct view *view, struct decision *decision)
 {
-    const char *why = why_stop(view);
-    if (view->guard.tree_alive || why == NULL || !needs_stop(view))
+    const char *why = reason_to_stop_unmanaged(view);
+    if (view->guard.tree_alive || why == NULL || !unmanaged_needs_stop(view))
         return false;
     if (view->guard.connected)
         return say(decision, ACT_STOP_UNMANAGED, "%s; %s", why,
-                   is_seen(view) ? "the server that was started by hand must be stopped"
-                                 : "checking that no server was started by hand");
-    if (view_failover_due(view) && !is_seen(view))
+                   unmanaged_server_seen(view)
+                       ? "the server that was started by hand must be stopped"
+                       : "checking that no server was started by hand");
+    if (view_failover_due(view) && !unmanaged_server_seen(view))
         return false;
     return say(
         decision, ACT_WAIT,
@@ -148,24 +154,25 @@ bool rule_stop_unmanaged(const struct view *view, struct decision *decision)
         "start the guard, or make sure that PostgreSQL is down and run \"pgvigilctl failover\"");
 }
 
-/* L8: an administrator can start this data as a primary at any time, also while the sidecar is down. */
-static bool needs_mark(const struct view *view)
+/* L8: an administrator can start this data as a primary at any time, also while the sidecar is
+ * down. */
+static bool needs_suspension_flag(const struct view *view)
 {
     bool starts_as_primary = view->pg.was_primary && !view->pg.in_recovery;
-    return (starts_as_primary || is_seen_as_primary(view)) && !view->guard.tree_alive &&
-           !is_marked_here(view) && may_mark(view);
+    return (starts_as_primary || unmanaged_primary_seen(view)) && !view->guard.tree_alive &&
+           !has_own_suspension_flag(view) && may_set_suspension_flag(view);
 }
 
-/* L8: in pause nobody races, and nothing is started or stopped. What runs is looked after as ever: S5 has
- * no exception. */
+/* L8: during a pause no member races, and no server is started or stopped. A running server is
+ * managed as usual, because S5 has no exception for a pause. */
 bool rule_pause(const struct view *view, struct decision *decision)
 {
     if (!view->policy.pause || view->pg.state == PG_UP || pause_start_is_requested(view))
         return false;
-    if (needs_mark(view))
+    if (needs_suspension_flag(view))
         return say(decision, ACT_LIFT,
                    "a primary that is started by hand in pause has no fencing deadline");
-    if (is_seen(view))
+    if (unmanaged_server_seen(view))
         return say(decision, ACT_WAIT,
                    "the cluster is paused, and PostgreSQL was started by hand; it is not managed "
                    "or fenced until \"pgvigilctl restart %s\" or \"pgvigilctl resume\" restarts it",
@@ -176,7 +183,8 @@ bool rule_pause(const struct view *view, struct decision *decision)
                view->self);
 }
 
-/* A leader that released the key had stopped its server, and a lease that ended had it killed. */
+/* A leader stops its server before it releases the key, and the guard kills the server when the
+ * lease ends. A server that still streams to this member was therefore started by hand. */
 bool pause_last_leader_runs(const struct view *view)
 {
     const struct lease_holder *holder = &view->store.holder;
@@ -214,7 +222,7 @@ bool pause_answer_failover(const struct view *view, struct decision *decision)
                request->candidate);
 }
 
-/* Nobody has led since this member did, so its data has every commit. */
+/* No other member has led since this one did, so its data has every commit. */
 static bool restarts_as_last_leader(const struct view *view)
 {
     return view->orders.restart && view->pg.was_primary && is_self(view, view->store.holder.name);
@@ -224,14 +232,14 @@ void pause_observe(struct view *view)
 {
     struct pause_memory *memory = &view->memory.pause;
     bool paused = view->policy.pause, down = !view->guard.tree_alive;
-    memory->exposed =
-        view->pg.state != PG_UP && (memory->exposed || (down && (paused || is_marked_here(view))));
-    memory->checked &= down && why_stop(view) != NULL;
+    memory->exposed = view->pg.state != PG_UP &&
+                      (memory->exposed || (down && (paused || has_own_suspension_flag(view))));
+    memory->checked &= down && reason_to_stop_unmanaged(view) != NULL;
     memory->leaderless = !view->store.leader_exists && (memory->leaderless || paused);
     memory->stays_down &= paused && down;
     memory->reclaims =
         paused && !view->store.leader_exists && (memory->reclaims || restarts_as_last_leader(view));
-    if (is_seen_as_primary(view))
+    if (unmanaged_primary_seen(view))
         memory->restart_until = mono_add(view->now, RESTART_IN_PLACE_MS);
     else if (!down)
         memory->restart_until = (struct mono){ 0 };

@@ -1,6 +1,7 @@
 #pragma once
-/* Manual operations in pause (docs/pause.md). An *unmanaged* server runs on this member's data directory
- * without being the guard's child, usually because an administrator ran pg_ctl start. No deadline fences it. */
+/* Manual operations in pause (docs/pause.md). An *unmanaged* server runs on this member's data
+ * directory without being the guard's child, usually because an administrator ran pg_ctl start. No
+ * deadline fences it. */
 #include <stdbool.h>
 
 #include "sidecar/core/decide.h"
@@ -9,16 +10,19 @@
 /* A request needs this member's stopped server to be started, although the cluster is paused. */
 bool pause_start_is_requested(const struct view *view);
 
-/* L8, I2: no server runs on this data directory, and an administrator is no longer free to start one. */
+/* L8, I2: may the fencing suspension flag be cleared? It may if no server runs on this data
+ * directory and an administrator is no longer free to start one. */
 bool pause_may_clear_mark(const struct view *view);
 
-/* This standby streams from the last leader, whose sidecar is down: that server was started by hand. */
+/* Returns true if this standby streams from the last leader while that leader's sidecar is down,
+ * which means that the server was started by hand. */
 bool pause_last_leader_runs(const struct view *view);
 
-/* For a paused leader whose server is down: carries out or refuses a failover request. False: there is none. */
+/* Carries out or refuses a failover request on a paused leader whose server is down. Returns false
+ * if there is no such request. */
 bool pause_answer_failover(const struct view *view, struct decision *decision);
 
 /* Called in every cycle before the decision: updates view->memory.pause. */
 void pause_observe(struct view *view);
-/* A plan for `action` has succeeded. */
+/* Updates view->memory.pause after a plan for `action` has succeeded. */
 void pause_learn(struct view *view, enum action action);

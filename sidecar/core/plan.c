@@ -24,8 +24,9 @@ const char *step_name(enum step_kind kind)
     return step_names[kind];
 }
 
-/* Clients wait for the next primary: the archiver and other WAL consumers get little time. */
-static void add_hurried_stop(struct plan *plan, const struct names *standbys)
+/* Clients are waiting for the next primary, so the archiver and other WAL consumers get little time
+ * to finish. */
+static void add_urgent_stop(struct plan *plan, const struct names *standbys)
 {
     struct step *stop = &plan->steps[plan->n];
     add_stop(plan, STOP_MS);
@@ -33,14 +34,15 @@ static void add_hurried_stop(struct plan *plan, const struct names *standbys)
     stop->names = *standbys;
 }
 
-/* P1: only before a planned stop, and its failure changes nothing. */
+/* P1: poolers are paused only before a planned stop, and the plan continues if that fails. */
 static void add_pause_poolers(struct plan *plan, const struct view *view)
 {
     if (view->policy.pooler_pause_ms > 0)
         add_optional(plan, STEP_PAUSE_POOLERS, view->policy.pooler_pause_ms);
 }
 
-/* "A restart in place as primary needs an SSN on disk that covers /sync" (S2): the start writes it. */
+/* S2: a primary restarts in place only if synchronous_standby_names on disk covers /sync. The start
+ * step writes that value. */
 static void add_start_primary(struct plan *plan, const struct view *view,
                               const struct names *standbys)
 {
@@ -48,36 +50,38 @@ static void add_start_primary(struct plan *plan, const struct view *view,
     plan->steps[plan->n - 1].ssn = sync_ssn_for(view, standbys);
 }
 
-/* S4: "The last step before pg_promote is a transaction that writes /sync = {leader: self, no
- * standbys}." Not where the cluster is asynchronous. */
+/* S4: the last step before pg_promote writes /sync with this member as leader and no standbys. An
+ * asynchronous cluster omits that step. */
 static void add_promotion(struct plan *plan, const struct view *view)
 {
-    const struct names nobody = { .n = 0 };
+    const struct names no_standbys = { .n = 0 };
     add(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms); /* L4 */
     add_optional(plan, STEP_END_BLOCKERS, QUICK_MS);
-    /* Only an accepted loss comes here without it; what is lost must not bar the next leader for ever. Nor must
-     * what nobody renews: without synchronous replication it grows older with each promotion. */
+    /* A member lacks the confirmed position here only after an accepted loss. The position is then
+     * deleted, or it would block every later leader. It is also deleted in an asynchronous cluster,
+     * where no leader updates it and it would age with each promotion. */
     bool synchronous = view->policy.sync_on || sync_in_force(&view->store.sync);
     if (!view_has_confirmed(view) || (!synchronous && view->store.confirmed_exists))
         add(plan, STEP_DROP_CONFIRMED, QUICK_MS);
     if (view->policy.sync_on && view->policy.sync_strict)
-        add_ssn(plan, SSN_NOBODY, &nobody); /* or the first commits had one copy */
+        add_ssn(plan, SSN_NOBODY, &no_standbys); /* or the first commits would not wait */
     if (synchronous)
-        add_names(plan, STEP_WRITE_SYNC, QUICK_MS, &nobody);
+        add_names(plan, STEP_WRITE_SYNC, QUICK_MS, &no_standbys);
     add(plan, STEP_PROMOTE, QUICK_MS);
     add(plan, STEP_AWAIT_PRIMARY, view->policy.primary_start_timeout_ms);
-    add_optional(plan, STEP_WRITE_HISTORY, QUICK_MS); /* the former primary waits to compare */
+    add_optional(plan, STEP_WRITE_HISTORY, QUICK_MS); /* the former primary needs /history */
 }
 
-static void plan_take(struct plan *plan, const struct view *view)
+static void plan_acquire_key(struct plan *plan, const struct view *view)
 {
     add(plan, STEP_TAKE_KEY, QUICK_MS);
     add_promotion(plan, view);
 }
 
-/* L6, L8: as take, but Postgres is a primary already. Under a lift the guard learns the new cookie and
- * stays without a deadline; else the next renewal that counts moves it. */
-static void plan_retake(struct plan *plan, const struct view *view)
+/* L6, L8: reacquires the leader key for a server that is already primary. If fencing is suspended,
+ * the guard gets the new cookie and still has no deadline. Otherwise the next confirmed renewal
+ * moves the deadline. */
+static void plan_reacquire_key(struct plan *plan, const struct view *view)
 {
     add(plan, STEP_TAKE_KEY, QUICK_MS);
     if (view->guard.lifted)
@@ -86,35 +90,36 @@ static void plan_retake(struct plan *plan, const struct view *view)
         add(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
 }
 
-/* L8. The mark is written even where it stands already: a late end of a former lift would else take it
- * away. */
-static void plan_lift(struct plan *plan, const struct view *view)
+/* L8: the suspension flag is written even if it is already set. Otherwise a delayed request that
+ * ends an earlier suspension could clear it. */
+static void plan_suspend_fencing(struct plan *plan, const struct view *view)
 {
     add(plan, STEP_MARK_LIFTED, QUICK_MS);
     if (view->guard.tree_alive)
         add(plan, STEP_GUARD_LIFT, QUICK_MS);
 }
 
-/* L8: the deadline is back before anybody may count with it. */
-static void plan_unlift(struct plan *plan, const struct view *view)
+/* L8: the guard has its deadline again before the flag is cleared and other members rely on it. */
+static void plan_resume_fencing(struct plan *plan, const struct view *view)
 {
     if (view->guard.lifted)
         add(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
     add(plan, STEP_CLEAR_LIFTED, QUICK_MS);
 }
 
-static void plan_round_the_lease(struct plan *plan, const struct view *view)
+static void plan_reacquire_or_fencing_change(struct plan *plan, const struct view *view)
 {
     if (plan->action == ACT_RETAKE)
-        plan_retake(plan, view);
+        plan_reacquire_key(plan, view);
     else if (plan->action == ACT_LIFT)
-        plan_lift(plan, view);
+        plan_suspend_fencing(plan, view);
     else
-        plan_unlift(plan, view);
+        plan_resume_fencing(plan, view);
 }
 
-/* L2: read-only before the lease ends; what is left after half of the time is killed. Under a lift
- * (L8) there is no end, and no reason to wait longer than any stop does. */
+/* L2: stops the primary before the lease ends. Processes that remain after half of the remaining
+ * time are killed. While fencing is suspended (L8) the lease has no end, and the usual stop timeout
+ * applies. */
 static void plan_demote(struct plan *plan, const struct view *view)
 {
     int64_t left_ms = lease_left_ms(&view->lease, view->now) -
@@ -123,11 +128,12 @@ static void plan_demote(struct plan *plan, const struct view *view)
     add_stop(plan, wait_ms < STOP_MS ? wait_ms : STOP_MS);
 }
 
-/* Initdb, then the first primary. WRITE_INITIALIZE stands before the rename: from then on this node's
- * initdb is the cluster's, also after a crash (rule_bootstrap finishes it). */
+/* Runs initdb and starts the first primary. /initialize is written before the new directory is
+ * renamed. From then on this data belongs to the cluster, and rule_bootstrap completes the work
+ * after a crash. */
 static void plan_bootstrap(struct plan *plan, const struct view *view)
 {
-    const struct names nobody = { .n = 0 };
+    const struct names no_standbys = { .n = 0 };
     if (view->store.initialize == 0) {
         add(plan, STEP_CREATE_INITIALIZE, QUICK_MS);
         add(plan, STEP_INITDB, UNBOUNDED);
@@ -137,8 +143,8 @@ static void plan_bootstrap(struct plan *plan, const struct view *view)
     add(plan, STEP_TAKE_KEY, QUICK_MS);
     add(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
     if (view->policy.sync_on)
-        add_names(plan, STEP_WRITE_SYNC, QUICK_MS, &nobody);
-    add_start_primary(plan, view, &nobody);
+        add_names(plan, STEP_WRITE_SYNC, QUICK_MS, &no_standbys);
+    add_start_primary(plan, view, &no_standbys);
     add(plan, STEP_AWAIT_PRIMARY, UNBOUNDED);
     add(plan, STEP_CREATE_ROLES, ROLES_MS);
     add(plan, STEP_POST_BOOTSTRAP, UNBOUNDED);
@@ -156,9 +162,9 @@ static void plan_finish_bootstrap(struct plan *plan, const struct view *view)
     add(plan, STEP_WRITE_CONFIG, QUICK_MS);
 }
 
-/* /sync is written even where it stays as it is: a late write of a growth that was cut short would else
- * arrive after a start with names that do not cover it (S2). Where it names another leader this is S4's
- * transaction. */
+/* /sync is written even if it does not change. Otherwise a delayed write that adds a standby could
+ * arrive after the server has started with a synchronous_standby_names that does not cover it (S2).
+ * If /sync names another leader, this write is the transaction of S4. */
 static void plan_start_primary(struct plan *plan, const struct view *view)
 {
     const struct sync_state *sync = &view->store.sync;
@@ -175,8 +181,9 @@ static void plan_start_primary(struct plan *plan, const struct view *view)
     plan->steps[plan->n - 1].any = any;
 }
 
-/* G1: the guard's word about everything that was asked of it before, a start included; or the proof that
- * nothing of it is left. */
+/* G1: before the release, the guard confirms that no process can commit, including any from a start
+ * that was requested earlier. That is unnecessary if the guard and all its processes are known to
+ * be gone. */
 static void plan_release(struct plan *plan, const struct view *view,
                          const struct decision *decision)
 {
@@ -185,13 +192,14 @@ static void plan_release(struct plan *plan, const struct view *view,
     add_named(plan, STEP_RELEASE_KEY, QUICK_MS, decision->peer);
 }
 
-static void plan_abandon(struct plan *plan)
+static void plan_abandon_lease(struct plan *plan)
 {
-    add(plan, STEP_KILL_TREE, KILL_MS); /* as for a release */
+    add(plan, STEP_KILL_TREE, KILL_MS); /* G1, as before a release */
     add(plan, STEP_REVOKE_LEASE, QUICK_MS);
 }
 
-/* A promotion first replays all that was received. Better that it catches up while clients can write. */
+/* A promotion first replays all received WAL, so the successor should catch up while clients can
+ * still write. */
 static void add_await_replay(struct plan *plan, const struct view *view, const char *successor)
 {
     if (!await_replay_lags(view, successor))
@@ -201,17 +209,17 @@ static void add_await_replay(struct plan *plan, const struct view *view, const c
     plan->steps[plan->n - 1].optional = true;
 }
 
-/* G1: the key goes when the successor has the shutdown checkpoint. The server then still has to free its
- * shared memory, and the second stop waits for that. */
-static void add_succession(struct plan *plan, const struct view *view,
-                           const struct decision *decision, const char *name)
+/* G1: the key is released once the successor has the shutdown checkpoint. The server then still has
+ * to free its shared memory, and the second stop waits for that. */
+static void add_handover_to_successor(struct plan *plan, const struct view *view,
+                                      const struct decision *decision, const char *name)
 {
     struct names successor = { .n = 0 };
     struct step *stop = &plan->steps[plan->n];
     names_add(&successor, name);
-    add_hurried_stop(plan, &successor);
-    /* The control file of a server that has not answered yet may tell of the previous shutdown.
-     * An asynchronous standby has every commit only once its WAL sender has exited. */
+    add_urgent_stop(plan, &successor);
+    /* The control file of a server that has not answered a query yet may describe the previous
+     * shutdown. An asynchronous standby has every commit only once its WAL sender has exited. */
     stop[0].until_inert = stop[1].until_inert =
         view->pg.state == PG_UP && !view->guard.lifted && sync_in_force(&view->store.sync);
     struct step *received = add(plan, STEP_AWAIT_RECEIVED, RECEIVED_MS);
@@ -221,7 +229,7 @@ static void add_succession(struct plan *plan, const struct view *view,
     if (view->store.sync.quorum > 0) /* S9: the successor then needs no votes */
         add_optional(plan, STEP_NARROW_SYNC, QUICK_MS);
     add_named(plan, STEP_RELEASE_KEY, QUICK_MS, decision->peer);
-    add_hurried_stop(plan, &successor);
+    add_urgent_stop(plan, &successor);
 }
 
 static void plan_handover(struct plan *plan, const struct view *view,
@@ -236,30 +244,31 @@ static void plan_handover(struct plan *plan, const struct view *view,
         add_checkpoint_before_stop(plan);
     add_pause_poolers(plan, view);
     if (successor[0] != '\0') {
-        add_succession(plan, view, decision, successor);
+        add_handover_to_successor(plan, view, decision, successor);
         return;
     }
     add_stop(plan, STOP_MS);
     add_named(plan, STEP_RELEASE_KEY, QUICK_MS, decision->peer);
 }
 
-/* S5: "A sync standby that stops in order first asks to leave /sync and stops when the primary has
- * shrunk, or after 2 s". */
-static void add_leave_sync(struct plan *plan, const struct view *view, bool must)
+/* S5: before a clean shutdown, a synchronous standby asks to leave /sync and waits up to 2 s for
+ * the primary to remove it. If `required` is set, it waits up to one ttl, and a timeout fails the
+ * plan. */
+static void add_leave_sync(struct plan *plan, const struct view *view, bool required)
 {
     if (!names_has(&view->store.sync.standbys, view->self))
         return;
-    add(plan, STEP_ASK_OUT, QUICK_MS)->optional = !must;
-    add(plan, STEP_AWAIT_OUT, must ? view->policy.ttl_ms : OUT_MS)->optional = !must;
+    add(plan, STEP_ASK_OUT, QUICK_MS)->optional = !required;
+    add(plan, STEP_AWAIT_OUT, required ? view->policy.ttl_ms : OUT_MS)->optional = !required;
 }
 
-static void plan_leave(struct plan *plan, const struct view *view)
+static void plan_stop_standby(struct plan *plan, const struct view *view)
 {
     add_leave_sync(plan, view, false);
     add_stop(plan, STOP_MS);
 }
 
-/* After a clone or a rewind, for which decision->peer is the leader. */
+/* Starts the standby after a clone or a rewind. decision->peer is the leader. */
 static void add_rejoin(struct plan *plan, const struct view *view, const struct decision *decision)
 {
     add_named(plan, STEP_START_STANDBY, QUICK_MS,
@@ -273,7 +282,7 @@ static void add_clone(struct plan *plan, const struct view *view, const struct d
     add_rejoin(plan, view, decision);
 }
 
-/* S2: "A member clones only while /sync does not name it, and writes a new data id first". */
+/* S2: a member clones only while /sync does not name it, and writes a new data ID first. */
 static void plan_clone(struct plan *plan, const struct view *view, const struct decision *decision)
 {
     add(plan, STEP_WRITE_DATA_ID, QUICK_MS);
@@ -306,7 +315,8 @@ static void plan_reclone(struct plan *plan, const struct view *view,
     add_clone(plan, view, decision);
 }
 
-/* Before a crashed primary restarts in place (S7), or before a server follows a newer timeline. */
+/* Scans the local WAL before a crashed primary restarts in place (S7), or before a server follows a
+ * newer timeline. */
 static void plan_read_wal(struct plan *plan, const struct view *view)
 {
     if (view->lease.owns_key)
@@ -315,8 +325,8 @@ static void plan_read_wal(struct plan *plan, const struct view *view)
         add(plan, STEP_SEEK_END, READ_WAL_MS)->lsn = history_fork(view);
 }
 
-/* Crash recovery makes a standby diverge. It also calls a rewound directory clean before it is consistent, and
- * pg_rewind then misses the pages that were copied. */
+/* Crash recovery makes a standby diverge. It also marks a rewound directory as clean before it is
+ * consistent, and pg_rewind then misses the pages that were copied. */
 static bool may_run_crash_recovery(const struct view *view)
 {
     if (view->pg.was_primary || view->pg.in_backup)
@@ -325,9 +335,10 @@ static bool may_run_crash_recovery(const struct view *view)
                                   : history_against_leader(view) == HISTORY_DIVERGED;
 }
 
-/* The leader's first checkpoint removes WAL from before the fork, and pg_rewind deletes its own copy of a
- * file that disappears while it runs. Before PostgreSQL 16 it also takes the timeline from that checkpoint.
- * The new data ID asks the leader for it (core/checkpoint.h), and crash recovery uses the time. */
+/* pg_rewind waits for the leader's first checkpoint, because that checkpoint removes WAL from
+ * before the fork and pg_rewind deletes its own copy of a file that disappears while it runs.
+ * Before PostgreSQL 16 it also takes the timeline from that checkpoint. The new data ID asks the
+ * leader for the checkpoint (core/checkpoint.h), and crash recovery runs meanwhile. */
 static void plan_rewind(struct plan *plan, const struct view *view, const struct decision *decision)
 {
     add_named(plan, STEP_REACH_LEADER, REACH_MS, decision->peer);
@@ -346,7 +357,8 @@ static void plan_rewind(struct plan *plan, const struct view *view, const struct
     add_rejoin(plan, view, decision);
 }
 
-/* Replay goes on until the server has stopped, so only the next cycle can tell whether a trim is enough. */
+/* Replay goes on until the server has stopped, so only the next cycle can tell whether a trim is
+ * enough. */
 static void plan_trim_wal(struct plan *plan, const struct view *view,
                           const struct decision *decision)
 {
@@ -380,7 +392,7 @@ static void plan_restart(struct plan *plan, const struct view *view,
     if (view_is_primary(view)) {
         add_checkpoint_before_stop(plan);
         add_pause_poolers(plan, view);
-        add_hurried_stop(plan, &(struct names){ .n = 0 });
+        add_urgent_stop(plan, &(struct names){ .n = 0 });
         plan_start_primary(plan, view);
         return;
     }
@@ -395,7 +407,7 @@ static void plan_reload(struct plan *plan)
     add(plan, STEP_RELOAD, QUICK_MS);
 }
 
-static void plan_settle(struct plan *plan, const struct view *view)
+static void plan_post_promotion(struct plan *plan, const struct view *view)
 {
     if (view->pg.slots_differ)
         add(plan, STEP_SLOTS, QUICK_MS);
@@ -423,7 +435,8 @@ static void plan_one_step(struct plan *plan, const struct decision *decision)
     add_named(plan, steps[decision->action], deadline_ms, decision->peer);
 }
 
-static void plan_usual(struct plan *plan, const struct view *view, const struct decision *decision)
+static void plan_normal_cluster(struct plan *plan, const struct view *view,
+                                const struct decision *decision)
 {
     switch (decision->action) {
     case ACT_WAIT:
@@ -444,7 +457,7 @@ static void plan_usual(struct plan *plan, const struct view *view, const struct 
         plan_demote(plan, view);
         break;
     case ACT_ABANDON:
-        plan_abandon(plan);
+        plan_abandon_lease(plan);
         break;
     case ACT_BOOTSTRAP:
         plan_bootstrap(plan, view);
@@ -462,12 +475,12 @@ static void plan_usual(struct plan *plan, const struct view *view, const struct 
         plan_release(plan, view, decision);
         break;
     case ACT_TAKE:
-        plan_take(plan, view);
+        plan_acquire_key(plan, view);
         break;
     case ACT_RETAKE:
     case ACT_LIFT:
     case ACT_UNLIFT:
-        plan_round_the_lease(plan, view);
+        plan_reacquire_or_fencing_change(plan, view);
         break;
     case ACT_PROMOTE:
         add_promotion(plan, view);
@@ -476,7 +489,7 @@ static void plan_usual(struct plan *plan, const struct view *view, const struct 
         plan_handover(plan, view, decision);
         break;
     case ACT_LEAVE:
-        plan_leave(plan, view);
+        plan_stop_standby(plan, view);
         break;
     case ACT_CLONE:
     case ACT_TRIM_WAL:
@@ -498,7 +511,7 @@ static void plan_usual(struct plan *plan, const struct view *view, const struct 
         plan_reload(plan);
         break;
     case ACT_SETTLE:
-        plan_settle(plan, view);
+        plan_post_promotion(plan, view);
         break;
     }
 }
@@ -507,7 +520,7 @@ struct plan plan_make(const struct view *view, const struct decision *decision)
 {
     struct plan plan = { .action = decision->action };
     if (!view->policy.standby_cluster || !plan_standby_cluster(&plan, view, decision))
-        plan_usual(&plan, view, decision);
+        plan_normal_cluster(&plan, view, decision);
     plan_add_scripts(&plan, view);
     return plan;
 }

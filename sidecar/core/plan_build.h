@@ -1,27 +1,28 @@
 #pragma once
-/* Private to the files that build plans: the deadlines of steps, and how a step is appended. */
+/* Step deadlines and functions that append a step. Private to the files that build plans. */
 #include <assert.h>
 
 #include "base/text.h"
 #include "sidecar/core/plan.h"
 
-/* Deadlines of steps that talk to the store, the guard or a healthy local server. */
+/* Deadlines of steps. QUICK_MS is for a request to etcd, the guard or a healthy local server. */
 enum {
     QUICK_MS = 3000,
     ROLES_MS = 30000,
-    STOP_MS = 20000, /* fast stop with a shutdown checkpoint; then the tree is killed */
+    STOP_MS = 20000, /* a fast shutdown with its checkpoint; then all processes are killed */
     KILL_MS = 60000,
     RECEIVED_MS = 1000,
     REPLAY_MS = 5000,
-    REPLAY_IN_GRACE_MS = 1000, /* G2: the checkpoint needs the rest */
+    REPLAY_IN_GRACE_MS = 1000, /* G2: the checkpoint needs the rest of the grace period */
     OUT_MS = 2000,
-    REACH_MS = 8000, /* a tool that connects, for 5 s at most: its own words say more */
-    SYNC_MS = 3000,  /* commits wait while the set grows */
+    /* Longer than the tool's connection timeout of 5 s, so that its error message is reported. */
+    REACH_MS = 8000,
+    SYNC_MS = 3000, /* commits wait while a synchronous standby is added */
     PROBE_MS = 2000,
     CHECKPOINT_MS = 300000,
     MEASURE_MS = 300000,
-    READ_WAL_MS = 60000, /* as long as the recovery that follows would read it */
-    UNBOUNDED = 0,       /* base backup, rewind, restore, a user's command: as long as it takes */
+    READ_WAL_MS = 60000, /* reading takes about as long as the recovery that follows */
+    UNBOUNDED = 0,       /* no deadline: base backup, rewind, restore or a user's command */
 };
 
 static inline struct step *add(struct plan *plan, enum step_kind kind, int64_t deadline_ms)

@@ -3,8 +3,9 @@
 #include "sidecar/core/plan_build.h"
 #include "sidecar/core/remote.h"
 
-/* Commits are no longer acknowledged here, and the remote may discard some that were. */
-static void add_end_of_sync(struct plan *plan, const struct view *view)
+/* Deletes /sync and the confirmed position. A standby cluster acknowledges no commits, and the
+ * remote primary may discard some that this cluster acknowledged earlier. */
+static void add_delete_sync_keys(struct plan *plan, const struct view *view)
 {
     if (view->store.confirmed_exists)
         add(plan, STEP_DROP_CONFIRMED, QUICK_MS);
@@ -18,21 +19,22 @@ static void plan_start_demoted(struct plan *plan, const struct view *view)
     add_optional(plan, STEP_SEAL_WAL, QUICK_MS);
     add_named(plan, STEP_ARCHIVE_WAL, UNBOUNDED, REMOTE_NAME);
     plan->steps[plan->n - 1].optional = true;
-    add_end_of_sync(plan, view);
+    add_delete_sync_keys(plan, view);
     add_named(plan, STEP_START_STANDBY, QUICK_MS, REMOTE_NAME);
 }
 
-/* R3: /config comes first. Without it, a member whose own file lacks standby_cluster would be promoted.
- * The data of a primary keep other members out of the race, as in any cluster (S1). */
+/* R3: /config is written first. Without it, a member whose own configuration file lacks
+ * standby_cluster would be promoted. A member with a primary's data keeps the other members out of
+ * the leader race, as in any cluster (S1). */
 static void plan_claim_standby(struct plan *plan, const struct view *view)
 {
     add(plan, STEP_WRITE_CONFIG, QUICK_MS);
     add(plan, view->pg.was_primary ? STEP_CLAIM : STEP_WRITE_INITIALIZE, QUICK_MS);
 }
 
-static void plan_settle_standby(struct plan *plan, const struct view *view)
+static void plan_standby_leader_upkeep(struct plan *plan, const struct view *view)
 {
-    add_end_of_sync(plan, view);
+    add_delete_sync_keys(plan, view);
     if (!view->store.config_exists)
         add(plan, STEP_WRITE_CONFIG, QUICK_MS);
     if (remote_history_is_due(view))
@@ -42,8 +44,8 @@ static void plan_settle_standby(struct plan *plan, const struct view *view)
 }
 
 /* R2: a server without a deadline cannot have been promoted, so its readers stay connected. */
-static bool plan_unfenced(struct plan *plan, const struct view *view,
-                          const struct decision *decision)
+static bool plan_release_without_stop(struct plan *plan, const struct view *view,
+                                      const struct decision *decision)
 {
     if (!remote_is_unfenced(view))
         return false;
@@ -65,20 +67,20 @@ bool plan_standby_cluster(struct plan *plan, const struct view *view,
     } else if (action == ACT_START_STANDBY && demoted) {
         plan_start_demoted(plan, view);
     } else if (action == ACT_BOOTSTRAP && view->store.initialize == 0) {
-        add(plan, STEP_CREATE_INITIALIZE, QUICK_MS); /* rule_claim goes on with the copy */
+        add(plan, STEP_CREATE_INITIALIZE, QUICK_MS); /* rule_claim continues after the backup */
         add_named(plan, STEP_BASE_BACKUP, UNBOUNDED, REMOTE_NAME);
     } else if (action == ACT_CLAIM) {
         plan_claim_standby(plan, view);
     } else if (action == ACT_TAKE) {
         add(plan, STEP_TAKE_KEY, QUICK_MS);
-        add_end_of_sync(plan, view);
+        add_delete_sync_keys(plan, view);
     } else if (action == ACT_SETTLE && view->pg.in_recovery) {
-        plan_settle_standby(plan, view);
+        plan_standby_leader_upkeep(plan, view);
     } else if (action == ACT_HANDOVER && view->pg.in_recovery && !remote_is_unfenced(view)) {
         add_stop(plan, STOP_MS);
         add_named(plan, STEP_RELEASE_KEY, QUICK_MS, decision->peer);
     } else {
-        return plan_unfenced(plan, view, decision);
+        return plan_release_without_stop(plan, view, decision);
     }
     return true;
 }

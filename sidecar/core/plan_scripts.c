@@ -8,7 +8,7 @@ enum {
     BEFORE_STOP_MS = 10000,  /* G2: half of the default time for a handover */
 };
 
-/* plan->n if it has none. */
+/* Returns the index of the first step of this kind, or plan->n if there is none. */
 static size_t find_step(const struct plan *plan, enum step_kind kind)
 {
     size_t at = 0;
@@ -25,8 +25,8 @@ static void insert_step(struct plan *plan, size_t at, struct step step)
     plan->n++;
 }
 
-/* L4, S4: the lease and the guard's deadline are checked after the script, and /sync is still untouched
- * if it fails. */
+/* L4, S4: the lease and the guard's deadline are checked after the script, and /sync is still
+ * untouched if it fails. */
 static void add_pre_promote(struct plan *plan)
 {
     if (find_step(plan, STEP_PROMOTE) < plan->n)
@@ -35,7 +35,7 @@ static void add_pre_promote(struct plan *plan)
 }
 
 /* L2: a demotion waits for no script, and neither does a restart that a promotion is waiting for.
- * P1: the poolers hold clients only after it. */
+ * P1: the poolers are paused only after the script has run. */
 static void add_before_stop(struct plan *plan, const struct view *view)
 {
     size_t stop = find_step(plan, STEP_STOP_FAST), pause = find_step(plan, STEP_PAUSE_POOLERS);
@@ -49,8 +49,9 @@ static void add_before_stop(struct plan *plan, const struct view *view)
         (struct step){ .kind = STEP_BEFORE_STOP, .deadline_ms = limit_ms, .optional = true });
 }
 
-/* Other members would wait for the requested candidate, whose script has just refused. */
-static void withdraw_request(struct plan *plan, const struct view *view)
+/* The /failover request is cleared because other members would wait for the requested candidate,
+ * whose pre_promote script has just failed. */
+static void add_clear_failover_request(struct plan *plan, const struct view *view)
 {
     if (plan->action == ACT_RELEASE && view->store.failover.exists && view_pre_promote_failed(view))
         insert_step(plan, 0,
@@ -59,8 +60,9 @@ static void withdraw_request(struct plan *plan, const struct view *view)
                                    .optional = true });
 }
 
-/* S1: only a synchronous standby has every commit of a primary that is killed before it has shut down. */
-static void limit_stop(struct plan *plan, const struct view *view)
+/* S1: only a synchronous standby has every commit of a primary that is killed before it has shut
+ * down. */
+static void apply_primary_stop_timeout(struct plan *plan, const struct view *view)
 {
     int64_t limit_ms = view->policy.primary_stop_timeout_ms;
     bool hands_over = plan->action == ACT_HANDOVER;
@@ -77,8 +79,8 @@ static void limit_stop(struct plan *plan, const struct view *view)
 
 void plan_add_scripts(struct plan *plan, const struct view *view)
 {
-    limit_stop(plan, view);
-    withdraw_request(plan, view);
+    apply_primary_stop_timeout(plan, view);
+    add_clear_failover_request(plan, view);
     if (view->policy.pre_promote)
         add_pre_promote(plan);
     if (view->policy.before_stop && view->pg.state == PG_UP)

@@ -1,5 +1,6 @@
 #pragma once
-/* Where pre_promote and before_stop run in a plan, what ends them early, and primary_stop_timeout. */
+/* Adds the pre_promote and before_stop scripts to a plan, decides when they are cut short, and
+ * applies primary_stop_timeout. */
 #include "sidecar/core/await.h"
 #include "sidecar/core/plan.h"
 

@@ -1,5 +1,6 @@
 #pragma once
-/* The plans that change the synchronous set (design part 5). A part of plan_make. */
+/* Builds the plans that change the set of synchronous standbys (docs/design.md, "Synchronous
+ * replication"). Only plan_make uses it. */
 #include "sidecar/core/plan.h"
 
 /* For ACT_SYNC_SHRINK, ACT_SYNC_GROW, ACT_SYNC_WAKE and ACT_SYNC_OFF. */

@@ -4,7 +4,7 @@
 
 #include "base/text.h"
 
-static size_t find(const struct pooler_roster *roster, const char *name)
+static size_t find_pooler(const struct pooler_roster *roster, const char *name)
 {
     size_t i = 0;
     while (i < roster->n && strcmp(roster->entries[i].name, name) != 0)
@@ -15,7 +15,7 @@ static size_t find(const struct pooler_roster *roster, const char *name)
 bool poolers_register(struct pooler_roster *roster, const char *name, int64_t paused,
                       struct mono now)
 {
-    size_t i = find(roster, name);
+    size_t i = find_pooler(roster, name);
     if (i == LIMIT_POOLERS)
         return false;
     struct pooler_entry *entry = &roster->entries[i];
@@ -32,7 +32,7 @@ bool poolers_register(struct pooler_roster *roster, const char *name, int64_t pa
 
 void poolers_remove(struct pooler_roster *roster, const char *name)
 {
-    size_t i = find(roster, name);
+    size_t i = find_pooler(roster, name);
     if (i < roster->n)
         roster->entries[i] = roster->entries[--roster->n];
 }
@@ -49,7 +49,8 @@ struct poolers_view poolers_observe(struct pooler_roster *roster, struct mono no
     return view;
 }
 
-/* A pooler holds its clients only on evidence: a server that cannot be probed may be serving them. */
+/* A pooler holds its clients only on evidence that the server is unavailable. A server that cannot
+ * be probed may still be serving them. */
 static enum pooler_server server_state(const struct view *view, enum action running)
 {
     const struct pg_view *pg = &view->pg;

@@ -1,6 +1,7 @@
 #pragma once
-/* Connection poolers as a member sees them: who is registered, who has paused, and what they are told.
- * Poolers can only delay a planned stop, and only until the deadline of STEP_PAUSE_POOLERS (P1). */
+/* Tracks which connection poolers are registered with this member and which have paused, and builds
+ * the report that they receive. Poolers can only delay a planned stop, and only until the deadline
+ * of STEP_PAUSE_POOLERS (P1). */
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -19,12 +20,12 @@ struct pooler_roster {
     struct pooler_entry entries[LIMIT_POOLERS];
 };
 
-/* Registers or renews a pooler. `paused` 0 keeps an earlier acknowledgement, since polls can overtake
- * each other. False: the roster is full. */
+/* Registers a pooler or renews its registration. A `paused` of 0 keeps an earlier acknowledgement,
+ * because polls can arrive out of order. Returns false if the roster is full. */
 bool poolers_register(struct pooler_roster *roster, const char *name, int64_t paused,
                       struct mono now);
 void poolers_remove(struct pooler_roster *roster, const char *name);
-/* Drops expired registrations, and sums up the others. */
+/* Drops expired registrations and summarizes the others. */
 struct poolers_view poolers_observe(struct pooler_roster *roster, struct mono now);
 
 struct pooler_report poolers_report(const struct view *view, const struct run *run);

@@ -7,8 +7,10 @@
 #include "sidecar/core/rules.h"
 
 enum {
-    BLOCKED_MS = 20000, /* without progress, until the alarm */
-    SETTLED_MS = 3000,  /* until then, a follower's published position may be newer than our own */
+    BLOCKED_MS = 20000, /* the time without progress after which the alarm is raised */
+    /* A streaming member's published position may be newer than this member's own, until the latter
+     * has been unchanged for this long. */
+    POSITION_STABLE_MS = 3000,
 };
 
 /* --- a standby cluster --- */
@@ -38,7 +40,7 @@ static const char *remote_obstacle(const struct view *view)
     return "the remote has not reported its WAL position yet";
 }
 
-/* A primary's archive has nothing that the primary lacks. */
+/* The archive is not checked if the remote is a primary, which has all WAL that its archive has. */
 static const char *archive_obstacle(const struct view *view)
 {
     static const char *const obstacles[] = {
@@ -62,7 +64,7 @@ static const struct member *member_ahead(const struct view *view)
         lsn_t end = member->receive_lsn > member->xlog_location ? member->receive_lsn
                                                                 : member->xlog_location;
         if (peer->has_key && member->timeline == view->pg.timeline.tli && end > view->pg.position &&
-            (!member->streaming || view->drain.idle_ms > SETTLED_MS))
+            (!member->streaming || view->drain.idle_ms > POSITION_STABLE_MS))
             return member;
     }
     return NULL;
@@ -74,7 +76,7 @@ static const char *source_obstacle(const struct view *view)
     return obstacle != NULL ? obstacle : archive_obstacle(view);
 }
 
-static bool is_waiting(const struct view *view)
+static bool promotion_is_waiting_for_wal(const struct view *view)
 {
     return view->policy.promoting && remote_self_leads(view);
 }
@@ -113,7 +115,7 @@ bool promotion_is_pending(const struct view *view)
 /* --- an ordinary cluster --- */
 
 /* A manual failover can overrule S1 and S7. */
-static bool is_vouched_by_sync(const struct view *view)
+static bool sync_guarantees_commits(const struct view *view)
 {
     const struct store_view *store = &view->store;
     bool overrules = store->failover.exists && store->failover.leader[0] == '\0' &&
@@ -138,11 +140,11 @@ bool promotion_observe(struct view *view)
     struct promotion_memory *memory = &view->memory.promotion;
     view->orders.accept_loss &= promotion_is_pending(view);
     if (!view->store.leader_exists && !view->lease.owns_key) /* S4 rewrites /sync later */
-        memory->outside_sync = !is_vouched_by_sync(view);
+        memory->outside_sync = !sync_guarantees_commits(view);
     if (!view->lease.owns_key || memory->cleared_for != view->lease.create_revision ||
         (view->policy.standby_cluster && !view->policy.promoting))
         memory->cleared_for = 0;
-    if (!is_waiting(view) || !view->clear_head || promotion_is_cleared(view))
+    if (!promotion_is_waiting_for_wal(view) || !view->clear_head || promotion_is_cleared(view))
         return false;
     if (!view->orders.accept_loss && (source_obstacle(view) != NULL || member_ahead(view) != NULL))
         return false;
@@ -161,7 +163,7 @@ void promotion_alarm(struct alarms *alarms, const struct view *view)
                     "member lacks, so the cluster has no primary. Repair the archive or, to give "
                     "up its WAL, %s",
                     give_up);
-    if (!is_waiting(view) || view->drain.stalled_ms <= BLOCKED_MS)
+    if (!promotion_is_waiting_for_wal(view) || view->drain.stalled_ms <= BLOCKED_MS)
         return;
     const char *obstacle = source_obstacle(view);
     const struct member *ahead = member_ahead(view);
