@@ -16,11 +16,11 @@ struct fetch {
     struct http_call *call;
 };
 
-static void take_status(json_t *member, const json_t *status)
+static void copy_alarms(json_t *member, const json_t *status)
 {
     const json_t *ours = json_object_get(status, "pgvigil");
     json_t *alarms = json_object_get(ours, "alarms");
-    const char *uncoded = ctl_text(ours, "alarm"); /* all that an older member reports */
+    const char *uncoded = ctl_text(ours, "alarm"); /* older versions report only this */
     if (json_array_size(alarms) > 0)
         json_object_set(member, "alarms", alarms);
     else if (uncoded[0] != '\0')
@@ -34,7 +34,7 @@ static void on_status(void *arg, const struct http_result *result)
     auto_json json_t *status = NULL;
     if (result->code == ERR_OK && result->body != NULL &&
         json_parse(result->body, strlen(result->body), "status", &status, NULL) == ERR_OK)
-        take_status(fetch->member, status);
+        copy_alarms(fetch->member, status);
     else
         json_object_set_new(fetch->member, "alarms_unknown", json_true());
     if (--*fetch->pending == 0)

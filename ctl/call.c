@@ -1,4 +1,4 @@
-/* Requests that are waited for. */
+/* Blocking REST requests. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,25 +8,25 @@
 #include "base/url.h"
 #include "ctl/ctl.h"
 
-struct waiting {
+struct blocking_call {
     struct loop *loop;
     struct ctl_answer answer;
 };
 
 static void on_done(void *arg, const struct http_result *result)
 {
-    struct waiting *waiting = arg;
-    waiting->answer.code = result->code;
-    waiting->answer.status = result->status;
-    waiting->answer.body = mem_strdup(result->body != NULL ? result->body : "");
-    text_copy(waiting->answer.error, sizeof(waiting->answer.error), result->error);
-    loop_stop(waiting->loop);
+    struct blocking_call *blocking_call = arg;
+    blocking_call->answer.code = result->code;
+    blocking_call->answer.status = result->status;
+    blocking_call->answer.body = mem_strdup(result->body != NULL ? result->body : "");
+    text_copy(blocking_call->answer.error, sizeof(blocking_call->answer.error), result->error);
+    loop_stop(blocking_call->loop);
 }
 
 struct ctl_answer ctl_rest(struct ctl *ctl, const char *method, const char *url, const char *body,
                            int64_t timeout_ms)
 {
-    struct waiting waiting = { .loop = ctl->loop };
+    struct blocking_call blocking_call = { .loop = ctl->loop };
     static const char *const headers[] = { "Content-Type: application/json", NULL };
     bool unsafe = strcmp(method, "GET") != 0;
     struct http_request request = {
@@ -43,10 +43,10 @@ struct ctl_answer ctl_rest(struct ctl *ctl, const char *method, const char *url,
         .user = ctl->username,
         .password = ctl->password,
     };
-    struct http_call *call = http_start(ctl->http, &request, on_done, &waiting);
+    struct http_call *call = http_start(ctl->http, &request, on_done, &blocking_call);
     loop_run(ctl->loop);
     http_call_free(call);
-    return waiting.answer;
+    return blocking_call.answer;
 }
 
 void ctl_answer_done(struct ctl_answer *answer)
@@ -62,14 +62,14 @@ char *ctl_url(const char *api_url, const char *path)
     return text_take(&url);
 }
 
-static void end_pause(void *arg)
+static void stop_loop(void *arg)
 {
     loop_stop(arg);
 }
 
 void ctl_pause(struct ctl *ctl, int64_t ms)
 {
-    auto_source struct source *timer = loop_timer(ctl->loop, end_pause, ctl->loop);
+    auto_source struct source *timer = loop_timer(ctl->loop, stop_loop, ctl->loop);
     source_arm_in(timer, ms);
     loop_run(ctl->loop);
 }

@@ -1,4 +1,4 @@
-/* The cluster in the form of GET /cluster, out of the keys of the store or from a member. */
+/* Loads the cluster state in the format of GET /cluster, from etcd or from a member's REST API. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,7 +15,7 @@
 #include "etcd/kv.h"
 #include "settings/repair.h"
 
-enum { READ_TIMEOUT_MS = 10000, ORDER_TIMEOUT_MS = 10000 };
+enum { READ_TIMEOUT_MS = 10000, REQUEST_TIMEOUT_MS = 10000 };
 
 const char *ctl_text(const json_t *object, const char *key)
 {
@@ -23,12 +23,12 @@ const char *ctl_text(const json_t *object, const char *key)
     return text != NULL ? text : "";
 }
 
-/* ---- from the store --------------------------------------------------------------------------- */
+/* ---- from etcd ------------------------------------------------------------------------------- */
 
 struct keys {
     struct ctl *ctl;
     struct ctl_cluster *cluster;
-    json_t *members; /* name -> value */
+    json_t *members; /* the member keys' values, by member name */
     json_t *witnesses;
     char leader[LIMIT_NAME];
     struct sync_state sync;
@@ -93,8 +93,9 @@ static void on_keys(void *arg, const struct etcd_range_result *result)
     loop_stop(keys->ctl->loop);
 }
 
-/* A standby leader has no fencing to suspend, and a leader that runs Patroni does not write the record. */
-static bool is_unmarked(const struct keys *keys)
+/* L8: true if the last leader has yet to flag fencing as suspended in the holder record. A standby
+ * leader has no fencing to suspend, and a leader that runs Patroni does not write the record. */
+static bool is_fencing_suspension_pending(const struct keys *keys)
 {
     const struct lease_holder *holder = &keys->holder;
     const char *role = ctl_text(json_object_get(keys->members, keys->leader), "role");
@@ -105,7 +106,7 @@ static bool is_unmarked(const struct keys *keys)
     return holder->exists && !holder->released && !holder->lifted && !foreign && !standby;
 }
 
-static void build(struct keys *keys)
+static void build_cluster_from_keys(struct keys *keys)
 {
     struct ctl_cluster *cluster = keys->cluster;
     const char *mode = json_string_value(json_object_get(cluster->config, "synchronous_mode"));
@@ -130,12 +131,12 @@ static void build(struct keys *keys)
     cluster->cluster = json_object();
     json_object_set_new(cluster->cluster, "members", members);
     cluster->pause = settings_read_pause(cluster->config) == SETTINGS_PAUSE_ON;
-    cluster->unmarked = is_unmarked(keys);
+    cluster->unmarked = is_fencing_suspension_pending(keys);
     cluster_add_schedule(cluster->cluster, keys->failover);
     json_object_set_new(cluster->cluster, "witness", witnesses);
 }
 
-static enum err_code load_store(struct ctl *ctl, struct ctl_cluster *cluster, struct err *err)
+static enum err_code load_from_etcd(struct ctl *ctl, struct ctl_cluster *cluster, struct err *err)
 {
     struct keys keys = {
         .ctl = ctl, .cluster = cluster, .members = json_object(), .witnesses = json_object()
@@ -146,7 +147,7 @@ static enum err_code load_store(struct ctl *ctl, struct ctl_cluster *cluster, st
     loop_run(ctl->loop);
     etcd_call_free(call);
     if (keys.code == ERR_OK)
-        build(&keys);
+        build_cluster_from_keys(&keys);
     json_decref(keys.members);
     json_decref(keys.witnesses);
     json_decref(keys.failover);
@@ -160,7 +161,7 @@ static enum err_code load_store(struct ctl *ctl, struct ctl_cluster *cluster, st
             : "");
 }
 
-/* ---- from a member ---------------------------------------------------------------------------- */
+/* ---- from a member --------------------------------------------------------------------------- */
 
 static enum err_code get_json(struct ctl *ctl, const char *path, json_t **ret_json, struct err *err)
 {
@@ -179,7 +180,7 @@ static enum err_code get_json(struct ctl *ctl, const char *path, json_t **ret_js
     return code;
 }
 
-static enum err_code load_rest(struct ctl *ctl, struct ctl_cluster *cluster, struct err *err)
+static enum err_code load_from_rest(struct ctl *ctl, struct ctl_cluster *cluster, struct err *err)
 {
     auto_json json_t *status = NULL;
     enum err_code code = get_json(ctl, REST_CLUSTER, &cluster->cluster, err);
@@ -210,7 +211,7 @@ enum err_code ctl_cluster_load(struct ctl *ctl, struct ctl_cluster *ret_cluster,
 {
     struct ctl_cluster cluster = { 0 };
     enum err_code code =
-        ctl->etcd != NULL ? load_store(ctl, &cluster, err) : load_rest(ctl, &cluster, err);
+        ctl->etcd != NULL ? load_from_etcd(ctl, &cluster, err) : load_from_rest(ctl, &cluster, err);
     if (code != ERR_OK) {
         ctl_cluster_done(&cluster);
         return code;
@@ -245,35 +246,35 @@ json_t *ctl_cluster_member(const struct ctl_cluster *cluster, const char *name)
     return NULL;
 }
 
-static bool ask(struct ctl *ctl, const json_t *member, const char *method, const char *path,
-                const char *body, struct text *said)
+static bool request_member(struct ctl *ctl, const json_t *member, const char *method,
+                           const char *path, const char *body, struct text *reply)
 {
     auto_free char *url = ctl_url(ctl_text(member, "api_url"), path);
-    struct ctl_answer answer = ctl_rest(ctl, method, url, body, ORDER_TIMEOUT_MS);
+    struct ctl_answer answer = ctl_rest(ctl, method, url, body, REQUEST_TIMEOUT_MS);
     bool good = answer.code == ERR_OK && answer.status == 200;
-    text_clear(said);
+    text_clear(reply);
     if (good)
-        text_add(said, answer.body);
+        text_add(reply, answer.body);
     else if (answer.code != ERR_OK)
-        text_addf(said, "%s: %s", url, answer.error);
+        text_addf(reply, "%s: %s", url, answer.error);
     else
-        text_addf(said, "status code=%d, (%s)", answer.status, answer.body);
+        text_addf(reply, "status code=%d, (%s)", answer.status, answer.body);
     ctl_answer_done(&answer);
     return good;
 }
 
 bool ctl_rest_any(struct ctl *ctl, const struct ctl_cluster *cluster, const char *method,
-                  const char *path, const char *body, struct text *said)
+                  const char *path, const char *body, struct text *reply)
 {
     const json_t *leader =
         cluster->leader != NULL ? ctl_cluster_member(cluster, cluster->leader) : NULL;
-    text_add(said, "the cluster has no registered members");
-    if (leader != NULL && ask(ctl, leader, method, path, body, said))
+    text_add(reply, "the cluster has no registered members");
+    if (leader != NULL && request_member(ctl, leader, method, path, body, reply))
         return true;
     size_t i;
     json_t *member;
     json_array_foreach (json_object_get(cluster->cluster, "members"), i, member) {
-        if (member != leader && ask(ctl, member, method, path, body, said))
+        if (member != leader && request_member(ctl, member, method, path, body, reply))
             return true;
     }
     return false;

@@ -1,4 +1,4 @@
-/* Where the cluster is: a configuration file, etcd endpoints, or a member's REST API. */
+/* Locates the cluster through a configuration file, etcd endpoints or a member's REST API. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -55,7 +55,7 @@ static enum err_code read_config(struct ctl *ctl, struct err *err)
 }
 
 /* With pgvigil.tls, managed etcd may not have turned TLS on yet. */
-static bool negotiates(const struct config *config)
+static bool may_use_plaintext(const struct config *config)
 {
     return config != NULL && config->tls.mode != CONFIG_TLS_OFF && !config->etcd.external;
 }
@@ -63,7 +63,7 @@ static bool negotiates(const struct config *config)
 static enum err_code load_tls(struct ctl *ctl, struct err *err)
 {
     struct http_tls_files rest = { .insecure = ctl->args.insecure };
-    struct http_tls_files store = { .insecure = ctl->args.insecure };
+    struct http_tls_files etcd_files = { .insecure = ctl->args.insecure };
     const struct config *config = ctl->config;
     if (config != NULL) {
         rest.ca = config->ctl.cacert;
@@ -71,20 +71,20 @@ static enum err_code load_tls(struct ctl *ctl, struct err *err)
         rest.key = config->ctl.keyfile;
         rest.key_password = config->ctl.keyfile_password;
         rest.insecure |= config->ctl.insecure;
-        store.ca = config->etcd.cacert;
-        store.cert = config->etcd.cert;
-        store.key = config->etcd.key;
-        store.may_be_missing = negotiates(config);
+        etcd_files.ca = config->etcd.cacert;
+        etcd_files.cert = config->etcd.cert;
+        etcd_files.key = config->etcd.key;
+        etcd_files.may_be_missing = may_use_plaintext(config);
     }
     enum err_code code = http_tls_load(&rest, &ctl->tls, err);
     if (code == ERR_OK)
-        code = http_tls_load(&store, &ctl->etcd_tls, err);
-    http_tls_allow_plaintext(ctl->etcd_tls, negotiates(config));
+        code = http_tls_load(&etcd_files, &ctl->etcd_tls, err);
+    http_tls_allow_plaintext(ctl->etcd_tls, may_use_plaintext(config));
     return code;
 }
 
-/* False: there are more than `max`. */
-static bool split(char *list, const char **items, size_t max)
+/* Splits a comma-separated list in place. Returns false if it has more than `max` items. */
+static bool split_list(char *list, const char **items, size_t max)
 {
     char *save = NULL;
     size_t n = 0;
@@ -103,7 +103,7 @@ static enum err_code connect_etcd(struct ctl *ctl, struct err *err)
     struct etcd_config etcd = { .endpoints = endpoints, .tls = ctl->etcd_tls };
     size_t n = 0;
     if (list != NULL) {
-        if (!split(list, endpoints, LIMIT_ENDPOINTS))
+        if (!split_list(list, endpoints, LIMIT_ENDPOINTS))
             return err_set(err, ERR_LIMIT, "--endpoints: specify at most %d", LIMIT_ENDPOINTS);
     } else if (config != NULL) {
         for (; n < config->etcd.endpoints.n && n < LIMIT_ENDPOINTS; n++)
@@ -145,7 +145,7 @@ void ctl_set_scope(struct ctl *ctl, const char *scope)
     ctl->prefix = text_take(&prefix);
 }
 
-static enum err_code name_cluster(struct ctl *ctl, struct err *err)
+static enum err_code resolve_scope(struct ctl *ctl, struct err *err)
 {
     const struct ctl_args *args = &ctl->args;
     const char *scope = args->scope;
@@ -172,7 +172,7 @@ enum err_code ctl_open(struct ctl *ctl, struct err *err)
     ctl->http = http_new(ctl->loop, DEAD_PEER_MS);
     code = load_tls(ctl, err);
     if (code == ERR_OK)
-        code = name_cluster(ctl, err);
+        code = resolve_scope(ctl, err);
     if (code != ERR_OK)
         return code;
     if (ctl->config != NULL) {

@@ -1,4 +1,5 @@
-/* A unified diff of two texts by their longest common subsequence: configurations are short. */
+/* A unified diff based on the longest common subsequence. The quadratic cost is acceptable because
+ * configurations are short. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,7 +14,7 @@ struct lines {
     size_t len[DIFF_LINES];
 };
 
-static struct lines *split(const char *text)
+static struct lines *split_lines(const char *text)
 {
     struct lines *lines = mem_struct(struct lines);
     while (*text != '\0' && lines->n < DIFF_LINES) {
@@ -25,27 +26,28 @@ static struct lines *split(const char *text)
     return lines;
 }
 
-static bool same(const struct lines *a, size_t i, const struct lines *b, size_t j)
+static bool lines_equal(const struct lines *a, size_t i, const struct lines *b, size_t j)
 {
     return a->len[i] == b->len[j] && memcmp(a->at[i], b->at[j], a->len[i]) == 0;
 }
 
 /* One line of the merged text. */
 struct edit {
-    char mark; /* ' ', '-', '+' */
+    char sign; /* ' ', '-', '+' */
     const char *at;
     size_t len;
 };
 
-/* length[i][j]: of the longest common subsequence of a from i and b from j. */
-static uint16_t *common(const struct lines *a, const struct lines *b)
+/* Returns a table in which [i][j] is the length of the longest common subsequence of a[i..] and
+ * b[j..]. */
+static uint16_t *build_lcs_table(const struct lines *a, const struct lines *b)
 {
     size_t width = b->n + 1;
     uint16_t *length = mem_array((a->n + 1) * width, sizeof(length[0]));
     for (size_t i = a->n; i-- > 0;)
         for (size_t j = b->n; j-- > 0;) {
             uint16_t down = length[(i + 1) * width + j], right = length[i * width + j + 1];
-            length[i * width + j] = same(a, i, b, j)
+            length[i * width + j] = lines_equal(a, i, b, j)
                                         ? (uint16_t)(length[(i + 1) * width + j + 1] + 1)
                                     : down > right ? down
                                                    : right;
@@ -53,12 +55,12 @@ static uint16_t *common(const struct lines *a, const struct lines *b)
     return length;
 }
 
-static size_t merge(const struct lines *a, const struct lines *b, struct edit *edits)
+static size_t build_edits(const struct lines *a, const struct lines *b, struct edit *edits)
 {
-    uint16_t *length = common(a, b);
+    uint16_t *length = build_lcs_table(a, b);
     size_t width = b->n + 1, i = 0, j = 0, n = 0;
     while (i < a->n || j < b->n) {
-        if (i < a->n && j < b->n && same(a, i, b, j)) {
+        if (i < a->n && j < b->n && lines_equal(a, i, b, j)) {
             edits[n++] = (struct edit){ ' ', a->at[i], a->len[i] };
             i++;
             j++;
@@ -79,16 +81,16 @@ static bool near_change(const struct edit *edits, size_t n, size_t at)
 {
     size_t from = at > DIFF_AROUND ? at - DIFF_AROUND : 0;
     for (size_t i = from; i < n && i <= at + DIFF_AROUND; i++)
-        if (edits[i].mark != ' ')
+        if (edits[i].sign != ' ')
             return true;
     return false;
 }
 
 void ctl_diff(struct text *to, const char *before, const char *after)
 {
-    struct lines *a = split(before), *b = split(after);
+    struct lines *a = split_lines(before), *b = split_lines(after);
     struct edit *edits = mem_array(a->n + b->n + 1, sizeof(edits[0]));
-    size_t n = merge(a, b, edits);
+    size_t n = build_edits(a, b, edits);
     bool shown = false;
     text_add(to, "--- \n+++ \n");
     for (size_t i = 0; i < n; i++) {
@@ -98,7 +100,7 @@ void ctl_diff(struct text *to, const char *before, const char *after)
         shown = now;
         if (!now)
             continue;
-        text_add_bytes(to, &edits[i].mark, 1);
+        text_add_bytes(to, &edits[i].sign, 1);
         text_add_bytes(to, edits[i].at, edits[i].len);
         text_add(to, "\n");
     }

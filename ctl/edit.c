@@ -1,4 +1,4 @@
-/* Changing a tree of settings: one key, and the difference of two trees as PATCH /config wants it. */
+/* Edits a tree of settings, and computes the patch between two trees for PATCH /config. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,8 +8,8 @@
 #include "ctl/ctl.h"
 #include "settings/yaml.h"
 
-/* The object at the path, made where it is missing. */
-static json_t *descend(json_t *tree, const char *key)
+/* Returns the object under `key`, creating it if necessary. */
+static json_t *ensure_child_object(json_t *tree, const char *key)
 {
     json_t *child = json_object_get(tree, key);
     if (json_is_object(child))
@@ -29,19 +29,20 @@ static enum err_code parse_value(const char *text, json_t **ret_value, struct er
     return code;
 }
 
-/* patronictl: below postgresql.parameters the rest of the path is one name, dots and all. */
+/* As in patronictl, the rest of a path below postgresql.parameters is one name, even if it contains
+ * dots. */
 static const char parameters[] = "postgresql.parameters.";
 
-static void set_at(json_t *tree, char *path, json_t *value)
+static void set_at_path(json_t *tree, char *path, json_t *value)
 {
     char *key = path;
     if (text_starts_with(path, parameters)) {
-        tree = descend(descend(tree, "postgresql"), "parameters");
+        tree = ensure_child_object(ensure_child_object(tree, "postgresql"), "parameters");
         key = path + sizeof(parameters) - 1;
     } else {
         for (char *dot = strchr(key, '.'); dot != NULL; dot = strchr(key, '.')) {
             *dot = '\0';
-            tree = descend(tree, key);
+            tree = ensure_child_object(tree, key);
             key = dot + 1;
         }
     }
@@ -65,7 +66,7 @@ enum err_code ctl_set(json_t *tree, const char *pair, const char *below, struct 
     text_add(&path, below);
     text_add_bytes(&path, pair, (size_t)(equals - pair));
     auto_free char *copy = text_take(&path);
-    set_at(tree, copy, value);
+    set_at_path(tree, copy, value);
     return ERR_OK;
 }
 

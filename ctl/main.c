@@ -1,4 +1,4 @@
-/* pgvigilctl: options, the table of verbs, help. */
+/* The entry point of pgvigilctl: option parsing, the table of subcommands, and help. */
 #include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,8 +13,8 @@ static const struct {
     ctl_verb_fn *run;
     const char *arguments;
     const char *help;
-    bool names; /* it may be told names: members, or a revision */
-} verbs[] = {
+    bool names; /* takes positional arguments, such as member names */
+} subcommands[] = {
     { "list", ctl_verb_list, "[-e] [-t] [-f FORMAT] [-W | -w SECONDS]",
       "Show members, roles, replication lag and alarms" },
     { "topology", ctl_verb_list, "[-W | -w SECONDS]", "Show the members as a replication tree" },
@@ -66,7 +66,7 @@ static const struct {
       true },
 };
 
-enum { N_VERBS = sizeof(verbs) / sizeof(verbs[0]) };
+enum { N_SUBCOMMANDS = sizeof(subcommands) / sizeof(subcommands[0]) };
 
 enum long_option {
     OPT_VERSION = 1000,
@@ -149,28 +149,28 @@ static const struct option long_options[] = {
 enum { N_OPTIONS = sizeof(long_options) / sizeof(long_options[0]) - 1 };
 
 /* Shell completion is generated from this list. */
-static void print_options_of(const char *verb)
+static void print_options_of(const char *subcommand)
 {
     enum { PER_LINE = 6 };
     size_t printed = 0;
-    printf("\nOptions of %s:", verb);
+    printf("\nOptions of %s:", subcommand);
     for (size_t i = 0; i < N_OPTIONS; i++)
-        if (ctl_takes_option(verb, long_options[i].name))
+        if (ctl_takes_option(subcommand, long_options[i].name))
             printf("%s--%s", printed++ % PER_LINE == 0 ? "\n  " : " ", long_options[i].name);
     putchar('\n');
 }
 
-/* Of one verb, or (NULL) of all. */
-static int print_help(const char *verb)
+/* Prints help for one subcommand, or for all if `subcommand` is NULL. */
+static int print_help(const char *subcommand)
 {
     puts("Usage: pgvigilctl [OPTIONS] SUBCOMMAND [CLUSTER] [ARGUMENTS]\n\n"
          "Subcommands:");
-    for (size_t i = 0; i < N_VERBS; i++) {
-        if (verb != NULL && strcmp(verbs[i].name, verb) != 0)
+    for (size_t i = 0; i < N_SUBCOMMANDS; i++) {
+        if (subcommand != NULL && strcmp(subcommands[i].name, subcommand) != 0)
             continue;
-        printf("  %-15s %s\n", verbs[i].name, verbs[i].help);
-        if (verbs[i].arguments[0] != '\0')
-            printf("                  %s\n", verbs[i].arguments);
+        printf("  %-15s %s\n", subcommands[i].name, subcommands[i].help);
+        if (subcommands[i].arguments[0] != '\0')
+            printf("                  %s\n", subcommands[i].arguments);
     }
     puts("\nConnection options (use one of -c, -e and -d):\n"
          "  -c, --config-file FILE   a member's configuration, or patronictl's own\n"
@@ -187,8 +187,8 @@ static int print_help(const char *verb)
          "      --version, --help\n\n"
          "Exit status: 0 success, 1 failure, 2 usage error.\n"
          "doctor: 0 healthy, 1 critical, 3 warnings, 4 something could not be checked.");
-    if (verb != NULL)
-        print_options_of(verb);
+    if (subcommand != NULL)
+        print_options_of(subcommand);
     return CTL_OK;
 }
 
@@ -223,7 +223,7 @@ static bool read_interval(const char *text, double *ret_s)
     return true;
 }
 
-static bool add_set(struct ctl_args *args, const char *pair, bool parameter)
+static bool add_assignment(struct ctl_args *args, const char *pair, bool parameter)
 {
     if (args->n_set == LIMIT_ARGV)
         return false;
@@ -231,8 +231,8 @@ static bool add_set(struct ctl_args *args, const char *pair, bool parameter)
     return true;
 }
 
-/* Options that are only a text or a flag. */
-static bool take_plain(struct ctl_args *args, int option, const char *value)
+/* Stores an option that is a plain string or flag. Returns false for any other option. */
+static bool store_simple_option(struct ctl_args *args, int option, const char *value)
 {
     const struct {
         int option;
@@ -286,10 +286,10 @@ static bool take_plain(struct ctl_args *args, int option, const char *value)
     return false;
 }
 
-/* 0: go on; else the exit status + 1. */
-static int take_option(struct ctl_args *args, int option, const char *value)
+/* Returns 0 to continue parsing, or else the exit status plus 1. */
+static int handle_option(struct ctl_args *args, int option, const char *value)
 {
-    if (take_plain(args, option, value))
+    if (store_simple_option(args, option, value))
         return 0;
     switch (option) {
     case OPT_VERSION:
@@ -303,9 +303,9 @@ static int take_option(struct ctl_args *args, int option, const char *value)
     case 'w':
         return read_interval(value, &args->watch_s) ? 0 : CTL_USAGE + 1;
     case OPT_SET:
-        return add_set(args, value, false) ? 0 : CTL_USAGE + 1;
+        return add_assignment(args, value, false) ? 0 : CTL_USAGE + 1;
     case 'p':
-        return add_set(args, value, true) ? 0 : CTL_USAGE + 1;
+        return add_assignment(args, value, true) ? 0 : CTL_USAGE + 1;
     case OPT_DEAD:
         if (args->n_dead == LIMIT_MEMBERS)
             return CTL_USAGE + 1;
@@ -316,8 +316,9 @@ static int take_option(struct ctl_args *args, int option, const char *value)
     }
 }
 
-/* Short options that stand for another. `list -e` is patronictl's --extended; elsewhere -e takes
- * the endpoints. After `query`, -c, -d and -f are patronictl's too. */
+/* Maps short options to their meaning in this subcommand. As in patronictl, `list -e` means
+ * --extended; elsewhere -e takes the endpoints. After `query`, -c, -d and -f also have patronictl's
+ * meanings. */
 static int resolve_alias(const struct ctl_args *args, int option, char **argv, const char **value)
 {
     if (option == 's')
@@ -334,20 +335,20 @@ static int resolve_alias(const struct ctl_args *args, int option, char **argv, c
     return *value != NULL ? 'E' : '?';
 }
 
-static int take_argument(struct ctl_args *args, const char *word)
+static int add_positional(struct ctl_args *args, const char *argument)
 {
     if (args->n_names == LIMIT_MEMBERS) {
         ctl_fail("too many arguments: at most %d names", LIMIT_MEMBERS);
         return CTL_USAGE + 1;
     }
     if (args->verb == NULL)
-        args->verb = word;
+        args->verb = argument;
     else
-        args->names[args->n_names++] = word;
+        args->names[args->n_names++] = argument;
     return 0;
 }
 
-/* N_OPTIONS: it has no long form. */
+/* Returns the index in long_options, or N_OPTIONS if the option has no long form. */
 static size_t option_index(int option)
 {
     size_t i = 0;
@@ -357,7 +358,7 @@ static size_t option_index(int option)
 }
 
 /* `given` is indexed like long_options. */
-static int parse(struct ctl_args *args, bool given[N_OPTIONS], int argc, char **argv)
+static int parse_command_line(struct ctl_args *args, bool given[N_OPTIONS], int argc, char **argv)
 {
     int option, end = 0, long_index = -1;
     while (end == 0 && (option = getopt_long(argc, argv, "-c:E:d:kf:xetWw:r:s:p:qm:U:",
@@ -366,13 +367,13 @@ static int parse(struct ctl_args *args, bool given[N_OPTIONS], int argc, char **
         if (long_index < 0)
             option = resolve_alias(args, option, argv, &value);
         long_index = -1;
-        end = option == 1 ? take_argument(args, value) : take_option(args, option, value);
+        end = option == 1 ? add_positional(args, value) : handle_option(args, option, value);
         size_t i = option_index(option == 'W' ? 'w' : option);
         if (i < N_OPTIONS)
             given[i] = true;
     }
     while (end == 0 && optind < argc) /* after "--" */
-        end = take_argument(args, argv[optind++]);
+        end = add_positional(args, argv[optind++]);
     if (text_equal(args->verb, "query") && !given[option_index('f')])
         args->format = CTL_TSV;
     return end;
@@ -392,14 +393,14 @@ static bool check_usage(const struct ctl_args *args, const bool given[N_OPTIONS]
     return error == NULL;
 }
 
-static int run(struct ctl *ctl, ctl_verb_fn *verb, bool names)
+static int run_subcommand(struct ctl *ctl, ctl_verb_fn *subcommand, bool names)
 {
     struct err err;
     int status = CTL_FAILED;
     if (ctl_open(ctl, &err) != ERR_OK)
         ctl_fail("%s", err.text);
     else
-        status = ctl_take_cluster_name(ctl, names) ? verb(ctl) : CTL_USAGE;
+        status = ctl_take_cluster_name(ctl, names) ? subcommand(ctl) : CTL_USAGE;
     ctl_close(ctl);
     return status;
 }
@@ -408,7 +409,7 @@ int main(int argc, char **argv)
 {
     struct ctl ctl = { 0 };
     bool given[N_OPTIONS] = { false };
-    int end = parse(&ctl.args, given, argc, argv);
+    int end = parse_command_line(&ctl.args, given, argc, argv);
     if (end == CTL_USAGE + 1)
         fputs("Try \"pgvigilctl --help\" for more information.\n", stderr);
     if (end != 0)
@@ -420,12 +421,14 @@ int main(int argc, char **argv)
     }
     json_setup();
     http_setup();
-    for (size_t i = 0; i < N_VERBS; i++) {
-        if (strcmp(verbs[i].name, ctl.args.verb) != 0)
+    for (size_t i = 0; i < N_SUBCOMMANDS; i++) {
+        if (strcmp(subcommands[i].name, ctl.args.verb) != 0)
             continue;
         if (ctl.args.help)
-            return print_help(verbs[i].name);
-        return check_usage(&ctl.args, given) ? run(&ctl, verbs[i].run, verbs[i].names) : CTL_USAGE;
+            return print_help(subcommands[i].name);
+        return check_usage(&ctl.args, given)
+                   ? run_subcommand(&ctl, subcommands[i].run, subcommands[i].names)
+                   : CTL_USAGE;
     }
     fprintf(stderr, "Error: unknown subcommand: %s (see --help)\n", ctl.args.verb);
     return CTL_USAGE;

@@ -1,4 +1,4 @@
-/* Whom a verb is for: the named members, else those of a role, else a question. */
+/* Selects the members that a subcommand acts on: by name, by role, or with a prompt. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,19 +7,21 @@
 #include "base/mem.h"
 #include "ctl/ctl.h"
 
-/* As in patronictl, these can name any cluster in the same etcd, whatever the file's scope is. */
-static bool names_clusters(const struct ctl *ctl, const char *verb)
+/* As in patronictl, some subcommands can name any cluster in the same etcd, regardless of the scope
+ * in the configuration file. */
+static bool accepts_any_cluster(const struct ctl *ctl, const char *subcommand)
 {
-    return text_equal(ctl->args.verb, verb) && ctl->etcd != NULL && ctl->args.scope == NULL;
+    return text_equal(ctl->args.verb, subcommand) && ctl->etcd != NULL && ctl->args.scope == NULL;
 }
 
 bool ctl_take_cluster_name(struct ctl *ctl, bool names)
 {
     struct ctl_args *args = &ctl->args;
-    if (names_clusters(ctl, "list") || names_clusters(ctl, "topology"))
+    if (accepts_any_cluster(ctl, "list") || accepts_any_cluster(ctl, "topology"))
         return true;
-    if (args->n_names > 0 && (names_clusters(ctl, "dsn") || names_clusters(ctl, "query") ||
-                              names_clusters(ctl, "remove")))
+    if (args->n_names > 0 &&
+        (accepts_any_cluster(ctl, "dsn") || accepts_any_cluster(ctl, "query") ||
+         accepts_any_cluster(ctl, "remove")))
         ctl_set_scope(ctl, args->names[0]);
     bool named = args->n_names > 0 &&
                  (ctl->scope == NULL ? !names : strcmp(args->names[0], ctl->scope) == 0);
@@ -36,15 +38,15 @@ bool ctl_take_cluster_name(struct ctl *ctl, bool names)
 
 static bool role_fits(const char *role, const json_t *member)
 {
-    const char *is = ctl_text(member, "role");
+    const char *member_role = ctl_text(member, "role");
     if (role == NULL || strcmp(role, "any") == 0)
         return true;
     if (strcmp(role, "leader") == 0)
         return ctl_member_leads(member);
     if (strcmp(role, "primary") == 0)
-        return strcmp(is, "leader") == 0;
+        return strcmp(member_role, "leader") == 0;
     if (strcmp(role, "standby-leader") == 0)
-        return strcmp(is, "standby_leader") == 0;
+        return strcmp(member_role, "standby_leader") == 0;
     if (strcmp(role, "replica") == 0 || strcmp(role, "standby") == 0)
         return !ctl_member_leads(member);
     return false;
@@ -60,8 +62,8 @@ static bool is_role(const char *role)
     return role == NULL;
 }
 
-static bool add_named(struct ctl *ctl, const struct ctl_cluster *cluster, const char *name,
-                      json_t *list)
+static bool add_named_member(struct ctl *ctl, const struct ctl_cluster *cluster, const char *name,
+                             json_t *list)
 {
     json_t *member = ctl_cluster_member(cluster, name);
     if (member != NULL && role_fits(ctl->args.role, member)) {
@@ -74,7 +76,7 @@ static bool add_named(struct ctl *ctl, const struct ctl_cluster *cluster, const 
     return false;
 }
 
-static bool ask_names(struct ctl *ctl, const struct ctl_cluster *cluster, json_t *list)
+static bool prompt_for_member(struct ctl *ctl, const struct ctl_cluster *cluster, json_t *list)
 {
     auto_text struct text names = text_new(LIMIT_LOG_LINE);
     size_t i;
@@ -90,7 +92,7 @@ static bool ask_names(struct ctl *ctl, const struct ctl_cluster *cluster, json_t
         ctl_fail("no member specified");
         return false;
     }
-    return add_named(ctl, cluster, answer, list);
+    return add_named_member(ctl, cluster, answer, list);
 }
 
 bool ctl_pick_members(struct ctl *ctl, const struct ctl_cluster *cluster, json_t **ret_members)
@@ -102,9 +104,9 @@ bool ctl_pick_members(struct ctl *ctl, const struct ctl_cluster *cluster, json_t
         ctl_fail("unknown role: %s (leader, primary, standby-leader, replica, standby, any)",
                  args->role);
     for (size_t i = 0; good && i < args->n_names; i++)
-        good = add_named(ctl, cluster, args->names[i], list);
+        good = add_named_member(ctl, cluster, args->names[i], list);
     if (good && args->n_names == 0 && strcmp(args->verb, "reinit") == 0 && !args->force)
-        good = ask_names(ctl, cluster, list);
+        good = prompt_for_member(ctl, cluster, list);
     else if (good && args->n_names == 0) {
         size_t i;
         json_t *member;

@@ -1,4 +1,4 @@
-/* Questions as patronictl asks them. */
+/* Error messages and prompts in patronictl's format. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,7 +27,7 @@ char *ctl_ask(const char *question, const char *fallback)
     fflush(stdout);
     if (fgets(line, sizeof(line), stdin) == NULL) {
         printf("\n");
-        return mem_strdup(fallback); /* nobody there; the last question asks for a yes */
+        return mem_strdup(fallback); /* end of input; a confirmation then defaults to no */
     }
     line[strcspn(line, "\r\n")] = '\0';
     return mem_strdup(line[0] != '\0' ? line : fallback);

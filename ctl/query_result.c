@@ -4,7 +4,7 @@
 
 #include "ctl/table.h"
 
-/* Of pg_type. */
+/* Type OIDs from pg_type. */
 enum {
     OID_BOOL = 16,
     OID_INT8 = 20,
@@ -17,7 +17,7 @@ enum {
     OID_JSONB = 3802,
 };
 
-/* patronictl prints Python's words for NULL and the booleans, and scripts compare with them. */
+/* patronictl prints NULL and booleans in Python's spelling, and scripts depend on that. */
 static const char *value_text(const PGresult *result, int row, int column)
 {
     const char *text = PQgetvalue(result, row, column);
@@ -28,7 +28,7 @@ static const char *value_text(const PGresult *result, int row, int column)
     return text;
 }
 
-static bool reads_as_json(Oid type)
+static bool has_json_syntax(Oid type)
 {
     static const Oid types[] = { OID_INT8,   OID_INT2,   OID_INT4, OID_OID,
                                  OID_FLOAT4, OID_FLOAT8, OID_JSON, OID_JSONB };
@@ -38,8 +38,8 @@ static bool reads_as_json(Oid type)
     return false;
 }
 
-/* The SQL may have changed client_encoding. */
-static json_t *string_of(const char *text)
+/* The text may be invalid UTF-8, because the SQL may have changed client_encoding. */
+static json_t *json_string_sanitized(const char *text)
 {
     json_t *json = json_string(text);
     if (json != NULL)
@@ -61,10 +61,10 @@ static json_t *value_json(const PGresult *result, int row, int column)
         return json_null();
     if (PQftype(result, column) == OID_BOOL)
         return json_boolean(text[0] == 't');
-    if (reads_as_json(PQftype(result, column)) &&
+    if (has_json_syntax(PQftype(result, column)) &&
         json_parse(text, strlen(text), "value", &json, NULL) == ERR_OK)
         return json;
-    return string_of(text);
+    return json_string_sanitized(text);
 }
 
 static void write_delimited(struct text *to, const PGresult *result, const char *delimiter)
@@ -92,9 +92,9 @@ void ctl_result_write(struct text *to, const PGresult *result, enum ctl_format f
     for (int row = 0; row < PQntuples(result); row++) {
         json_t *cells = json_array();
         for (int column = 0; column < (int)table.n_columns; column++)
-            json_array_append_new(cells, format == CTL_PRETTY
-                                             ? string_of(value_text(result, row, column))
-                                             : value_json(result, row, column));
+            json_array_append_new(
+                cells, format == CTL_PRETTY ? json_string_sanitized(value_text(result, row, column))
+                                            : value_json(result, row, column));
         json_array_append_new(rows, cells);
     }
     ctl_table_write(to, &table, format, false);

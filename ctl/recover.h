@@ -1,25 +1,25 @@
 #pragma once
-/* What `recover-quorum` finds out before it asks anything (E4). */
+/* The survey of the members that `recover-quorum` makes before it asks for confirmation (E4). */
 #include "cluster/sync_state.h"
 #include "ctl/ctl.h"
 
-/* One configured member, as its sidecar and its etcd answer. */
+/* The state of one configured member, as reported by its sidecar and its etcd. */
 struct recover_word {
     const char *name;
     const char *api_url;
     const char *client_url;
     bool rest;   /* GET /pgvigil/etcd was answered */
     bool data;   /* has etcd data */
-    bool pgdata; /* has a data directory of Postgres */
+    bool pgdata; /* has a PostgreSQL data directory */
     bool witness;
     char says[LIMIT_REASON];
     bool etcd;       /* its etcd answers */
-    uint64_t member; /* as which it runs */
+    uint64_t member; /* its etcd member ID */
     bool learner;
     uint64_t leader; /* raft leader that it sees; 0: none */
     uint64_t raft_index;
     int64_t revision;
-    char state[LIMIT_NAME]; /* of Postgres */
+    char state[LIMIT_NAME]; /* PostgreSQL's state */
     char role[LIMIT_NAME];
     int64_t timeline;
     int64_t position;
@@ -28,21 +28,23 @@ struct recover_word {
 struct recover_survey {
     size_t n;
     struct recover_word words[LIMIT_MEMBERS];
-    struct sync_state sync; /* as the survivor with the newest etcd data has it */
+    struct sync_state sync; /* /sync, read from the survivor with the newest etcd data */
     bool sync_known;
 };
 
-/* Asks everybody; takes some seconds for those who are gone. */
+/* Queries every configured member. Each unreachable member takes several seconds. */
 void recover_survey(struct ctl *ctl, struct recover_survey *ret_survey);
 void recover_print(const struct recover_survey *survey);
-/* Somebody sees a raft leader: there is a quorum. */
+/* Returns the first member that sees a raft leader, or NULL if there is no quorum. */
 const struct recover_word *recover_has_quorum(const struct recover_survey *survey);
-/* Somebody sees another leader than that: there are two; NULL. */
+/* Returns a member that sees a different raft leader, which means that there are two quorums, or
+ * NULL. */
 const struct recover_word *recover_second_quorum(const struct recover_survey *survey);
-/* Who should found the new quorum: the newest etcd data, then the newest Postgres. NULL: nobody has
- * anything. Pure. */
+/* Returns the member that should bootstrap the new etcd cluster: the one with the newest etcd data,
+ * then the newest PostgreSQL data. Returns NULL if no reachable member has data. Does no I/O. */
 const struct recover_word *recover_best(const struct recover_survey *survey);
 const struct recover_word *recover_find(const struct recover_survey *survey, const char *name);
-/* Does it vote, as GET /pgvigil/etcd says? `former`: as another member than that one, whose quorum it gives up;
- * NULL: as any. */
+/* Returns true if a reply of GET /pgvigil/etcd shows a voter. Unless `former` is NULL, the voter
+ * must also have a different member ID than `former`, which shows that it has left its previous
+ * etcd cluster. */
 bool recover_votes(const json_t *formation, const struct recover_word *former);

@@ -1,4 +1,4 @@
-/* Who is there, and with what: sidecars and etcd members, each asked by itself. */
+/* Queries each sidecar and each etcd member directly for its state and data. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,10 +16,10 @@
 
 enum { ASK_TIMEOUT_MS = 3000 };
 
-/* ---- the sidecar ------------------------------------------------------------------------------ */
+/* ---- the sidecar ----------------------------------------------------------------------------- */
 
-/* New reference; NULL when nothing sensible came. */
-static json_t *ask(struct ctl *ctl, const char *api_url, const char *path)
+/* Returns a new reference, or NULL unless the response is a 200 with valid JSON. */
+static json_t *get_json(struct ctl *ctl, const char *api_url, const char *path)
 {
     auto_free char *url = ctl_url(api_url, path);
     struct ctl_answer answer = ctl_rest(ctl, "GET", url, NULL, ASK_TIMEOUT_MS);
@@ -30,7 +30,7 @@ static json_t *ask(struct ctl *ctl, const char *api_url, const char *path)
     return body;
 }
 
-static int64_t position_of(const json_t *xlog)
+static int64_t highest_lsn(const json_t *xlog)
 {
     static const char *const keys[] = { "location", "received_location", "replayed_location" };
     int64_t most = 0;
@@ -41,99 +41,99 @@ static int64_t position_of(const json_t *xlog)
     return most;
 }
 
-static void ask_sidecar(struct ctl *ctl, struct recover_word *word)
+static void ask_sidecar(struct ctl *ctl, struct recover_word *peer)
 {
-    auto_json json_t *formation = ask(ctl, word->api_url, REST_ETCD);
-    word->rest = formation != NULL;
-    if (!word->rest)
+    auto_json json_t *formation = get_json(ctl, peer->api_url, REST_ETCD);
+    peer->rest = formation != NULL;
+    if (!peer->rest)
         return;
-    word->data = json_is_true(json_object_get(formation, "data"));
-    word->pgdata = json_is_true(json_object_get(formation, "pgdata"));
-    word->witness = json_is_true(json_object_get(formation, "witness"));
-    text_copy(word->says, sizeof(word->says), ctl_text(formation, "says"));
-    auto_json json_t *status = ask(ctl, word->api_url, REST_PATRONI);
-    text_copy(word->state, sizeof(word->state), ctl_text(status, "state"));
-    text_copy(word->role, sizeof(word->role), ctl_text(status, "role"));
-    word->timeline = json_integer_value(json_object_get(status, "timeline"));
-    word->position = position_of(json_object_get(status, "xlog"));
+    peer->data = json_is_true(json_object_get(formation, "data"));
+    peer->pgdata = json_is_true(json_object_get(formation, "pgdata"));
+    peer->witness = json_is_true(json_object_get(formation, "witness"));
+    text_copy(peer->says, sizeof(peer->says), ctl_text(formation, "says"));
+    auto_json json_t *status = get_json(ctl, peer->api_url, REST_PATRONI);
+    text_copy(peer->state, sizeof(peer->state), ctl_text(status, "state"));
+    text_copy(peer->role, sizeof(peer->role), ctl_text(status, "role"));
+    peer->timeline = json_integer_value(json_object_get(status, "timeline"));
+    peer->position = highest_lsn(json_object_get(status, "xlog"));
 }
 
-/* ---- its etcd --------------------------------------------------------------------------------- */
+/* ---- its etcd -------------------------------------------------------------------------------- */
 
-struct asked {
+struct etcd_query {
     struct ctl *ctl;
-    struct recover_word *word;
+    struct recover_word *peer;
     struct sync_state *sync;
     bool answered;
 };
 
 static void on_status(void *arg, const struct etcd_status_result *result)
 {
-    struct asked *asked = arg;
-    struct recover_word *word = asked->word;
-    word->etcd = result->outcome.code == ERR_OK;
-    if (word->etcd) {
-        word->member = result->outcome.header.member_id;
-        word->learner = result->learner;
-        word->leader = result->leader;
-        word->raft_index = result->raft_index;
-        word->revision = result->outcome.header.revision;
+    struct etcd_query *etcd_query = arg;
+    struct recover_word *peer = etcd_query->peer;
+    peer->etcd = result->outcome.code == ERR_OK;
+    if (peer->etcd) {
+        peer->member = result->outcome.header.member_id;
+        peer->learner = result->learner;
+        peer->leader = result->leader;
+        peer->raft_index = result->raft_index;
+        peer->revision = result->outcome.header.revision;
     }
-    loop_stop(asked->ctl->loop);
+    loop_stop(etcd_query->ctl->loop);
 }
 
-static void ask_etcd(struct ctl *ctl, struct recover_word *word)
+static void ask_etcd(struct ctl *ctl, struct recover_word *peer)
 {
-    struct asked asked = { .ctl = ctl, .word = word };
-    int endpoint = etcd_endpoint_find(ctl->etcd, word->client_url);
+    struct etcd_query etcd_query = { .ctl = ctl, .peer = peer };
+    int endpoint = etcd_endpoint_find(ctl->etcd, peer->client_url);
     if (endpoint == ETCD_ANY)
         return;
     struct etcd_how how = { .timeout_ms = ASK_TIMEOUT_MS, .endpoint = endpoint };
-    struct etcd_call *call = etcd_status(ctl->etcd, how, on_status, &asked);
+    struct etcd_call *call = etcd_status(ctl->etcd, how, on_status, &etcd_query);
     loop_run(ctl->loop);
     etcd_call_free(call);
 }
 
 static void on_sync(void *arg, const struct etcd_range_result *result)
 {
-    struct asked *asked = arg;
+    struct etcd_query *etcd_query = arg;
     if (result->outcome.code == ERR_OK && result->n_kvs == 1)
-        asked->answered =
+        etcd_query->answered =
             sync_state_from_json(result->kvs[0].value, result->kvs[0].value_len,
-                                 result->kvs[0].mod_revision, asked->sync, NULL) == ERR_OK;
-    loop_stop(asked->ctl->loop);
+                                 result->kvs[0].mod_revision, etcd_query->sync, NULL) == ERR_OK;
+    loop_stop(etcd_query->ctl->loop);
 }
 
-/* A member without quorum still answers what it has itself. */
-static bool read_sync(struct ctl *ctl, const struct recover_word *word, struct sync_state *ret_sync)
+/* The read is serializable, so a member without a quorum serves it from its local data. */
+static bool read_sync(struct ctl *ctl, const struct recover_word *peer, struct sync_state *ret_sync)
 {
-    struct asked asked = { .ctl = ctl, .sync = ret_sync };
+    struct etcd_query etcd_query = { .ctl = ctl, .sync = ret_sync };
     auto_text struct text key = text_new(LIMIT_PATH);
     text_addf(&key, "%s" KEY_SYNC, ctl->prefix);
     struct etcd_range range = { .key = text_str(&key), .serializable = true };
     struct etcd_how how = { .timeout_ms = ASK_TIMEOUT_MS,
-                            .endpoint = etcd_endpoint_find(ctl->etcd, word->client_url) };
-    struct etcd_call *call = etcd_range(ctl->etcd, &range, how, on_sync, &asked);
+                            .endpoint = etcd_endpoint_find(ctl->etcd, peer->client_url) };
+    struct etcd_call *call = etcd_range(ctl->etcd, &range, how, on_sync, &etcd_query);
     loop_run(ctl->loop);
     etcd_call_free(call);
-    return asked.answered;
+    return etcd_query.answered;
 }
 
-/* ---- all of it -------------------------------------------------------------------------------- */
+/* ---- the survey ------------------------------------------------------------------------------ */
 
 void recover_survey(struct ctl *ctl, struct recover_survey *ret_survey)
 {
     const struct config_managed_etcd *managed = &ctl->config->managed;
     struct recover_survey survey = { .n = managed->n };
     for (size_t i = 0; i < managed->n; i++) {
-        struct recover_word *word = &survey.words[i];
-        word->name = managed->members[i].name;
-        word->api_url = managed->members[i].api_url;
-        word->client_url = managed->members[i].client_url;
-        printf("Asking %s …\n", word->name);
+        struct recover_word *peer = &survey.words[i];
+        peer->name = managed->members[i].name;
+        peer->api_url = managed->members[i].api_url;
+        peer->client_url = managed->members[i].client_url;
+        printf("Asking %s …\n", peer->name);
         fflush(stdout);
-        ask_sidecar(ctl, word);
-        ask_etcd(ctl, word);
+        ask_sidecar(ctl, peer);
+        ask_etcd(ctl, peer);
     }
     const struct recover_word *best = recover_best(&survey);
     if (best != NULL && best->etcd)
@@ -153,15 +153,15 @@ const struct recover_word *recover_second_quorum(const struct recover_survey *su
 {
     const struct recover_word *first = recover_has_quorum(survey);
     for (size_t i = 0; first != NULL && i < survey->n; i++) {
-        const struct recover_word *word = &survey->words[i];
-        if (word->etcd && word->leader != 0 && word->leader != first->leader)
-            return word;
+        const struct recover_word *peer = &survey->words[i];
+        if (peer->etcd && peer->leader != 0 && peer->leader != first->leader)
+            return peer;
     }
     return NULL;
 }
 
-/* Is `a` the better founder? Numbered like a ranking: 1. has etcd data; 2. the higher raft index;
- * 3. has Postgres data; 4. the higher timeline; 5. the further position. */
+/* Returns true if `a` is better suited than `b` to bootstrap etcd. The criteria, in order: has etcd
+ * data, higher raft index, has PostgreSQL data, higher timeline, higher WAL position. */
 static bool is_better(const struct recover_word *a, const struct recover_word *b)
 {
     if (a->data != b->data)
@@ -179,11 +179,11 @@ const struct recover_word *recover_best(const struct recover_survey *survey)
 {
     const struct recover_word *best = NULL;
     for (size_t i = 0; i < survey->n; i++) {
-        const struct recover_word *word = &survey->words[i];
-        if (!word->rest || (!word->data && !word->pgdata))
+        const struct recover_word *peer = &survey->words[i];
+        if (!peer->rest || (!peer->data && !peer->pgdata))
             continue;
-        if (best == NULL || is_better(word, best))
-            best = word;
+        if (best == NULL || is_better(peer, best))
+            best = peer;
     }
     return best;
 }
@@ -203,22 +203,22 @@ bool recover_votes(const json_t *formation, const struct recover_word *former)
            (former == NULL || (member != 0 && member != former->member));
 }
 
-static json_t *row_of(const struct recover_word *word)
+static json_t *build_table_row(const struct recover_word *peer)
 {
     char lsn[LSN_TEXT_MAX] = "";
-    if (word->position != 0)
-        lsn_format((lsn_t)word->position, lsn);
-    const char *etcd = !word->etcd ? "no answer" : word->leader != 0 ? "has a leader" : "no leader";
+    if (peer->position != 0)
+        lsn_format((lsn_t)peer->position, lsn);
+    const char *etcd = !peer->etcd ? "no answer" : peer->leader != 0 ? "has a leader" : "no leader";
     json_t *row = json_array();
-    json_array_append_new(row, json_string(word->name));
-    json_array_append_new(row, json_string(word->rest ? "answers" : "no answer"));
-    json_array_append_new(row, json_string(!word->rest ? "" : word->data ? "yes" : "no"));
+    json_array_append_new(row, json_string(peer->name));
+    json_array_append_new(row, json_string(peer->rest ? "answers" : "no answer"));
+    json_array_append_new(row, json_string(!peer->rest ? "" : peer->data ? "yes" : "no"));
     json_array_append_new(row, json_string(etcd));
-    json_array_append_new(row, word->etcd ? json_integer((json_int_t)word->raft_index)
+    json_array_append_new(row, peer->etcd ? json_integer((json_int_t)peer->raft_index)
                                           : json_string(""));
-    json_array_append_new(row, json_string(word->witness ? "witness" : word->state));
+    json_array_append_new(row, json_string(peer->witness ? "witness" : peer->state));
     json_array_append_new(row,
-                          word->timeline != 0 ? json_integer(word->timeline) : json_string(""));
+                          peer->timeline != 0 ? json_integer(peer->timeline) : json_string(""));
     json_array_append_new(row, json_string(lsn));
     return row;
 }
@@ -231,7 +231,7 @@ void recover_print(const struct recover_survey *survey)
                                .right = { [4] = true, [6] = true, [7] = true },
                                .rows = json_array() };
     for (size_t i = 0; i < survey->n; i++)
-        json_array_append_new(table.rows, row_of(&survey->words[i]));
+        json_array_append_new(table.rows, build_table_row(&survey->words[i]));
     ctl_table_print(&table, CTL_PRETTY, false);
     json_decref(table.rows);
     for (size_t i = 0; i < survey->n; i++)

@@ -7,12 +7,13 @@ struct relocate {
     struct ctl *ctl;
     const char *as; /* "copy" or "moved" */
     struct mono deadline;
-    char former_primary[LIMIT_NAME]; /* preferred among equals; "": not known */
-    struct text waiting_for;         /* as last printed */
+    char former_primary[LIMIT_NAME]; /* wins a tie; "" if unknown */
+    struct text waiting_for;         /* the last progress message printed */
 };
 
-/* ctl/relocate_call.c */
-/* The member's reply to a check. New reference; NULL with the cause in `why`. */
+/* Defined in ctl/relocate_call.c. */
+/* Sends a dry-run relocation request and returns the member's reply (new reference), or NULL with
+ * the cause in `why`. */
 json_t *relocate_check(const struct relocate *relocate, const char *api_url, struct text *why);
 /* True for a status below 300; otherwise the cause is in `why`. */
 bool relocate_post(struct ctl *ctl, const char *api_url, const char *path, const json_t *body,
@@ -21,7 +22,8 @@ bool relocate_post(struct ctl *ctl, const char *api_url, const char *path, const
 json_t *relocate_get(struct ctl *ctl, const char *api_url, const char *path);
 bool relocate_flag(const json_t *facts, const char *key);
 
-/* Repeats `step` until it is done or fails, and prints what it waits for. False: an error was printed. */
+/* relocate_await() repeats `step` until it is done or fails, and prints what it is waiting for. It
+ * returns false after printing an error. */
 enum relocate_step { RELOCATE_WAITS, RELOCATE_DONE, RELOCATE_FAILED };
 typedef enum relocate_step relocate_step_fn(struct relocate *relocate, void *arg, struct text *why);
 bool relocate_await(struct relocate *relocate, relocate_step_fn *step, void *arg);

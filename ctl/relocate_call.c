@@ -1,4 +1,4 @@
-/* The requests and the waiting of "pgvigilctl relocate". */
+/* REST requests and polling for "pgvigilctl relocate". */
 #include <stdio.h>
 #include <string.h>
 
@@ -23,7 +23,7 @@ static struct ctl_answer post(struct ctl *ctl, const char *api_url, const char *
     return answer;
 }
 
-static json_t *take_object(struct ctl_answer *answer)
+static json_t *consume_json_reply(struct ctl_answer *answer)
 {
     json_t *json = NULL;
     if (answer->code == ERR_OK && answer->status == 200)
@@ -36,7 +36,7 @@ json_t *relocate_check(const struct relocate *relocate, const char *api_url, str
 {
     auto_json json_t *body = json_pack("{s:s,s:b}", "as", relocate->as, "check", true);
     struct ctl_answer answer = post(relocate->ctl, api_url, REST_RELOCATE, body, why);
-    return take_object(&answer);
+    return consume_json_reply(&answer);
 }
 
 bool relocate_post(struct ctl *ctl, const char *api_url, const char *path, const json_t *body,
@@ -51,7 +51,7 @@ json_t *relocate_get(struct ctl *ctl, const char *api_url, const char *path)
 {
     auto_free char *url = ctl_url(api_url, path);
     struct ctl_answer answer = ctl_rest(ctl, "GET", url, NULL, GET_MS);
-    return take_object(&answer);
+    return consume_json_reply(&answer);
 }
 
 bool relocate_flag(const json_t *facts, const char *key)

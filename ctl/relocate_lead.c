@@ -1,5 +1,6 @@
-/* The first leader of a copy. Volumes are copied at different moments, so neither the former roles nor /sync
- * tell which has the most WAL. Each member replays its own to the end, and cannot lead until accepted (S6). */
+/* Chooses the first leader of a copied cluster. Volumes are copied at different moments, so neither
+ * the former roles nor /sync show which has the most WAL. Each member replays its WAL to the end,
+ * and cannot become leader until "accept" has been run for it (S6). */
 #include <stdio.h>
 #include <string.h>
 
@@ -8,9 +9,10 @@
 #include "cluster/rest.h"
 #include "ctl/relocate.h"
 
-enum { REGISTER_MS = 20000 }; /* a member that has not registered by then is probably held */
+/* A member that has not registered by then is probably blocked by its address change (E7). */
+enum { REGISTER_MS = 20000 };
 
-static bool is_dead(const struct ctl_args *args, const char *name)
+static bool is_declared_dead(const struct ctl_args *args, const char *name)
 {
     for (size_t i = 0; i < args->n_dead; i++)
         if (strcmp(args->dead[i], name) == 0)
@@ -18,8 +20,9 @@ static bool is_dead(const struct ctl_args *args, const char *name)
     return false;
 }
 
-/* Each registered member's facts with its api_url, by name. New reference; NULL: see `why`. */
-static json_t *survey(const struct relocate *relocate, struct text *why)
+/* Returns each registered member's relocation status and api_url, keyed by name (new reference), or
+ * NULL with the cause in `why`. */
+static json_t *survey_members(const struct relocate *relocate, struct text *why)
 {
     struct ctl_cluster cluster;
     struct err err;
@@ -42,7 +45,7 @@ static json_t *survey(const struct relocate *relocate, struct text *why)
     return take(members);
 }
 
-static const json_t *first_with(json_t *members, const char *flag)
+static const json_t *find_member_with_flag(json_t *members, const char *flag)
 {
     const char *name;
     json_t *facts;
@@ -61,7 +64,8 @@ static const char *missing_member(const struct ctl_args *args, json_t *members)
     json_object_foreach (members, name, facts) {
         json_array_foreach (json_object_get(facts, "members"), i, former) {
             const char *other = json_string_value(former);
-            if (other != NULL && json_object_get(members, other) == NULL && !is_dead(args, other))
+            if (other != NULL && json_object_get(members, other) == NULL &&
+                !is_declared_dead(args, other))
                 return other;
         }
     }
@@ -75,7 +79,8 @@ static int compare_by(const json_t *a, const json_t *b, const char *key)
     return x < y ? -1 : x > y;
 }
 
-/* The former primary wins a tie, because it has the logical slots. Members come in the order of their names. */
+/* The former primary wins a tie, because it has the logical slots. Members come in the order of
+ * their names. */
 static bool is_better(const struct relocate *relocate, const json_t *a, const json_t *b)
 {
     int order = compare_by(a, b, "timeline");
@@ -86,14 +91,16 @@ static bool is_better(const struct relocate *relocate, const json_t *a, const js
     return order != 0 ? order > 0 : strcmp(ctl_text(a, "name"), relocate->former_primary) == 0;
 }
 
-/* NULL: not known yet; see `why`. */
-static const json_t *newest(const struct relocate *relocate, json_t *members, struct text *why)
+/* Returns the member with the most WAL, or NULL with the reason in `why` if that is not known
+ * yet. */
+static const json_t *find_newest_member(const struct relocate *relocate, json_t *members,
+                                        struct text *why)
 {
     const json_t *best = NULL;
     const char *name;
     json_t *facts;
     json_object_foreach (members, name, facts) {
-        if (relocate_flag(facts, "empty") || is_dead(&relocate->ctl->args, name))
+        if (relocate_flag(facts, "empty") || is_declared_dead(&relocate->ctl->args, name))
             continue;
         if (json_object_get(facts, "wal_end") == NULL) {
             text_addf(why, "waiting for %s to replay its WAL (--dead %s goes on without it)", name,
@@ -133,7 +140,7 @@ static enum relocate_step accept_newest(struct relocate *relocate, json_t *membe
                   missing, relocate->as, missing);
         return RELOCATE_FAILED;
     }
-    const json_t *best = newest(relocate, members, why);
+    const json_t *best = find_newest_member(relocate, members, why);
     const char *name = ctl_text(best, "name");
     if (relocate_flag(best, "nofailover")) {
         text_addf(why,
@@ -162,13 +169,14 @@ static enum relocate_step accept_others(struct relocate *relocate, json_t *membe
     return RELOCATE_DONE;
 }
 
-static enum relocate_step step(struct relocate *relocate, void *arg, struct text *why)
+static enum relocate_step choose_leader_step(struct relocate *relocate, void *arg, struct text *why)
 {
     const struct mono *registered_by = arg;
-    auto_json json_t *members = survey(relocate, why);
+    auto_json json_t *members = survey_members(relocate, why);
     if (members == NULL)
         return RELOCATE_WAITS;
-    const json_t *leader = first_with(members, "leads"), *chosen = first_with(members, "accepted");
+    const json_t *leader = find_member_with_flag(members, "leads"),
+                 *chosen = find_member_with_flag(members, "accepted");
     if (leader == NULL && chosen == NULL)
         return accept_newest(relocate, members, *registered_by, why);
     if (leader == NULL) {
@@ -184,5 +192,5 @@ static enum relocate_step step(struct relocate *relocate, void *arg, struct text
 bool relocate_choose_leader(struct relocate *relocate)
 {
     struct mono registered_by = mono_add(clock_mono(), REGISTER_MS);
-    return relocate_await(relocate, step, &registered_by);
+    return relocate_await(relocate, choose_leader_step, &registered_by);
 }

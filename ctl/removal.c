@@ -85,6 +85,6 @@ enum removal_verdict removal_judge(const struct removal *removal, int64_t quiet_
     bool unfenced = removal->pause || removal->failsafe || holder->lifted;
     if (unfenced && !is_declared_dead(removal, args))
         return REMOVAL_UNFENCED;
-    /* L7: etcd can end a lease before its holder stops counting on it. */
+    /* L7: etcd can expire a lease while its holder still considers it valid. */
     return holder->exists && quiet_ms < removal->ttl_ms ? REMOVAL_WAIT_LEASE : REMOVAL_SAFE;
 }

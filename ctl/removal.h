@@ -1,7 +1,7 @@
 #pragma once
-/* Whether a cluster's keys may be deleted. Pure.
+/* Decides whether a cluster's keys may be deleted. Does no I/O.
  *
- * The keys are all that keeps a second primary from starting (L7) and that records which member has every
+ * Only the keys prevent a second primary from starting (L7) and record which member has every
  * commit (S1). They are therefore deleted only when no member can be running as primary. */
 #include "cluster/lease.h"
 #include "ctl/ctl.h"
@@ -16,19 +16,19 @@ struct removal {
     int64_t renewed_at; /* revision of the leader's last renewal record */
     bool pause;
     bool failsafe;    /* /failsafe lists a member */
-    json_t *api_urls; /* name -> URL, of the members that the keys mention; owned */
+    json_t *api_urls; /* REST URLs of the members that the keys mention, by name; owned */
 };
 
 enum removal_verdict {
     REMOVAL_SAFE,
     REMOVAL_WAIT_KEYS,  /* a leased key still exists */
-    REMOVAL_WAIT_LEASE, /* the last leader did not release the key and may count on its lease */
-    REMOVAL_UNFENCED,   /* it may run without a lease (L6, L8), and was not declared dead */
+    REMOVAL_WAIT_LEASE, /* the last leader did not release the key and may rely on its lease */
+    REMOVAL_UNFENCED,   /* the last leader may run without a lease (L6, L8) and is not in --dead */
 };
 
 /* `skip` is the length of the cluster's prefix. */
 struct removal removal_read(const struct etcd_kv *kvs, size_t n, size_t skip);
 void removal_done(struct removal *removal);
-/* `quiet_ms`: for how long renewed_at has been seen unchanged. */
+/* `quiet_ms` is how long renewed_at has been observed unchanged. */
 enum removal_verdict removal_judge(const struct removal *removal, int64_t quiet_ms,
                                    const struct ctl_args *args);

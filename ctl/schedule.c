@@ -1,4 +1,4 @@
-/* --scheduled, as patronictl reads it. */
+/* Parses --scheduled as patronictl does. */
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -7,7 +7,7 @@
 #include "cluster/failover.h"
 #include "ctl/ctl.h"
 
-/* What this machine's clocks on the wall show then is so far from UTC: "+02:00". */
+/* Appends the local UTC offset that applies at the time in `at`, such as "+02:00". */
 static void add_local_zone(struct text *at)
 {
     struct wall wall;
@@ -24,12 +24,12 @@ static void add_local_zone(struct text *at)
     text_addf(at, "%c%02ld:%02ld", minutes < 0 ? '-' : '+', labs(minutes) / 60, labs(minutes) % 60);
 }
 
-char *ctl_schedule(const char *said)
+char *ctl_schedule(const char *argument)
 {
     struct wall wall;
     struct text at = text_new(LIMIT_LOG_LINE);
-    if (said != NULL && strcmp(said, "now") != 0)
-        text_add(&at, said);
+    if (argument != NULL && strcmp(argument, "now") != 0)
+        text_add(&at, argument);
     if (iso_parse(text_str(&at), &wall) == ISO_NO_ZONE)
         add_local_zone(&at);
     return text_take(&at);

@@ -1,4 +1,4 @@
-/* Tables as patronictl prints them: pretty with a title in the first line, tsv, json, yaml. */
+/* Table output in patronictl's formats. */
 #include <stdio.h>
 #include <string.h>
 
@@ -6,7 +6,8 @@
 #include "ctl/table.h"
 #include "settings/yaml.h"
 
-/* A cell's text in the caller's buffer. Objects (tags) as YAML blocks in pretty, else compact. */
+/* Returns a cell's text, which the caller frees. Objects (tags) are YAML blocks in the pretty
+ * format, and one-line JSON otherwise. */
 static struct text cell_text(const json_t *cell, enum ctl_format format)
 {
     struct text text = text_new(LIMIT_CTL_OUTPUT);
@@ -21,7 +22,7 @@ static struct text cell_text(const json_t *cell, enum ctl_format format)
     return text;
 }
 
-/* ---- pretty ----------------------------------------------------------------------------------- */
+/* ---- pretty ---------------------------------------------------------------------------------- */
 
 static size_t display_width(const char *text, size_t len)
 {
@@ -47,10 +48,10 @@ static size_t widest_line(const char *text)
 struct layout {
     const struct ctl_table *table;
     size_t width[CTL_COLUMNS];
-    bool multiline; /* any cell: then every row is ruled off */
+    bool multiline; /* a cell has several lines, so borders separate the rows */
 };
 
-static void measure(struct layout *layout)
+static void measure_columns(struct layout *layout)
 {
     const struct ctl_table *table = layout->table;
     for (size_t c = table->skip; c < table->n_columns; c++) {
@@ -72,8 +73,8 @@ static void add_repeated(struct text *to, char c, size_t n)
         text_add_bytes(to, &c, 1);
 }
 
-/* The title replaces the beginning of the first rule. */
-static void add_rule(struct text *to, const struct layout *layout, const char *title)
+/* Adds a horizontal border. A title overwrites its beginning. */
+static void add_border(struct text *to, const struct layout *layout, const char *title)
 {
     auto_text struct text line = text_new(LIMIT_CTL_OUTPUT);
     for (size_t c = layout->table->skip; c < layout->table->n_columns; c++) {
@@ -98,8 +99,8 @@ static void add_cell(struct text *to, const char *text, size_t len, size_t width
     add_repeated(to, ' ', (right ? 0 : blank) + 1);
 }
 
-/* The n-th line of a text; its length, 0 past the end. */
-static const char *line_of(const char *text, size_t n, size_t *ret_len)
+/* Returns line `n` of a text and its length, which is 0 past the last line. */
+static const char *nth_line(const char *text, size_t n, size_t *ret_len)
 {
     for (size_t i = 0; i < n && text != NULL; i++) {
         text = strchr(text, '\n');
@@ -130,7 +131,7 @@ static void add_row(struct text *to, const struct layout *layout, const json_t *
     for (size_t line = 0; line < lines; line++) {
         for (size_t c = table->skip; c < table->n_columns; c++) {
             size_t len;
-            const char *text = line_of(text_str(&cells[c]), line, &len);
+            const char *text = nth_line(text_str(&cells[c]), line, &len);
             add_cell(to, text, len, layout->width[c], table->right[c]);
         }
         text_add(to, "|\n");
@@ -142,22 +143,22 @@ static void add_row(struct text *to, const struct layout *layout, const json_t *
 static void write_pretty(struct text *to, const struct ctl_table *table)
 {
     struct layout layout = { .table = table };
-    measure(&layout);
-    add_rule(to, &layout, table->title);
+    measure_columns(&layout);
+    add_border(to, &layout, table->title);
     for (size_t c = table->skip; c < table->n_columns; c++)
         add_cell(to, table->columns[c], strlen(table->columns[c]), layout.width[c],
                  table->right[c]);
     text_add(to, "|\n");
-    add_rule(to, &layout, NULL);
+    add_border(to, &layout, NULL);
     for (size_t r = 0; r < json_array_size(table->rows); r++) {
         if (r > 0 && layout.multiline)
-            add_rule(to, &layout, NULL);
+            add_border(to, &layout, NULL);
         add_row(to, &layout, json_array_get(table->rows, r));
     }
-    add_rule(to, &layout, NULL);
+    add_border(to, &layout, NULL);
 }
 
-/* ---- for machines ----------------------------------------------------------------------------- */
+/* ---- machine-readable formats ---------------------------------------------------------------- */
 
 static void write_tsv(struct text *to, const struct ctl_table *table)
 {
@@ -174,7 +175,7 @@ static void write_tsv(struct text *to, const struct ctl_table *table)
     }
 }
 
-static json_t *as_objects(const struct ctl_table *table, bool drop_empty)
+static json_t *rows_as_objects(const struct ctl_table *table, bool drop_empty)
 {
     json_t *list = json_array();
     for (size_t r = 0; r < json_array_size(table->rows); r++) {
@@ -201,7 +202,7 @@ void ctl_table_write(struct text *to, const struct ctl_table *table, enum ctl_fo
         write_tsv(to, table);
         return;
     }
-    auto_json json_t *list = as_objects(table, drop_empty);
+    auto_json json_t *list = rows_as_objects(table, drop_empty);
     if (format == CTL_JSON) {
         json_write_python(to, list);
         text_add(to, "\n");

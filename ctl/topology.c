@@ -1,4 +1,4 @@
-/* The order of `topology`: each standby follows the member that it is configured to stream from. */
+/* Sorts members for `topology`: each standby is listed after its configured upstream. */
 #include <string.h>
 
 #include "ctl/ctl.h"
@@ -24,8 +24,8 @@ static bool has_upstream_standby(const json_t *members, const json_t *member)
     return false;
 }
 
-/* Appends the member and the standbys below it. A member that has its label is placed already. */
-static void place(json_t *members, json_t *member, int depth, json_t *ordered)
+/* Appends the member and its downstream standbys. A member with a label is already listed. */
+static void append_subtree(json_t *members, json_t *member, int depth, json_t *ordered)
 {
     const char *name = ctl_text(member, "name");
     if (json_object_get(member, CTL_TREE_LABEL) != NULL)
@@ -36,7 +36,7 @@ static void place(json_t *members, json_t *member, int depth, json_t *ordered)
     json_array_append(ordered, member);
     for (size_t i = 0; depth > 0 && i < json_array_size(members); i++)
         if (strcmp(upstream_of(json_array_get(members, i)), name) == 0)
-            place(members, json_array_get(members, i), depth + 1, ordered);
+            append_subtree(members, json_array_get(members, i), depth + 1, ordered);
 }
 
 void ctl_order_as_tree(json_t *members)
@@ -46,14 +46,14 @@ void ctl_order_as_tree(json_t *members)
     json_t *member;
     json_array_foreach (members, i, member) {
         if (is_leader(member))
-            place(members, member, 0, ordered);
+            append_subtree(members, member, 0, ordered);
     }
     json_array_foreach (members, i, member) {
         if (!has_upstream_standby(members, member))
-            place(members, member, 1, ordered);
+            append_subtree(members, member, 1, ordered);
     }
-    json_array_foreach (members, i, member) /* those whose tags form a cycle */
-        place(members, member, 1, ordered);
+    json_array_foreach (members, i, member) /* members whose tags form a cycle */
+        append_subtree(members, member, 1, ordered);
     json_array_clear(members);
     json_array_extend(members, ordered);
 }

@@ -39,13 +39,13 @@ static const struct {
 
 bool ctl_takes_option(const char *subcommand, const char *option)
 {
-    char word[LIMIT_NAME];
-    (void)snprintf(word, sizeof(word), " %s ", option);
+    char padded_option[LIMIT_NAME];
+    (void)snprintf(padded_option, sizeof(padded_option), " %s ", option);
     for (size_t i = 0; i < sizeof(accepted) / sizeof(accepted[0]); i++)
         if (strcmp(accepted[i].subcommand, subcommand) == 0 &&
-            strstr(accepted[i].options, word) != NULL)
+            strstr(accepted[i].options, padded_option) != NULL)
             return true;
-    return strstr(common, word) != NULL;
+    return strstr(common, padded_option) != NULL;
 }
 
 static bool is_seconds(const char *text)
@@ -54,7 +54,7 @@ static bool is_seconds(const char *text)
     return digits > 0 && digits < 10 && (text[digits] == '\0' || strcmp(text + digits, "s") == 0);
 }
 
-/* Never the file's scope: the name must be given on purpose. */
+/* "remove" requires an explicit cluster name and never defaults to the configured scope. */
 static const char *removal_error(const struct ctl_args *args)
 {
     const char *name = args->n_names > 0 ? args->names[0] : args->scope;

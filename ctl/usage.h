@@ -4,5 +4,5 @@
 
 /* `option` is the long name without dashes. */
 bool ctl_takes_option(const char *subcommand, const char *option);
-/* What is wrong with this combination of accepted options, or NULL. */
+/* Returns an error message if the options are invalid in combination, or else NULL. */
 const char *ctl_usage_error(const struct ctl_args *args);

@@ -1,4 +1,4 @@
-/* accept (S6): etcd was restored from a backup or made anew, and a person says that it counts. */
+/* accept (S6): the administrator confirms that a restored or recreated etcd may be trusted. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,8 +10,8 @@
 
 enum { ACCEPT_TIMEOUT_MS = 20000 };
 
-/* The member's REST: of the cluster's keys, else of the configuration, else as -d says: a restored
- * store need not know the member. */
+/* Returns the member's REST URL from its key in etcd, or else from the configuration or -d. A
+ * restored etcd may have no key for the member. */
 static char *member_url(struct ctl *ctl, const char *name)
 {
     struct ctl_cluster cluster;
@@ -31,7 +31,7 @@ static char *member_url(struct ctl *ctl, const char *name)
     return url;
 }
 
-static void explain(struct ctl *ctl, const char *base)
+static void print_explanation(struct ctl *ctl, const char *base)
 {
     auto_free char *url = ctl_url(base, REST_PATRONI);
     struct ctl_answer answer = ctl_rest(ctl, "GET", url, NULL, ACCEPT_TIMEOUT_MS);
@@ -50,7 +50,7 @@ static void explain(struct ctl *ctl, const char *base)
         "Use --dead NAME for an unreachable member whose PostgreSQL is permanently down.\n");
 }
 
-static char *body_of(const struct ctl_args *args)
+static char *build_request_body(const struct ctl_args *args)
 {
     auto_json json_t *body = json_object();
     json_t *dead = json_array();
@@ -74,13 +74,13 @@ int ctl_verb_accept(struct ctl *ctl)
         return ctl_fail("the address of %s is unknown; specify -d http://HOST:8008", name);
     auto_free char *url = ctl_url(base, REST_ACCEPT);
     if (!ctl->args.force) {
-        explain(ctl, base);
+        print_explanation(ctl, base);
         auto_text struct text question = text_new(LIMIT_LOG_LINE);
         text_addf(&question, "Are you sure you want %s to accept this etcd?", name);
         if (!ctl_confirm(text_str(&question)))
             return ctl_fail("Aborted");
     }
-    auto_free char *body = body_of(&ctl->args);
+    auto_free char *body = build_request_body(&ctl->args);
     struct ctl_answer answer = ctl_rest(ctl, "POST", url, body, ACCEPT_TIMEOUT_MS);
     int status = CTL_OK;
     if (answer.code != ERR_OK)

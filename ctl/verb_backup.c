@@ -1,4 +1,5 @@
-/* backup: asks the primary for a backup and follows it, also across a failover. backup list. */
+/* "backup" requests a backup from the primary and tracks it, even across a failover. "backup list"
+ * shows the existing backups. */
 #include <stdio.h>
 #include <time.h>
 
@@ -9,7 +10,7 @@
 #include "ctl/table.h"
 #include "settings/option.h"
 
-enum { FOLLOW_MS = 50 }; /* while the primary has the request */
+enum { FOLLOW_MS = 50 }; /* poll interval after the primary has accepted the request */
 enum { CALL_MS = 5000, POLL_MS = 300, NO_PRIMARY_MS = 120000, ONGOING = -1, PERCENT_STEP = 5 };
 
 const char *ctl_utc(int64_t time_s, char buffer[CTL_UTC_MAX])
@@ -27,9 +28,9 @@ static int64_t number_at(json_t *object, const char *path)
     return json_integer_value(option_get(object, path));
 }
 
-/* The HTTP status, or 0. `why` gets the reason unless it is a success. */
-static int call(struct ctl *ctl, const char *api_url, const char *body, json_t **ret_reply,
-                struct err *why)
+/* Returns the HTTP status, or 0 without a usable response. Sets `why` on any failure. */
+static int call_backup_api(struct ctl *ctl, const char *api_url, const char *body,
+                           json_t **ret_reply, struct err *why)
 {
     auto_free char *url = ctl_url(api_url, REST_BACKUP);
     struct ctl_answer answer = ctl_rest(ctl, body != NULL ? "POST" : "GET", url, body, CALL_MS);
@@ -47,7 +48,7 @@ static int call(struct ctl *ctl, const char *api_url, const char *body, json_t *
     return status;
 }
 
-/* ---- list ---- */
+/* ---- listing backups ------------------------------------------------------------------------- */
 
 static json_t *size_cell(int64_t bytes, enum ctl_format format)
 {
@@ -106,24 +107,24 @@ static void print_list(json_t *report, enum ctl_format format)
         print_summary(report);
 }
 
-/* The leader's list is the newest. A standby's is better than none. */
+/* Prefers the leader's list, which is the newest, and falls back to a standby's. */
 static json_t *fetch_list(struct ctl *ctl, const struct ctl_cluster *cluster, struct err *why)
 {
     json_t *report = NULL, *member;
     size_t i;
     err_set(why, ERR_NOT_FOUND, "no member is running");
     if (cluster->leader != NULL &&
-        call(ctl, ctl_text(ctl_cluster_member(cluster, cluster->leader), "api_url"), NULL, &report,
-             why) != 0)
+        call_backup_api(ctl, ctl_text(ctl_cluster_member(cluster, cluster->leader), "api_url"),
+                        NULL, &report, why) != 0)
         return report;
     json_array_foreach (json_object_get(cluster->cluster, "members"), i, member)
         if (!text_equal(ctl_text(member, "name"), cluster->leader) &&
-            call(ctl, ctl_text(member, "api_url"), NULL, &report, why) == 200)
+            call_backup_api(ctl, ctl_text(member, "api_url"), NULL, &report, why) == 200)
             break;
     return report;
 }
 
-static int list(struct ctl *ctl)
+static int list_backups(struct ctl *ctl)
 {
     struct err err;
     struct ctl_cluster cluster;
@@ -147,92 +148,93 @@ static int list(struct ctl *ctl)
     return CTL_OK;
 }
 
-/* ---- taking one ---- */
+/* ---- taking a backup ------------------------------------------------------------------------- */
 
-struct taking {
+struct backup_progress {
     struct ctl *ctl;
     json_t *body;
-    char id[LIMIT_NAME]; /* of the request; "": the primary does not have it */
+    char id[LIMIT_NAME]; /* request ID; "" while no primary has the request */
     char member[LIMIT_NAME], api_url[LIMIT_URL];
     char shown[LIMIT_REASON];
     struct mono heard_at;
     struct err why;
 };
 
-static void show(struct taking *taking, const char *line)
+static void print_if_changed(struct backup_progress *progress, const char *line)
 {
-    if (strcmp(line, taking->shown) == 0)
+    if (strcmp(line, progress->shown) == 0)
         return;
-    (void)text_copy(taking->shown, sizeof(taking->shown), line);
+    (void)text_copy(progress->shown, sizeof(progress->shown), line);
     puts(line);
     (void)fflush(stdout);
 }
 
-static bool find_leader(struct taking *taking)
+static bool find_leader(struct backup_progress *progress)
 {
     struct ctl_cluster cluster;
-    if (ctl_cluster_load(taking->ctl, &cluster, &taking->why) != ERR_OK)
+    if (ctl_cluster_load(progress->ctl, &cluster, &progress->why) != ERR_OK)
         return false;
     bool found = cluster.leader != NULL;
     if (found) {
-        (void)text_copy(taking->member, sizeof(taking->member), cluster.leader);
-        (void)text_copy(taking->api_url, sizeof(taking->api_url),
+        (void)text_copy(progress->member, sizeof(progress->member), cluster.leader);
+        (void)text_copy(progress->api_url, sizeof(progress->api_url),
                         ctl_text(ctl_cluster_member(&cluster, cluster.leader), "api_url"));
     } else {
-        err_set(&taking->why, ERR_NOT_FOUND, "the cluster has no leader");
+        err_set(&progress->why, ERR_NOT_FOUND, "the cluster has no leader");
     }
     ctl_cluster_done(&cluster);
     return found;
 }
 
 /* A repeated request keeps the first one's time, so that it does not lead to a second backup. */
-static int submit(struct taking *taking)
+static int submit_request(struct backup_progress *progress)
 {
     auto_text struct text body = text_new(LIMIT_LOG_LINE);
     auto_json json_t *reply = NULL;
-    bool first = json_object_get(taking->body, "since") == NULL;
-    json_write(&body, taking->body);
-    if (!find_leader(taking))
-        return first ? ctl_fail("%s", taking->why.text) : ONGOING;
-    int status = call(taking->ctl, taking->api_url, text_str(&body), &reply, &taking->why);
+    bool first = json_object_get(progress->body, "since") == NULL;
+    json_write(&body, progress->body);
+    if (!find_leader(progress))
+        return first ? ctl_fail("%s", progress->why.text) : ONGOING;
+    int status =
+        call_backup_api(progress->ctl, progress->api_url, text_str(&body), &reply, &progress->why);
     if (status == 409) {
-        taking->heard_at = clock_mono();
-        show(taking, "Waiting for another requested backup");
+        progress->heard_at = clock_mono();
+        print_if_changed(progress, "Waiting for another requested backup");
     }
     if (status == 0 || status == 409 || status == 503)
         return ONGOING;
     if (status != 202)
-        return ctl_fail("%s: %s", taking->member, taking->why.text);
-    (void)text_copy(taking->id, sizeof(taking->id), ctl_text(reply, "id"));
-    json_object_set(taking->body, "since", json_object_get(reply, "since"));
-    printf("Requested a backup of type %s from %s\n", ctl_text(reply, "type"), taking->member);
+        return ctl_fail("%s: %s", progress->member, progress->why.text);
+    (void)text_copy(progress->id, sizeof(progress->id), ctl_text(reply, "id"));
+    json_object_set(progress->body, "since", json_object_get(reply, "since"));
+    printf("Requested a backup of type %s from %s\n", ctl_text(reply, "type"), progress->member);
     (void)fflush(stdout);
     return ONGOING;
 }
 
-static int follow(struct taking *taking)
+static int poll_request(struct backup_progress *progress)
 {
     auto_json json_t *report = NULL;
     auto_text struct text line = text_new(LIMIT_REASON);
-    int status = call(taking->ctl, taking->api_url, NULL, &report, &taking->why);
+    int status = call_backup_api(progress->ctl, progress->api_url, NULL, &report, &progress->why);
     json_t *request = json_object_get(report, "request");
     json_t *running = json_object_get(report, "running");
-    if (strcmp(ctl_text(request, "id"), taking->id) == 0) {
+    if (strcmp(ctl_text(request, "id"), progress->id) == 0) {
         if (json_object_get(request, "label") == NULL)
             return ctl_fail("%s", ctl_text(request, "error"));
         printf("Success: backup %s\n", ctl_text(request, "label"));
         return CTL_OK;
     }
-    if (status != 200 || strcmp(ctl_text(report, "queued"), taking->id) != 0) {
-        show(taking, "The request was interrupted; repeating it on the primary");
-        taking->id[0] = '\0';
+    if (status != 200 || strcmp(ctl_text(report, "queued"), progress->id) != 0) {
+        print_if_changed(progress, "The request was interrupted; repeating it on the primary");
+        progress->id[0] = '\0';
         return ONGOING;
     }
-    taking->heard_at = clock_mono();
+    progress->heard_at = clock_mono();
     text_addf(&line, "Running: %s, %d%%", ctl_text(running, "type"),
               (int)number_at(running, "percent") / PERCENT_STEP * PERCENT_STEP);
     if (running != NULL)
-        show(taking, text_str(&line));
+        print_if_changed(progress, text_str(&line));
     return ONGOING;
 }
 
@@ -241,19 +243,19 @@ static int take_backup(struct ctl *ctl)
     const char *timeout = ctl->args.timeout;
     auto_json json_t *body =
         json_pack("{s:s}", "type", ctl->args.type != NULL ? ctl->args.type : "incr");
-    struct taking taking = { .ctl = ctl, .body = body, .heard_at = clock_mono() };
+    struct backup_progress progress = { .ctl = ctl, .body = body, .heard_at = clock_mono() };
     struct mono deadline =
         timeout != NULL ? mono_add(clock_mono(), strtol(timeout, NULL, 10) * 1000) : MONO_NEVER;
     for (;;) {
-        int status = taking.id[0] == '\0' ? submit(&taking) : follow(&taking);
+        int status = progress.id[0] == '\0' ? submit_request(&progress) : poll_request(&progress);
         if (status != ONGOING)
             return status;
-        if (mono_diff(clock_mono(), taking.heard_at) > NO_PRIMARY_MS)
-            return ctl_fail("no primary has accepted the request: %s", taking.why.text);
+        if (mono_diff(clock_mono(), progress.heard_at) > NO_PRIMARY_MS)
+            return ctl_fail("no primary has accepted the request: %s", progress.why.text);
         if (!mono_before(clock_mono(), deadline))
             return ctl_fail("the backup did not finish within --timeout; a running one "
                             "continues, see \"pgvigilctl backup list\"");
-        ctl_pause(ctl, taking.id[0] != '\0' ? FOLLOW_MS : POLL_MS);
+        ctl_pause(ctl, progress.id[0] != '\0' ? FOLLOW_MS : POLL_MS);
     }
 }
 
@@ -278,5 +280,5 @@ int ctl_verb_backup(struct ctl *ctl)
         ctl_fail("only backup list supports --format");
         return CTL_USAGE;
     }
-    return lists ? list(ctl) : take_backup(ctl);
+    return lists ? list_backups(ctl) : take_backup(ctl);
 }

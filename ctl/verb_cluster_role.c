@@ -1,4 +1,5 @@
-/* demote-cluster and promote-cluster: set or remove standby_cluster, and wait for the leader's new role. */
+/* demote-cluster and promote-cluster: set or remove standby_cluster, and wait for the leader's new
+ * role. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +14,7 @@ enum { WAIT_S = 600, POLL_MS = 200, ASK_MS = 3000 };
 
 struct change {
     const char *verb, *noun;
-    const char *role; /* of the leader afterwards, as in GET /cluster */
+    const char *role; /* the leader's role after the change, as in GET /cluster */
     json_t *section;  /* the new standby_cluster */
 };
 
@@ -35,7 +36,7 @@ static bool has_role(const struct ctl_cluster *cluster, const struct change *cha
 }
 
 /* Prints the alarm or else the reason for which a promotion waits, whenever it changes. */
-static void report_wait(const json_t *status, struct text *said)
+static void report_wait(const json_t *status, struct text *message)
 {
     const json_t *ours = json_object_get(status, "pgvigil"), *alarm;
     const char *why = ctl_text(ours, "reason");
@@ -45,17 +46,18 @@ static void report_wait(const json_t *status, struct text *said)
     json_array_foreach (json_object_get(ours, "alarms"), at, alarm)
         if (strcmp(ctl_text(alarm, "code"), "promotion-blocked") == 0)
             why = ctl_text(alarm, "message");
-    if (why[0] == '\0' || strcmp(why, text_str(said)) == 0)
+    if (why[0] == '\0' || strcmp(why, text_str(message)) == 0)
         return;
-    text_clear(said);
-    text_add(said, why);
+    text_clear(message);
+    text_add(message, why);
     puts(why);
     (void)fflush(stdout);
 }
 
-/* The consent is repeated, because it ends with the leader's key or process. True: the leader says that it
- * is still in recovery. */
-static bool follow_promotion(struct ctl *ctl, const struct ctl_cluster *cluster, struct text *said)
+/* Resends --accept-loss on every poll, because the leader forgets it when it loses the key or
+ * restarts. Returns true if the leader reports that it is still in recovery. */
+static bool follow_promotion(struct ctl *ctl, const struct ctl_cluster *cluster,
+                             struct text *message)
 {
     const char *api_url = ctl_text(leader_of(cluster), "api_url");
     auto_json json_t *status = NULL;
@@ -69,20 +71,21 @@ static bool follow_promotion(struct ctl *ctl, const struct ctl_cluster *cluster,
     struct ctl_answer answer = ctl_rest(ctl, "GET", api_url, NULL, ASK_MS);
     (void)json_parse(answer.body, strlen(answer.body), "status", &status, NULL);
     ctl_answer_done(&answer);
-    report_wait(status, said);
+    report_wait(status, message);
     return status != NULL && strcmp(ctl_text(status, "role"), "primary") != 0;
 }
 
 static int wait_for_role(struct ctl *ctl, const struct change *change, int64_t wait_s)
 {
     struct mono until = mono_add(clock_mono(), wait_s * 1000);
-    auto_text struct text said = text_new(LIMIT_LOG_LINE);
+    auto_text struct text message = text_new(LIMIT_LOG_LINE);
     for (; mono_before(clock_mono(), until); ctl_pause(ctl, POLL_MS)) {
         struct ctl_cluster cluster;
         if (ctl_cluster_load(ctl, &cluster, NULL) != ERR_OK)
             continue;
-        bool recovers = json_is_null(change->section) && follow_promotion(ctl, &cluster, &said);
-        bool done = !recovers && has_role(&cluster, change) && is_up(leader_of(&cluster));
+        bool in_recovery =
+            json_is_null(change->section) && follow_promotion(ctl, &cluster, &message);
+        bool done = !in_recovery && has_role(&cluster, change) && is_up(leader_of(&cluster));
         if (done) {
             char now[CTL_UTC_MAX];
             printf("%s cluster is successfully %sd\n", ctl_utc(clock_wall().ms / 1000, now),
@@ -97,19 +100,20 @@ static int wait_for_role(struct ctl *ctl, const struct change *change, int64_t w
                     change->noun, (long long)wait_s);
 }
 
-static int request(struct ctl *ctl, const struct ctl_cluster *cluster, const struct change *change)
+static int request_role_change(struct ctl *ctl, const struct ctl_cluster *cluster,
+                               const struct change *change)
 {
     auto_text struct text text = text_new(LIMIT_FILE);
-    auto_text struct text said = text_new(LIMIT_LOG_LINE);
+    auto_text struct text message = text_new(LIMIT_LOG_LINE);
     bool demotes = !json_is_null(change->section);
     const char *scope = ctl->scope != NULL ? ctl->scope : "the";
     if (cluster->leader == NULL)
         return ctl_fail("Cluster has no leader, %s is not possible", change->noun);
-    /* A demoted primary shows as the leader until it has restarted, and so does one whose promotion waits
-     * for the archive. A demotion cancels a promotion that waits. */
-    bool settled = demotes ? cluster->config == NULL || standby_cluster_is_set(cluster->config)
-                           : is_up(leader_of(cluster)) && !ctl->args.accept_loss;
-    if (has_role(cluster, change) && settled)
+    /* A demoted primary shows as the leader until it has restarted, and so does one whose promotion
+     * waits for the archive. A demotion cancels a promotion that waits. */
+    bool already_done = demotes ? cluster->config == NULL || standby_cluster_is_set(cluster->config)
+                                : is_up(leader_of(cluster)) && !ctl->args.accept_loss;
+    if (has_role(cluster, change) && already_done)
         return ctl_fail("Cluster is already in the required state");
     if (cluster->pause && demotes)
         return ctl_fail("Cluster is paused, demotion is not possible; run pgvigilctl resume");
@@ -123,12 +127,12 @@ static int request(struct ctl *ctl, const struct ctl_cluster *cluster, const str
     auto_json json_t *patch = json_pack("{s:O}", "standby_cluster", change->section);
     text_clear(&text);
     json_write(&text, patch);
-    if (!ctl_rest_any(ctl, cluster, "PATCH", REST_CONFIG, text_str(&text), &said))
-        return ctl_fail("Failed to %s %s cluster: %s", change->verb, scope, text_str(&said));
+    if (!ctl_rest_any(ctl, cluster, "PATCH", REST_CONFIG, text_str(&text), &message))
+        return ctl_fail("Failed to %s %s cluster: %s", change->verb, scope, text_str(&message));
     return CTL_OK;
 }
 
-/* 0 if it is no positive number up to `max`. */
+/* Returns 0 unless `text` is a number from 1 to `max`. */
 static int64_t parse_positive(const char *text, int64_t max)
 {
     char *end;
@@ -146,7 +150,7 @@ static int change_role(struct ctl *ctl, const struct change *change)
         return ctl_fail("--timeout: expected a positive number of seconds");
     if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
         return ctl_fail("%s", err.text);
-    int status = request(ctl, &cluster, change);
+    int status = request_role_change(ctl, &cluster, change);
     ctl_cluster_done(&cluster);
     return status == CTL_OK ? wait_for_role(ctl, change, wait_s) : status;
 }

@@ -24,7 +24,7 @@ static int fail_denied(void)
         "GET /config was refused; use -c FILE with the credentials in ctl.authentication");
 }
 
-static bool is_unreadable(const struct ctl_cluster *cluster)
+static bool is_config_unreadable(const struct ctl_cluster *cluster)
 {
     return cluster->config_revision != 0 && !json_is_object(cluster->config);
 }
@@ -45,7 +45,7 @@ int ctl_verb_show_config(struct ctl *ctl)
     int status = CTL_OK;
     if (cluster.config_denied) {
         status = fail_denied();
-    } else if (is_unreadable(&cluster)) {
+    } else if (is_config_unreadable(&cluster)) {
         status = fail_unreadable();
     } else if (cluster.config == NULL) {
         status = ctl_fail("the cluster has no dynamic configuration yet");
@@ -61,7 +61,7 @@ int ctl_verb_show_config(struct ctl *ctl)
     return status;
 }
 
-/* ---- the editor ------------------------------------------------------------------------------- */
+/* ---- the editor ------------------------------------------------------------------------------ */
 
 static bool read_stream(FILE *file, struct text *to)
 {
@@ -97,7 +97,7 @@ static const char *pick_editor(void)
     return NULL;
 }
 
-/* The person's editor on the terminal. EDITOR may hold arguments, as everywhere. */
+/* Runs the user's editor on the terminal. EDITOR may contain arguments. */
 static enum err_code run_editor(const char *path, struct err *err)
 {
     const char *editor = pick_editor();
@@ -144,7 +144,7 @@ static enum err_code edit_text(struct text *text, struct err *err)
     return code;
 }
 
-/* ---- what is wanted --------------------------------------------------------------------------- */
+/* ---- building the new settings --------------------------------------------------------------- */
 
 static enum err_code read_tree(const char *path, bool whole, json_t **ret_tree, struct err *err)
 {
@@ -156,8 +156,8 @@ static enum err_code read_tree(const char *path, bool whole, json_t **ret_tree, 
                  : ctl_parse_yaml(path, &text, ret_tree, err);
 }
 
-/* null deletes, objects are merged: as PATCH /config. */
-static void merge(json_t *tree, const json_t *changes)
+/* Merges as PATCH /config does: null deletes a key, and objects are merged recursively. */
+static void apply_merge_patch(json_t *tree, const json_t *changes)
 {
     const char *key;
     json_t *value;
@@ -166,7 +166,7 @@ static void merge(json_t *tree, const json_t *changes)
         if (json_is_null(value))
             json_object_del(tree, key);
         else if (json_is_object(old) && json_is_object(value))
-            merge(old, value);
+            apply_merge_patch(old, value);
         else
             json_object_set(tree, key, value);
     }
@@ -188,7 +188,7 @@ static enum err_code apply_options(const struct ctl_args *args, json_t **tree, s
         code = read_tree(args->apply, false, &changes, err);
         if (code != ERR_OK)
             return code;
-        merge(*tree, changes);
+        apply_merge_patch(*tree, changes);
     }
     for (size_t i = 0; i < args->n_set && code == ERR_OK; i++)
         code = ctl_set(*tree, args->set[i].key,
@@ -196,9 +196,9 @@ static enum err_code apply_options(const struct ctl_args *args, json_t **tree, s
     return code;
 }
 
-/* New reference: the settings as the person wants them. */
-static enum err_code wanted(const struct ctl_args *args, const json_t *before, json_t **ret_after,
-                            struct err *err)
+/* Builds the new settings from the options, or else with the editor. Sets a new reference. */
+static enum err_code build_new_settings(const struct ctl_args *args, const json_t *before,
+                                        json_t **ret_after, struct err *err)
 {
     json_t *tree = json_deep_copy(before);
     enum err_code code;
@@ -222,7 +222,7 @@ static enum err_code wanted(const struct ctl_args *args, const json_t *before, j
     return code;
 }
 
-/* ---- writing it ------------------------------------------------------------------------------- */
+/* ---- writing the settings -------------------------------------------------------------------- */
 
 struct swap {
     struct ctl *ctl;
@@ -240,8 +240,8 @@ static void on_swapped(void *arg, const struct etcd_txn_result *result)
     loop_stop(swap->ctl->loop);
 }
 
-static enum err_code swap_store(struct ctl *ctl, const struct ctl_cluster *cluster,
-                                const json_t *after, struct err *err)
+static enum err_code write_config_to_etcd(struct ctl *ctl, const struct ctl_cluster *cluster,
+                                          const json_t *after, struct err *err)
 {
     struct swap swap = { .ctl = ctl };
     auto_text struct text key = text_new(LIMIT_PATH), value = text_new(LIMIT_HTTP_BODY);
@@ -265,9 +265,9 @@ static enum err_code swap_store(struct ctl *ctl, const struct ctl_cluster *clust
     return ERR_OK;
 }
 
-/* A merge patch: what others change in the meantime stays. */
-static enum err_code patch_rest(struct ctl *ctl, const struct ctl_cluster *cluster,
-                                const json_t *after, struct err *err)
+/* Sends a merge patch, which preserves concurrent changes to other keys. */
+static enum err_code patch_config_via_rest(struct ctl *ctl, const struct ctl_cluster *cluster,
+                                           const json_t *after, struct err *err)
 {
     auto_json json_t *patch = ctl_merge_patch(cluster->config, after);
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
@@ -283,9 +283,9 @@ static enum err_code patch_rest(struct ctl *ctl, const struct ctl_cluster *clust
     return code;
 }
 
-/* A new invalid entry is refused; what the members would leave out is a warning. */
-static enum err_code check(const struct ctl *ctl, const json_t *before, const json_t *after,
-                           struct err *err)
+/* Rejects new invalid entries, and warns about entries that the members would ignore. */
+static enum err_code validate_change(const struct ctl *ctl, const json_t *before,
+                                     const json_t *after, struct err *err)
 {
     static const struct config none;
     struct settings *settings = NULL;
@@ -315,7 +315,7 @@ static int finish_edit(struct ctl *ctl, const struct ctl_cluster *cluster, const
         puts("Not changed");
         return CTL_OK;
     }
-    if (check(ctl, cluster->config, after, &err) != ERR_OK)
+    if (validate_change(ctl, cluster->config, after, &err) != ERR_OK)
         return ctl_fail("%s", err.text);
     if (!ctl->args.quiet) {
         auto_text struct text before_text = text_new(LIMIT_HTTP_BODY);
@@ -328,8 +328,8 @@ static int finish_edit(struct ctl *ctl, const struct ctl_cluster *cluster, const
     }
     if (!ctl->args.force && !ctl_confirm("Apply these changes?"))
         return CTL_OK;
-    enum err_code code = ctl->etcd != NULL ? swap_store(ctl, cluster, after, &err)
-                                           : patch_rest(ctl, cluster, after, &err);
+    enum err_code code = ctl->etcd != NULL ? write_config_to_etcd(ctl, cluster, after, &err)
+                                           : patch_config_via_rest(ctl, cluster, after, &err);
     if (code != ERR_OK)
         return ctl_fail("%s", err.text);
     puts("Configuration changed");
@@ -342,11 +342,11 @@ int ctl_verb_edit_config(struct ctl *ctl)
     struct ctl_cluster cluster;
     if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
         return ctl_fail("%s", err.text);
-    if (is_unreadable(&cluster) && ctl->args.replace == NULL) {
+    if (is_config_unreadable(&cluster) && ctl->args.replace == NULL) {
         ctl_cluster_done(&cluster);
         return fail_unreadable();
     }
-    if (is_unreadable(&cluster)) {
+    if (is_config_unreadable(&cluster)) {
         json_decref(cluster.config);
         cluster.config = json_null();
     }
@@ -358,7 +358,7 @@ int ctl_verb_edit_config(struct ctl *ctl)
     }
     auto_json json_t *after = NULL;
     int status;
-    if (wanted(&ctl->args, cluster.config, &after, &err) != ERR_OK)
+    if (build_new_settings(&ctl->args, cluster.config, &after, &err) != ERR_OK)
         status = ctl_fail("%s", err.text);
     else
         status = finish_edit(ctl, &cluster, after);

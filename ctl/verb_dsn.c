@@ -1,4 +1,4 @@
-/* dsn: where a member's PostgreSQL is reached. */
+/* dsn: prints the host and port of a member's PostgreSQL. */
 #include <stdio.h>
 
 #include "ctl/ctl.h"

@@ -1,4 +1,4 @@
-/* history: the key of that name as patronictl prints it. */
+/* history: prints the /history key in patronictl's format. */
 #include <stdio.h>
 
 #include "base/clean.h"

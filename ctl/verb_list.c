@@ -9,12 +9,12 @@
 #include "ctl/alarms.h"
 #include "ctl/table.h"
 
-/* What a row is made of; `key` as in the rows of patronictl. */
+/* The table's columns. `key` is the field of a /cluster entry that a column shows. */
 static const struct {
     const char *title;
     const char *key;
     bool right;
-    bool optional; /* shown with -e, or when somebody has it */
+    bool optional; /* shown only with -e, or if a member has a value */
 } columns[] = {
     { "Cluster", NULL, false, false },
     { "Member", "name", false, false },
@@ -35,7 +35,7 @@ static const struct {
 
 enum { N_COLUMNS = sizeof(columns) / sizeof(columns[0]) };
 
-static bool anybody_has(const json_t *members, const char *key)
+static bool any_member_has(const json_t *members, const char *key)
 {
     size_t i;
     json_t *member;
@@ -51,7 +51,7 @@ static char upper(char c)
     return c >= 'a' && c <= 'z' ? (char)(c - 'a' + 'A') : c;
 }
 
-/* "sync_standby" to "Sync Standby" */
+/* Converts "sync_standby" to "Sync Standby". */
 static json_t *title_case(const char *role)
 {
     struct text text = text_new(LIMIT_NAME);
@@ -66,8 +66,8 @@ static json_t *title_case(const char *role)
     return json;
 }
 
-/* Port only where one differs from 5432 or two members share a host. */
-static bool ports_matter(const json_t *members)
+/* Ports are shown only if one differs from 5432 or two members share a host. */
+static bool should_show_ports(const json_t *members)
 {
     size_t n = json_array_size(members);
     for (size_t i = 0; i < n; i++) {
@@ -91,7 +91,8 @@ static json_t *host_cell(const json_t *member, bool with_port)
     return json_sprintf("%s:%d", host, (int)json_integer_value(port));
 }
 
-/* Bytes to MiB, rounded as Python rounds; "unknown" stays. */
+/* Converts bytes to MiB, rounding half to even as Python does. A string such as "unknown" is
+ * kept. */
 static json_t *lag_cell(const json_t *lag)
 {
     if (!json_is_integer(lag))
@@ -135,7 +136,7 @@ struct row {
     bool with_port;
 };
 
-static json_t *cell(const struct row *row, const char *key)
+static json_t *build_cell(const struct row *row, const char *key)
 {
     const json_t *value = json_object_get(row->member, key);
     if (strcmp(key, "name") == 0 && json_object_get(row->member, CTL_TREE_LABEL) != NULL)
@@ -163,7 +164,7 @@ static json_t *make_rows(const struct ctl *ctl, const json_t *members, const siz
                          size_t n_shown)
 {
     json_t *rows = json_array();
-    bool with_port = ports_matter(members);
+    bool with_port = should_show_ports(members);
     for (size_t i = 0; i < json_array_size(members); i++) {
         struct row row = { .ctl = ctl,
                            .member = json_array_get(members, i),
@@ -171,14 +172,15 @@ static json_t *make_rows(const struct ctl *ctl, const json_t *members, const siz
         json_t *cells = json_array();
         for (size_t c = 0; c < n_shown; c++) {
             const char *key = columns[shown[c]].key;
-            json_array_append_new(cells, key != NULL ? cell(&row, key) : json_string(ctl->scope));
+            json_array_append_new(cells,
+                                  key != NULL ? build_cell(&row, key) : json_string(ctl->scope));
         }
         json_array_append_new(rows, cells);
     }
     return rows;
 }
 
-/* What patronictl prints below the table, and our witness. */
+/* Prints patronictl's notes below the table, followed by the witnesses and alarms. */
 static void print_service_info(const struct ctl_cluster *cluster)
 {
     const json_t *schedule = json_object_get(cluster->cluster, "scheduled_switchover");
@@ -191,7 +193,7 @@ static void print_service_info(const struct ctl_cluster *cluster)
         if (ctl_text(schedule, "to")[0] != '\0')
             printf("                      to: %s\n", ctl_text(schedule, "to"));
     }
-    /* Only of a member that was asked (-d): cut off, it tells what it heard last. */
+    /* Present only with -d. A member that cannot reach etcd reports its last known state. */
     const json_t *asked = json_object_get(cluster->cluster, "pgvigil");
     if (text_starts_with(ctl_text(asked, "rule"), "store-"))
         printf(" Last state known to %s: %s\n", ctl_text(asked, "member"),
@@ -207,12 +209,12 @@ static void print_service_info(const struct ctl_cluster *cluster)
 }
 
 /* Alarms are too long for the pretty table, and -e keeps the columns of patronictl. */
-static bool is_shown(const struct ctl *ctl, const json_t *members, size_t column)
+static bool is_column_shown(const struct ctl *ctl, const json_t *members, size_t column)
 {
     const char *key = columns[column].key;
     if (text_equal(key, "alarms"))
-        return ctl->args.format != CTL_PRETTY && anybody_has(members, key);
-    return !columns[column].optional || ctl->args.extended || anybody_has(members, key);
+        return ctl->args.format != CTL_PRETTY && any_member_has(members, key);
+    return !columns[column].optional || ctl->args.extended || any_member_has(members, key);
 }
 
 void ctl_cluster_print(struct ctl *ctl, const struct ctl_cluster *cluster)
@@ -226,7 +228,7 @@ void ctl_cluster_print(struct ctl *ctl, const struct ctl_cluster *cluster)
     text_addf(&title, " Cluster: %s (%s) ", ctl->scope, id);
     struct ctl_table table = { .title = text_str(&title), .skip = 1 };
     for (size_t c = 0; c < N_COLUMNS; c++) {
-        if (!is_shown(ctl, members, c))
+        if (!is_column_shown(ctl, members, c))
             continue;
         shown[table.n_columns] = c;
         table.right[table.n_columns] = columns[c].right;
@@ -239,7 +241,8 @@ void ctl_cluster_print(struct ctl *ctl, const struct ctl_cluster *cluster)
     json_decref(table.rows);
 }
 
-/* `foreign`: the name is not the configured one, and may be a member's or a typing error. */
+/* `foreign` is true if the name is not the configured scope, so it may be a member name or a
+ * typo. */
 static int list_cluster(struct ctl *ctl, bool foreign)
 {
     struct err err;

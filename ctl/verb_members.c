@@ -17,7 +17,7 @@ struct job {
     const char *method;      /* NULL: POST */
     const char *verb;        /* "restart" */
     const char *path;        /* "/restart" */
-    const char *preposition; /* "on", "for": patronictl's words, which scripts look for */
+    const char *preposition; /* "on" or "for", as in patronictl, whose output scripts parse */
     char *body;              /* NULL: none */
     int64_t timeout_ms;
 };
@@ -36,7 +36,7 @@ static bool confirm_members(struct ctl *ctl, const json_t *members, const char *
     return false;
 }
 
-static void say_success(const struct job *job, const char *name, const struct ctl_answer *answer)
+static void print_success(const struct job *job, const char *name, const struct ctl_answer *answer)
 {
     if (strcmp(job->verb, "reload") == 0)
         printf("Reload request received for member %s and will be processed within 1 second\n",
@@ -55,12 +55,13 @@ static struct ctl_answer send_job(struct ctl *ctl, const json_t *member, const s
 }
 
 /* Prints the outcome. False: the request failed. */
-static bool report(const json_t *member, const struct job *job, const struct ctl_answer *answer)
+static bool print_outcome(const json_t *member, const struct job *job,
+                          const struct ctl_answer *answer)
 {
     const char *name = ctl_text(member, "name");
     bool good = answer->code == ERR_OK && (answer->status == 200 || answer->status == 202);
     if (good)
-        say_success(job, name, answer);
+        print_success(job, name, answer);
     else if (answer->code != ERR_OK)
         fprintf(stderr, "Failed: %s for member %s: %s\n", job->verb, name, answer->error);
     else
@@ -72,7 +73,7 @@ static bool report(const json_t *member, const struct job *job, const struct ctl
 static bool run_job(struct ctl *ctl, const json_t *member, const struct job *job)
 {
     struct ctl_answer answer = send_job(ctl, member, job);
-    bool good = report(member, job, &answer);
+    bool good = print_outcome(member, job, &answer);
     ctl_answer_done(&answer);
     return good;
 }
@@ -89,8 +90,8 @@ static json_t *fetch_status(struct ctl *ctl, const json_t *member)
     return status;
 }
 
-/* What took one member down would probably take the next one down too. */
-static int stop_after(const json_t *members, size_t failed, const struct job *job)
+/* Reports the remaining members as skipped, because they would probably fail in the same way. */
+static int skip_remaining_members(const json_t *members, size_t failed, const struct job *job)
 {
     for (size_t i = failed + 1; i < json_array_size(members); i++)
         fprintf(stderr, "Skipped: %s for member %s, because it failed for %s\n", job->verb,
@@ -107,8 +108,8 @@ static int run_jobs(struct ctl *ctl, const json_t *members, const struct job *jo
     return good ? CTL_OK : CTL_FAILED;
 }
 
-/* Loads the cluster, picks, confirms, runs. */
-static int run_verb(struct ctl *ctl, struct job *job, bool show)
+/* Selects the members, asks for confirmation and sends the request to each. */
+static int run_on_selected_members(struct ctl *ctl, struct job *job, bool show)
 {
     struct err err;
     struct ctl_cluster cluster;
@@ -125,7 +126,7 @@ static int run_verb(struct ctl *ctl, struct job *job, bool show)
     return status;
 }
 
-/* ---- restart ---------------------------------------------------------------------------------- */
+/* ---- restart --------------------------------------------------------------------------------- */
 
 static char *restart_body(const struct ctl_args *args, const char *schedule)
 {
@@ -143,8 +144,8 @@ static char *restart_body(const struct ctl_args *args, const char *schedule)
     return text_take(&text);
 }
 
-/* False, with the reason printed: the member is down, or runs on its last working configuration.
- * The alarm of an earlier failure gets a moment to clear. */
+/* Prints the reason and returns false if the member is down or runs on its fallback configuration.
+ * Polls several times, so that the alarm of an earlier failure can clear. */
 static bool started_as_configured(struct ctl *ctl, const json_t *member)
 {
     for (int polls = 1;; polls++) {
@@ -173,11 +174,11 @@ static int restart_members(struct ctl *ctl, const json_t *members, const struct 
         /* A member that --pg-version or --pending excludes was not touched. */
         bool excluded = text_starts_with(answer.body, "restart conditions are not satisfied");
         bool attempted = answer.status == 200 || text_starts_with(answer.body, "restart failed");
-        bool good =
-            (!attempted || started_as_configured(ctl, member)) && report(member, job, &answer);
+        bool good = (!attempted || started_as_configured(ctl, member)) &&
+                    print_outcome(member, job, &answer);
         ctl_answer_done(&answer);
         if (!good && !excluded)
-            return stop_after(members, i, job);
+            return skip_remaining_members(members, i, job);
         status = good ? status : CTL_FAILED;
     }
     return status;
@@ -205,7 +206,7 @@ int ctl_verb_restart(struct ctl *ctl)
     else if (ctl_pick_members(ctl, &cluster, &members)) {
         if (ctl->args.n_names == 0)
             ctl_leader_last(members);
-        /* Whether one that is for later is still pending is seen when it is due. */
+        /* For a scheduled restart, the member checks --pending when the restart is due. */
         ctl_narrow_members(members, ctl->args.pending && !later, ctl->args.any);
         if (json_array_size(members) == 0) {
             puts("No restart is pending");
@@ -223,10 +224,10 @@ int ctl_verb_restart(struct ctl *ctl)
 int ctl_verb_reload(struct ctl *ctl)
 {
     struct job job = { .verb = "reload", .path = REST_RELOAD, .timeout_ms = REQUEST_MS };
-    return run_verb(ctl, &job, true);
+    return run_on_selected_members(ctl, &job, true);
 }
 
-/* ---- reinit ----------------------------------------------------------------------------------- */
+/* ---- reinit ---------------------------------------------------------------------------------- */
 
 static void print_progress(const json_t *status, struct text *last)
 {
@@ -240,7 +241,7 @@ static void print_progress(const json_t *status, struct text *last)
 }
 
 /* Why the member is making no progress, or NULL. Its alarm may date from before the reinit. */
-static const char *reinit_obstacle(const json_t *status)
+static const char *reinit_blocking_reason(const json_t *status)
 {
     const char *state = ctl_text(status, "state");
     if (status == NULL)
@@ -267,7 +268,7 @@ static bool wait_for_reinit(struct ctl *ctl, const json_t *member)
             printf("Reinitialize is completed on: %s\n", name);
             return true;
         }
-        const char *obstacle = reinit_obstacle(status);
+        const char *obstacle = reinit_blocking_reason(status);
         if (obstacle != NULL && ++failures == REINIT_FAILED_POLLS) {
             fprintf(stderr, "Failed: reinitialize for member %s: %s\n", name, obstacle);
             return false;
@@ -294,7 +295,7 @@ static int reinit_members(struct ctl *ctl, const json_t *members)
                            .body = text.data,
                            .timeout_ms = REQUEST_MS };
         if (!run_job(ctl, member, &job) || (ctl->args.wait && !wait_for_reinit(ctl, member)))
-            return stop_after(members, i, &job);
+            return skip_remaining_members(members, i, &job);
     }
     return CTL_OK;
 }
@@ -316,7 +317,7 @@ int ctl_verb_reinit(struct ctl *ctl)
     return status;
 }
 
-/* ---- flush ------------------------------------------------------------------------------------ */
+/* ---- flush ----------------------------------------------------------------------------------- */
 
 static int flush_restarts(struct ctl *ctl, const struct ctl_cluster *cluster)
 {

@@ -10,27 +10,28 @@
 
 enum { NOTICE_WAIT_MS = 60000 };
 
-static const char no_start[] = "do not start a primary by hand, because a standby could be "
-                               "promoted beside it after the pause";
+static const char manual_start_warning[] =
+    "do not start a primary by hand, because a standby could be "
+    "promoted beside it after the pause";
 
-static void end_pause(void *arg)
+static void stop_loop(void *arg)
 {
     loop_stop(arg);
 }
 
 static bool patch_config(struct ctl *ctl, const struct ctl_cluster *cluster, bool pause)
 {
-    auto_text struct text said = text_new(LIMIT_LOG_LINE);
+    auto_text struct text reply = text_new(LIMIT_LOG_LINE);
     const char *patch = pause ? "{\"pause\": true}" : "{\"pause\": null}";
-    if (ctl_rest_any(ctl, cluster, "PATCH", REST_CONFIG, patch, &said))
+    if (ctl_rest_any(ctl, cluster, "PATCH", REST_CONFIG, patch, &reply))
         return true;
-    ctl_fail("Failed: %s cluster management, %s", pause ? "pause" : "resume", text_str(&said));
+    ctl_fail("Failed: %s cluster management, %s", pause ? "pause" : "resume", text_str(&reply));
     return false;
 }
 
-/* L8: until every member's key shows it, or does not show it any more. A pause is
- * complete only with the leader's mark. */
-static int wait_for_notice(struct ctl *ctl, bool pause)
+/* L8: waits until every member key shows the new pause state. A pause is complete only when the
+ * leader has also flagged fencing as suspended in the holder record. */
+static int wait_until_applied(struct ctl *ctl, bool pause)
 {
     struct mono until = mono_add(clock_mono(), NOTICE_WAIT_MS);
     bool unmarked = false;
@@ -45,22 +46,22 @@ static int wait_for_notice(struct ctl *ctl, bool pause)
             ctl_cluster_done(&cluster);
             if (unmarked && !has_leader)
                 fprintf(stderr, "Warning: the last leader has not confirmed the pause; %s\n",
-                        no_start);
+                        manual_start_warning);
             if (noticed && !(unmarked && has_leader))
                 return CTL_OK;
         }
-        auto_source struct source *timer = loop_timer(ctl->loop, end_pause, ctl->loop);
+        auto_source struct source *timer = loop_timer(ctl->loop, stop_loop, ctl->loop);
         source_arm_in(timer, 500);
         loop_run(ctl->loop);
     }
     if (unmarked)
         return ctl_fail("the cluster is paused, but the leader has not suspended fencing; %s. Run "
                         "pgvigilctl doctor",
-                        no_start);
+                        manual_start_warning);
     return ctl_fail("timed out waiting for all members to apply the change; run pgvigilctl doctor");
 }
 
-static int toggle(struct ctl *ctl, bool pause)
+static int set_pause(struct ctl *ctl, bool pause)
 {
     struct err err;
     struct ctl_cluster cluster;
@@ -73,7 +74,7 @@ static int toggle(struct ctl *ctl, bool pause)
         status = CTL_OK;
     ctl_cluster_done(&cluster);
     if (status == CTL_OK && ctl->args.wait)
-        status = wait_for_notice(ctl, pause);
+        status = wait_until_applied(ctl, pause);
     if (status == CTL_OK)
         printf("Success: cluster management is %s\n", pause ? "paused" : "resumed");
     return status;
@@ -81,10 +82,10 @@ static int toggle(struct ctl *ctl, bool pause)
 
 int ctl_verb_pause(struct ctl *ctl)
 {
-    return toggle(ctl, true);
+    return set_pause(ctl, true);
 }
 
 int ctl_verb_resume(struct ctl *ctl)
 {
-    return toggle(ctl, false);
+    return set_pause(ctl, false);
 }

@@ -1,4 +1,5 @@
-/* query: runs SQL on a member. Each round of -w chooses the member again, so it follows a failover. */
+/* query: runs SQL on a member. Each round of -w chooses the member again, so it follows a
+ * failover. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,12 +15,12 @@
 
 struct query {
     const char *sql;
-    struct config_login login; /* borrowed texts; NULL: libpq's default */
+    struct config_login login; /* borrowed strings; NULL selects libpq's default */
     const char *database;
     char *password; /* typed, or read from password_file */
 };
 
-/* ---- what to run, and as whom ----------------------------------------------------------------- */
+/* ---- SQL and credentials --------------------------------------------------------------------- */
 
 static enum err_code read_sql(const struct ctl_args *args, struct text *sql, struct err *err)
 {
@@ -34,7 +35,8 @@ static enum err_code read_sql(const struct ctl_args *args, struct text *sql, str
     return code;
 }
 
-/* A member's file lends its superuser, unless the caller names another role or cluster. */
+/* Returns the superuser login from a member's configuration file, or NULL if there is none or the
+ * user named another role or cluster. */
 static const struct config_login *configured_login(const struct ctl *ctl)
 {
     const char *user = ctl->args.username != NULL ? ctl->args.username : getenv("PGUSER");
@@ -75,7 +77,7 @@ static enum err_code choose_login(const struct ctl *ctl, struct query *query, st
     return ERR_OK;
 }
 
-/* ---- one round -------------------------------------------------------------------------------- */
+/* ---- one round ------------------------------------------------------------------------------- */
 
 static PGconn *connect_to(const json_t *member, const struct query *query)
 {
@@ -114,7 +116,7 @@ static PGconn *connect_to(const json_t *member, const struct query *query)
     return PQconnectdbParams(names, values, 0);
 }
 
-/* As in patronictl, a failure is a row with the time. JSON and YAML have no place for it. */
+/* As in patronictl, a failure prints a row with a timestamp, except in JSON and YAML. */
 static int report_failure(const struct ctl *ctl, const char *row, const char *detail)
 {
     char now[CTL_LOCAL_TIME_MAX];

@@ -1,6 +1,6 @@
-/* recover-quorum (E4): the quorum of etcd is lost, and a person must say that it will not come back.
- * Checks first, explains what it found, asks, gives one member the order, waits until it has formed a
- * quorum. docs/recover-quorum.md tells the same story. */
+/* recover-quorum (E4): rebuilds etcd after the administrator confirms that the quorum is
+ * permanently lost. Surveys the members, explains the consequences, asks for confirmation, sends
+ * the request to one member and waits until it is a voter. See docs/recover-quorum.md. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,15 +11,15 @@
 #include "ctl/recover.h"
 #include "settings/config.h"
 
-enum { ORDER_TIMEOUT_MS = 30000, FORM_WAIT_MS = 120000 };
+enum { REQUEST_TIMEOUT_MS = 30000, FORM_WAIT_MS = 120000 };
 
-static void end_pause(void *arg)
+static void stop_loop(void *arg)
 {
     loop_stop(arg);
 }
 
-/* Members whose sidecar answers, but whose etcd could come back by itself. */
-static size_t count_able(const struct recover_survey *survey)
+/* Counts the members whose sidecar responds and whose etcd has data to restart with. */
+static size_t count_reachable_with_etcd_data(const struct recover_survey *survey)
 {
     size_t n = 0;
     for (size_t i = 0; i < survey->n; i++)
@@ -27,8 +27,8 @@ static size_t count_able(const struct recover_survey *survey)
     return n;
 }
 
-/* S1, as far as it can be said from here: does a survivor have every acknowledged commit? */
-static void explain_data(const struct recover_survey *survey)
+/* S1: prints whether a surviving member has every acknowledged commit, according to /sync. */
+static void explain_commit_safety(const struct recover_survey *survey)
 {
     const struct sync_state *sync = &survey->sync;
     if (!survey->sync_known) {
@@ -41,13 +41,13 @@ static void explain_data(const struct recover_survey *survey)
     }
     int voters = 0;
     for (size_t i = 0; i < survey->n; i++) {
-        const struct recover_word *word = &survey->words[i];
-        if (!word->rest || !word->pgdata || !sync_names(sync, word->name))
+        const struct recover_word *peer = &survey->words[i];
+        if (!peer->rest || !peer->pgdata || !sync_names(sync, peer->name))
             continue;
-        if (sync->quorum == 0 || !names_has(&sync->standbys, word->name)) {
+        if (sync->quorum == 0 || !names_has(&sync->standbys, peer->name)) {
             printf(
                 " %s is listed in /sync: it has every commit acknowledged up to that etcd revision.\n",
-                word->name);
+                peer->name);
             return;
         }
         voters++;
@@ -70,7 +70,7 @@ static void explain_loss(const struct recover_survey *survey, const struct recov
     printf("\netcd has lost quorum. %s will start a new etcd cluster%s; the other members will\n"
            "join as learners. etcd updates that %s has not received will be lost.\n",
            best->name, best->data ? " from its own data" : " without data", best->name);
-    explain_data(survey);
+    explain_commit_safety(survey);
     puts("\nContinue only if the other members will NOT return with their old data: they could\n"
          "form a second quorum and cause split brain. Stop or erase them first.\n");
 }
@@ -89,13 +89,13 @@ static bool confirm(struct ctl *ctl, const struct recover_word *chosen, bool joi
     return false;
 }
 
-static bool give_order(struct ctl *ctl, const struct recover_word *chosen, bool joins)
+static bool request_recovery(struct ctl *ctl, const struct recover_word *chosen, bool joins)
 {
     auto_free char *url = ctl_url(chosen->api_url, REST_ETCD_RECOVER);
     auto_text struct text body = text_new(LIMIT_LOG_LINE);
     text_addf(&body, "{\"member\": \"%s\", \"join\": %s, \"force\": %s}", chosen->name,
               joins ? "true" : "false", ctl->args.force ? "true" : "false");
-    struct ctl_answer answer = ctl_rest(ctl, "POST", url, text_str(&body), ORDER_TIMEOUT_MS);
+    struct ctl_answer answer = ctl_rest(ctl, "POST", url, text_str(&body), REQUEST_TIMEOUT_MS);
     bool good = answer.code == ERR_OK && (answer.status == 200 || answer.status == 202);
     if (good)
         printf("%s: %s\n", chosen->name, answer.body);
@@ -107,9 +107,10 @@ static bool give_order(struct ctl *ctl, const struct recover_word *chosen, bool 
     return good;
 }
 
-/* Says what the member says, whenever that changes. `former` as for recover_votes(). */
-static bool has_formed(struct ctl *ctl, const char *url, const struct recover_word *former,
-                       struct text *last)
+/* Polls the member once and prints its status if that has changed. `former` is passed to
+ * recover_votes(). */
+static bool poll_is_voter(struct ctl *ctl, const char *url, const struct recover_word *former,
+                          struct text *last)
 {
     struct ctl_answer answer = ctl_rest(ctl, "GET", url, NULL, 3000);
     auto_json json_t *body = NULL;
@@ -132,11 +133,11 @@ static int wait_for_quorum(struct ctl *ctl, const struct recover_word *chosen, b
     auto_free char *url = ctl_url(chosen->api_url, REST_ETCD);
     auto_text struct text last = text_new(LIMIT_LOG_LINE);
     struct mono until = mono_add(clock_mono(), FORM_WAIT_MS);
-    auto_source struct source *timer = loop_timer(ctl->loop, end_pause, ctl->loop);
+    auto_source struct source *timer = loop_timer(ctl->loop, stop_loop, ctl->loop);
     do {
         source_arm_in(timer, 1000);
         loop_run(ctl->loop);
-        if (has_formed(ctl, url, joins ? chosen : NULL, &last)) {
+        if (poll_is_voter(ctl, url, joins ? chosen : NULL, &last)) {
             printf(joins ? "Success: %s has rejoined as a voting member.\n"
                          : "Success: %s has formed a quorum. Erased members join it when they "
                            "start.\n",
@@ -148,9 +149,11 @@ static int wait_for_quorum(struct ctl *ctl, const struct recover_word *chosen, b
                     chosen->name, FORM_WAIT_MS / 1000, url);
 }
 
-/* There is a quorum: who is to join it and gives up etcd data of its own. NULL as in choose(). */
-static const struct recover_word *choose_joining(const struct recover_survey *survey,
-                                                 const struct recover_word *named, int *ret_status)
+/* Used when a quorum exists. Returns the member that must discard its etcd data and join that
+ * quorum, or NULL as choose_member() does. */
+static const struct recover_word *choose_member_to_rejoin(const struct recover_survey *survey,
+                                                          const struct recover_word *named,
+                                                          int *ret_status)
 {
     const struct recover_word *leading = recover_has_quorum(survey);
     const struct recover_word *second = recover_second_quorum(survey);
@@ -171,30 +174,33 @@ static const struct recover_word *choose_joining(const struct recover_survey *su
     return named;
 }
 
-/* NULL: nothing is to be done or can be done; `ret_status` is the end then. */
-static const struct recover_word *choose(struct ctl *ctl, const struct recover_survey *survey,
-                                         int *ret_status)
+/* Returns the member to send the request to. Returns NULL if no recovery is needed or possible;
+ * `ret_status` is then the exit status. */
+static const struct recover_word *choose_member(struct ctl *ctl,
+                                                const struct recover_survey *survey,
+                                                int *ret_status)
 {
-    const char *wish = ctl->args.member;
-    const struct recover_word *named = wish != NULL ? recover_find(survey, wish) : NULL;
+    const char *requested_name = ctl->args.member;
+    const struct recover_word *named =
+        requested_name != NULL ? recover_find(survey, requested_name) : NULL;
     *ret_status = CTL_FAILED;
-    if (wish != NULL && (named == NULL || !named->rest)) {
+    if (requested_name != NULL && (named == NULL || !named->rest)) {
         ctl_fail(named == NULL ? "%s is not a configured member"
                                : "the sidecar of %s does not answer",
-                 wish);
+                 requested_name);
         return NULL;
     }
     if (recover_has_quorum(survey) != NULL)
-        return choose_joining(survey, named, ret_status);
+        return choose_member_to_rejoin(survey, named, ret_status);
     const struct recover_word *best = recover_best(survey);
     if (best == NULL) {
         ctl_fail("no reachable member has etcd or PostgreSQL data; start the members first");
         return NULL;
     }
-    if (count_able(survey) > survey->n / 2 && !ctl->args.force) {
+    if (count_reachable_with_etcd_data(survey) > survey->n / 2 && !ctl->args.force) {
         ctl_fail(
             "%zu of %zu members are reachable and have etcd data. Quorum returns automatically once their etcd processes can connect; check their logs, or use --force to rebuild etcd anyway",
-            count_able(survey), survey->n);
+            count_reachable_with_etcd_data(survey), survey->n);
         return NULL;
     }
     if (named != NULL && named != best)
@@ -212,11 +218,11 @@ int ctl_verb_recover_quorum(struct ctl *ctl)
                         "(pgvigil.etcd)");
     recover_survey(ctl, &survey);
     recover_print(&survey);
-    const struct recover_word *chosen = choose(ctl, &survey, &status);
+    const struct recover_word *chosen = choose_member(ctl, &survey, &status);
     if (chosen == NULL)
         return status;
     bool joins = recover_has_quorum(&survey) != NULL;
-    if (!confirm(ctl, chosen, joins) || !give_order(ctl, chosen, joins))
+    if (!confirm(ctl, chosen, joins) || !request_recovery(ctl, chosen, joins))
         return CTL_FAILED;
     return wait_for_quorum(ctl, chosen, joins);
 }

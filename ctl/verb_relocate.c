@@ -1,5 +1,6 @@
-/* relocate (E7): an administrator says whether members that start at new addresses have moved or are a copy.
- * Only this member and the configured etcd members are addressed, never what the copied data names. */
+/* relocate (E7): the administrator declares whether members that start at new addresses have moved
+ * or are a copy. Only this member and the configured etcd members are contacted, never the
+ * addresses recorded in the copied data. */
 #include <stdio.h>
 #include <string.h>
 
@@ -11,7 +12,7 @@
 
 enum { DEFAULT_TIMEOUT_S = 600 };
 
-/* Appends the member's facts, with its api_url. False: an error was printed. */
+/* Appends the member's relocation status and api_url. Returns false after printing an error. */
 static bool add_member(struct relocate *relocate, json_t *members, const char *api_url)
 {
     auto_text struct text why = text_new(LIMIT_LOG_LINE);
@@ -32,7 +33,7 @@ static bool add_member(struct relocate *relocate, json_t *members, const char *a
 }
 
 /* This member comes first: it refuses if the configuration still names members of the original. */
-static bool survey(struct relocate *relocate, json_t *members)
+static bool survey_members(struct relocate *relocate, json_t *members)
 {
     const struct config *config = relocate->ctl->config;
     const struct config_managed_etcd *managed = &config->managed;
@@ -54,7 +55,7 @@ static bool survey(struct relocate *relocate, json_t *members)
     return true;
 }
 
-static bool any(const json_t *members, const char *flag)
+static bool any_member_has_flag(const json_t *members, const char *flag)
 {
     for (size_t i = 0; i < json_array_size(members); i++)
         if (relocate_flag(json_array_get(members, i), flag))
@@ -62,7 +63,9 @@ static bool any(const json_t *members, const char *flag)
     return false;
 }
 
-/* The former address may be another one of the held member itself. */
+/* Prints an error and returns true if a member of this cluster runs at the former address. A reply
+ * with the rule "address-changed" is ignored, because it may come from the relocated member
+ * itself. */
 static bool original_runs(struct ctl *ctl, const json_t *facts)
 {
     const char *api_url = ctl_text(facts, "api_url"), *former = ctl_text(facts, "former");
@@ -111,7 +114,7 @@ static bool confirm(const struct relocate *relocate, const json_t *members)
     return false;
 }
 
-static bool declare(struct relocate *relocate, const json_t *members)
+static bool request_relocation(struct relocate *relocate, const json_t *members)
 {
     auto_json json_t *body = json_pack("{s:s}", "as", relocate->as);
     size_t i;
@@ -127,7 +130,7 @@ static bool declare(struct relocate *relocate, const json_t *members)
     return true;
 }
 
-static enum relocate_step start_members(struct relocate *relocate, void *arg, struct text *why)
+static enum relocate_step await_members_step(struct relocate *relocate, void *arg, struct text *why)
 {
     size_t i;
     json_t *before;
@@ -143,50 +146,52 @@ static enum relocate_step start_members(struct relocate *relocate, void *arg, st
 }
 
 /* E4: a new cluster is requested only when every member has reported that it has no etcd data. */
-static enum relocate_step form_etcd(struct relocate *relocate, void *arg, struct text *why)
+static enum relocate_step bootstrap_etcd_step(struct relocate *relocate, void *arg,
+                                              struct text *why)
 {
     const struct config_managed_etcd *managed = &relocate->ctl->config->managed;
-    const struct config_member *founder = NULL;
+    const struct config_member *bootstrap_member = NULL;
     size_t voters = 0, blank = 0;
     (void)arg;
     for (size_t i = 0; i < managed->n; i++) {
-        auto_json json_t *word =
+        auto_json json_t *peer_status =
             relocate_get(relocate->ctl, managed->members[i].api_url, REST_ETCD);
-        voters += relocate_flag(word, "voter");
-        blank += json_is_false(json_object_get(word, "data")) && !relocate_flag(word, "founds") &&
-                 !relocate_flag(word, "running");
-        if (founder == NULL && relocate_flag(word, "pgdata"))
-            founder = &managed->members[i];
+        voters += relocate_flag(peer_status, "voter");
+        blank += json_is_false(json_object_get(peer_status, "data")) &&
+                 !relocate_flag(peer_status, "founds") && !relocate_flag(peer_status, "running");
+        if (bootstrap_member == NULL && relocate_flag(peer_status, "pgdata"))
+            bootstrap_member = &managed->members[i];
     }
     if (voters == managed->n)
         return RELOCATE_DONE;
     auto_json json_t *body = json_object();
-    if (blank < managed->n || founder == NULL ||
-        relocate_post(relocate->ctl, founder->api_url, REST_ETCD_RECOVER, body, why))
+    if (blank < managed->n || bootstrap_member == NULL ||
+        relocate_post(relocate->ctl, bootstrap_member->api_url, REST_ETCD_RECOVER, body, why))
         text_addf(why, "waiting for the new etcd cluster: %zu of %zu members vote", voters,
                   managed->n);
     return RELOCATE_WAITS;
 }
 
-static int run(struct relocate *relocate)
+static int run_relocation(struct relocate *relocate)
 {
     auto_json json_t *members = json_array();
-    if (!survey(relocate, members))
+    if (!survey_members(relocate, members))
         return CTL_FAILED;
-    bool held = any(members, "held"),
-         rebuilds = any(members, "rebuilds") || any(members, "detached");
+    bool held = any_member_has_flag(members, "held"),
+         rebuilds =
+             any_member_has_flag(members, "rebuilds") || any_member_has_flag(members, "detached");
     if (!held && !rebuilds) {
         puts("No member is waiting at a new address: nothing to do.");
         return CTL_OK;
     }
-    if (held && !(confirm(relocate, members) && declare(relocate, members) &&
-                  relocate_await(relocate, start_members, members)))
+    if (held && !(confirm(relocate, members) && request_relocation(relocate, members) &&
+                  relocate_await(relocate, await_members_step, members)))
         return CTL_FAILED;
     if (!rebuilds) {
         puts("Success: the member has started at its new address.");
         return CTL_OK;
     }
-    if (!relocate_await(relocate, form_etcd, NULL) || !relocate_choose_leader(relocate))
+    if (!relocate_await(relocate, bootstrap_etcd_step, NULL) || !relocate_choose_leader(relocate))
         return CTL_FAILED;
     if (strcmp(relocate->as, "copy") == 0)
         puts(
@@ -199,7 +204,7 @@ static int run(struct relocate *relocate)
 int ctl_verb_relocate(struct ctl *ctl)
 {
     const struct ctl_args *args = &ctl->args;
-    /* In a cluster named "copy", the word has been taken for the cluster's name. */
+    /* If the cluster is named "copy", that argument was already consumed as the cluster name. */
     const char *as = args->n_names == 1 ? args->names[0] : args->n_names == 0 ? ctl->scope : NULL;
     if (!text_equal(as, "copy") && !text_equal(as, "moved")) {
         ctl_fail("relocate requires either \"copy\" or \"moved\"");
@@ -213,7 +218,7 @@ int ctl_verb_relocate(struct ctl *ctl)
                                  .as = as,
                                  .deadline = mono_add(clock_mono(), timeout_s * 1000),
                                  .waiting_for = text_new(LIMIT_LOG_LINE) };
-    int status = run(&relocate);
+    int status = run_relocation(&relocate);
     text_done(&relocate.waiting_for);
     return status;
 }

@@ -13,15 +13,15 @@ enum { ETCD_MS = 10000, ASK_MS = 2000, POLL_MS = 250, EXPIRY_SLACK_MS = 5000 };
 struct removing {
     struct ctl *ctl;
     struct removal found;
-    int64_t revision;        /* of `found` */
+    int64_t revision;        /* etcd revision at which `found` was read */
     struct mono quiet_since; /* when found.renewed_at was first seen */
     bool deleted;
-    struct err err; /* of the last request */
+    struct err err; /* result of the last request */
 };
 
-/* ---- confirmations ---------------------------------------------------------------------------- */
+/* ---- confirmations --------------------------------------------------------------------------- */
 
-static bool is_answer(const char *question, const char *expected, const char *complaint)
+static bool prompt_and_match(const char *question, const char *expected, const char *complaint)
 {
     auto_free char *answer = ctl_demand(question);
     if (!text_equal(answer, expected))
@@ -36,17 +36,18 @@ static bool confirm(const struct ctl *ctl, const struct ctl_cluster *cluster)
               "You are about to remove all information in DCS for %s, please type: "
               "\"Yes I am aware\"",
               ctl->scope);
-    return is_answer("Please confirm the cluster name to remove", ctl->scope,
-                     "Cluster names specified do not match") &&
-           is_answer(text_str(&warning), "Yes I am aware",
-                     "You did not exactly type \"Yes I am aware\"") &&
+    return prompt_and_match("Please confirm the cluster name to remove", ctl->scope,
+                            "Cluster names specified do not match") &&
+           prompt_and_match(text_str(&warning), "Yes I am aware",
+                            "You did not exactly type \"Yes I am aware\"") &&
            (cluster->leader == NULL ||
-            is_answer("This cluster currently is healthy. Please specify the leader name to "
-                      "continue",
-                      cluster->leader, "You did not specify the current leader of the cluster"));
+            prompt_and_match("This cluster currently is healthy. Please specify the leader name to "
+                             "continue",
+                             cluster->leader,
+                             "You did not specify the current leader of the cluster"));
 }
 
-/* ---- etcd ------------------------------------------------------------------------------------- */
+/* ---- etcd ------------------------------------------------------------------------------------ */
 
 static void on_keys(void *arg, const struct etcd_range_result *result)
 {
@@ -84,7 +85,8 @@ static void on_deleted(void *arg, const struct etcd_txn_result *result)
     loop_stop(removing->ctl->loop);
 }
 
-/* A member that has started since the keys were judged has written one, which fails the comparison. */
+/* A member that has started since the keys were checked has written a key, so the comparison
+ * fails. */
 static int delete_keys(struct removing *removing)
 {
     struct ctl *ctl = removing->ctl;
@@ -106,10 +108,11 @@ static int delete_keys(struct removing *removing)
     return CTL_OK;
 }
 
-/* ---- is it stopped? --------------------------------------------------------------------------- */
+/* ---- checking that the cluster is stopped ---------------------------------------------------- */
 
-/* Only saves waiting for the keys, except for a primary that runs without etcd. */
-static const char *running_member(struct ctl *ctl, json_t *api_urls)
+/* Returns a member whose REST API responds, or NULL. This mostly avoids waiting for the leases to
+ * expire, but also detects a primary that runs without etcd. */
+static const char *find_running_member(struct ctl *ctl, json_t *api_urls)
 {
     const char *name;
     json_t *api_url;
@@ -153,7 +156,7 @@ static int await_stopped(struct removing *removing)
 {
     struct ctl *ctl = removing->ctl;
     const struct removal *found = &removing->found;
-    const char *running = running_member(ctl, found->api_urls);
+    const char *running = find_running_member(ctl, found->api_urls);
     if (running != NULL)
         return refuse_running(ctl, "got a response from", running);
     struct mono end = mono_add(clock_mono(), found->ttl_ms + EXPIRY_SLACK_MS);

@@ -1,4 +1,4 @@
-/* rollout: how far the controller's roll is, as it says in the store. */
+/* rollout: shows the progress that the controller publishes in etcd. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,13 +9,13 @@
 #include "ctl/ctl.h"
 #include "etcd/kv.h"
 
-enum { ASK_MS = 5000, LOOK_MS = 1000 };
+enum { ASK_MS = 5000, POLL_MS = 1000 };
 
 struct rollout {
     struct ctl *ctl;
     enum err_code code;
     char error[ERR_TEXT_MAX];
-    json_t *value; /* NULL: nobody has written it */
+    json_t *value; /* NULL if the key does not exist */
 };
 
 static void on_key(void *arg, const struct etcd_range_result *result)
@@ -43,7 +43,8 @@ static void read_rollout(struct rollout *rollout)
     etcd_call_free(call);
 }
 
-/* Done, and with the chart's revision where one was named: the word may still be of the last one. */
+/* If a revision was given, it must match, because the key may still describe the previous
+ * rollout. */
 static bool is_done(const struct rollout *rollout)
 {
     const struct ctl_args *args = &rollout->ctl->args;
@@ -52,8 +53,8 @@ static bool is_done(const struct rollout *rollout)
            (args->n_names == 0 || strcmp(args->names[0], revision) == 0);
 }
 
-/* Prints what is new since the last look. */
-static void tell(const struct rollout *rollout, char *said, size_t size)
+/* Prints the rollout's status if it has changed since the last poll. */
+static void print_progress(const struct rollout *rollout, char *last_line, size_t size)
 {
     auto_text struct text line = text_new(size - 1);
     if (rollout->code != ERR_OK)
@@ -63,13 +64,13 @@ static void tell(const struct rollout *rollout, char *said, size_t size)
     else
         text_addf(&line, "revision %s: %s", ctl_text(rollout->value, "revision"),
                   ctl_text(rollout->value, "text"));
-    if (strcmp(said, text_str(&line)) != 0)
+    if (strcmp(last_line, text_str(&line)) != 0)
         puts(text_str(&line));
     (void)fflush(stdout);
-    (void)text_copy(said, size, text_str(&line));
+    (void)text_copy(last_line, size, text_str(&line));
 }
 
-static int follow(struct rollout *rollout)
+static int follow_rollout(struct rollout *rollout)
 {
     const struct ctl_args *args = &rollout->ctl->args;
     if (args->n_names > 1) {
@@ -78,17 +79,17 @@ static int follow(struct rollout *rollout)
     }
     int64_t timeout_ms = args->timeout != NULL ? strtoll(args->timeout, NULL, 10) * 1000 : 0;
     struct mono end = timeout_ms > 0 ? mono_add(clock_mono(), timeout_ms) : MONO_NEVER;
-    char said[LIMIT_LOG_LINE] = "";
+    char last_line[LIMIT_LOG_LINE] = "";
     for (;;) {
         read_rollout(rollout);
-        tell(rollout, said, sizeof(said));
+        print_progress(rollout, last_line, sizeof(last_line));
         if (is_done(rollout))
             return CTL_OK;
         if (!args->wait)
             return CTL_FAILED;
         if (!mono_before(clock_mono(), end))
             return ctl_fail("the rollout did not complete within %s s", args->timeout);
-        ctl_pause(rollout->ctl, LOOK_MS);
+        ctl_pause(rollout->ctl, POLL_MS);
     }
 }
 
@@ -98,7 +99,7 @@ int ctl_verb_rollout(struct ctl *ctl)
         return ctl_fail(
             "rollout requires access to etcd; specify --endpoints or a configuration file");
     struct rollout rollout = { .ctl = ctl };
-    int status = follow(&rollout);
+    int status = follow_rollout(&rollout);
     json_decref(rollout.value);
     return status;
 }

@@ -1,4 +1,4 @@
-/* switchover and failover: patronictl's questions, one POST, the answer in words. */
+/* switchover and failover: prompt as patronictl does, send one POST and print the response. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,21 +10,21 @@
 
 enum { SWITCHOVER_TIMEOUT_MS = 90000 };
 
-struct wish {
+struct switchover_request {
     bool failover;
-    char *leader;    /* "" not named */
-    char *candidate; /* "" any */
-    char *scheduled; /* "" now */
+    char *leader;    /* "" if not specified */
+    char *candidate; /* "" for any candidate */
+    char *scheduled; /* "" for immediately */
 };
 
-static void wish_done(struct wish *wish)
+static void request_done(struct switchover_request *request)
 {
-    free(wish->leader);
-    free(wish->candidate);
-    free(wish->scheduled);
+    free(request->leader);
+    free(request->candidate);
+    free(request->scheduled);
 }
 
-/* "['b', 'c']" */
+/* Formats the candidates as a Python list, such as "['b', 'c']". */
 static void list_candidates(const struct ctl_cluster *cluster, struct text *to)
 {
     size_t i;
@@ -41,10 +41,11 @@ static void list_candidates(const struct ctl_cluster *cluster, struct text *to)
     text_add(to, "]");
 }
 
-static bool pick_leader(struct ctl *ctl, const struct ctl_cluster *cluster, struct wish *wish)
+static bool pick_leader(struct ctl *ctl, const struct ctl_cluster *cluster,
+                        struct switchover_request *request)
 {
-    if (wish->failover) {
-        wish->leader = mem_strdup("");
+    if (request->failover) {
+        request->leader = mem_strdup("");
         return true;
     }
     if (cluster->leader == NULL) {
@@ -53,27 +54,28 @@ static bool pick_leader(struct ctl *ctl, const struct ctl_cluster *cluster, stru
     }
     const struct ctl_args *args = &ctl->args;
     if (args->leader == NULL && !args->force)
-        wish->leader = ctl_ask("Primary", cluster->leader);
+        request->leader = ctl_ask("Primary", cluster->leader);
     else
-        wish->leader = mem_strdup(args->leader != NULL ? args->leader : cluster->leader);
-    if (strcmp(wish->leader, cluster->leader) == 0)
+        request->leader = mem_strdup(args->leader != NULL ? args->leader : cluster->leader);
+    if (strcmp(request->leader, cluster->leader) == 0)
         return true;
-    ctl_fail("Member %s is not the leader of cluster %s", wish->leader, ctl->scope);
+    ctl_fail("Member %s is not the leader of cluster %s", request->leader, ctl->scope);
     return false;
 }
 
-static bool pick_candidate(struct ctl *ctl, const struct ctl_cluster *cluster, struct wish *wish)
+static bool pick_candidate(struct ctl *ctl, const struct ctl_cluster *cluster,
+                           struct switchover_request *request)
 {
     const struct ctl_args *args = &ctl->args;
     auto_text struct text question = text_new(LIMIT_LOG_LINE);
     text_add(&question, "Candidate ");
     list_candidates(cluster, &question);
     if (args->candidate == NULL && !args->force)
-        wish->candidate = ctl_ask(text_str(&question), "");
+        request->candidate = ctl_ask(text_str(&question), "");
     else
-        wish->candidate = mem_strdup(args->candidate != NULL ? args->candidate : "");
-    const char *name = wish->candidate;
-    if (name[0] == '\0' && wish->failover)
+        request->candidate = mem_strdup(args->candidate != NULL ? args->candidate : "");
+    const char *name = request->candidate;
+    if (name[0] == '\0' && request->failover)
         ctl_fail("Failover could be performed only to a specific candidate");
     else if (name[0] != '\0' && ctl_cluster_member(cluster, name) == NULL)
         ctl_fail("Member %s does not exist in cluster %s or is tagged as nofailover", name,
@@ -85,107 +87,111 @@ static bool pick_candidate(struct ctl *ctl, const struct ctl_cluster *cluster, s
     return false;
 }
 
-static void pick_time(struct ctl *ctl, struct wish *wish)
+static void pick_time(struct ctl *ctl, struct switchover_request *request)
 {
     const struct ctl_args *args = &ctl->args;
     auto_free char *answer = NULL;
-    if (!wish->failover && args->scheduled == NULL && !args->force)
+    if (!request->failover && args->scheduled == NULL && !args->force)
         answer = ctl_ask("When should the switchover take place (e.g. 2030-10-01T14:30) ", "now");
-    wish->scheduled = ctl_schedule(answer != NULL ? answer : args->scheduled);
+    request->scheduled = ctl_schedule(answer != NULL ? answer : args->scheduled);
 }
 
-static bool confirm(struct ctl *ctl, const struct ctl_cluster *cluster, const struct wish *wish)
+static bool confirm(struct ctl *ctl, const struct ctl_cluster *cluster,
+                    const struct switchover_request *request)
 {
     if (ctl->args.force)
         return true;
     auto_text struct text question = text_new(LIMIT_LOG_LINE);
     const char *leader = cluster->leader;
-    const json_t *member = ctl_cluster_member(cluster, wish->candidate);
-    if (wish->failover && member != NULL && leader != NULL &&
+    const json_t *member = ctl_cluster_member(cluster, request->candidate);
+    if (request->failover && member != NULL && leader != NULL &&
         strcmp(ctl_text(member, "role"), "replica") == 0)
         text_addf(&question,
                   "Are you sure you want to failover to the asynchronous node %s? Commits that it "
                   "lacks would be lost.",
-                  wish->candidate);
-    else if (wish->scheduled[0] != '\0')
+                  request->candidate);
+    else if (request->scheduled[0] != '\0')
         text_addf(&question,
                   "Are you sure you want to schedule switchover of cluster %s at %s, demoting "
                   "current leader %s?",
-                  ctl->scope, wish->scheduled, wish->leader);
+                  ctl->scope, request->scheduled, request->leader);
     else
         text_addf(&question, "Are you sure you want to %s cluster %s%s%s?",
-                  wish->failover ? "failover" : "switchover", ctl->scope,
+                  request->failover ? "failover" : "switchover", ctl->scope,
                   leader != NULL ? ", demoting current leader " : "", leader != NULL ? leader : "");
     if (ctl_confirm(text_str(&question)))
         return true;
-    ctl_fail("Aborting %s", wish->failover ? "failover" : "switchover");
+    ctl_fail("Aborting %s", request->failover ? "failover" : "switchover");
     return false;
 }
 
-static char *wish_body(const struct wish *wish)
+static char *build_request_body(const struct switchover_request *request)
 {
     auto_json json_t *body = json_object();
-    if (wish->leader[0] != '\0')
-        json_object_set_new(body, "leader", json_string(wish->leader));
-    if (wish->candidate[0] != '\0')
-        json_object_set_new(body, "candidate", json_string(wish->candidate));
-    if (wish->scheduled[0] != '\0')
-        json_object_set_new(body, "scheduled_at", json_string(wish->scheduled));
+    if (request->leader[0] != '\0')
+        json_object_set_new(body, "leader", json_string(request->leader));
+    if (request->candidate[0] != '\0')
+        json_object_set_new(body, "candidate", json_string(request->candidate));
+    if (request->scheduled[0] != '\0')
+        json_object_set_new(body, "scheduled_at", json_string(request->scheduled));
     struct text text = text_new(LIMIT_LOG_LINE);
     json_write(&text, body);
     return text_take(&text);
 }
 
-/* The leader carries it out; where there is none, the candidate. */
-static const char *whom_to_ask(struct ctl *ctl, const struct ctl_cluster *cluster,
-                               const struct wish *wish)
+/* The request goes to the leader or, if there is none, to the candidate. */
+static const char *request_target_url(struct ctl *ctl, const struct ctl_cluster *cluster,
+                                      const struct switchover_request *request)
 {
-    const char *name = cluster->leader != NULL ? cluster->leader : wish->candidate;
+    const char *name = cluster->leader != NULL ? cluster->leader : request->candidate;
     const char *url = ctl_text(ctl_cluster_member(cluster, name), "api_url");
     return url[0] == '\0' && ctl->args.rest != NULL ? ctl->args.rest : url;
 }
 
-static int send(struct ctl *ctl, const struct ctl_cluster *cluster, const struct wish *wish)
+static int send_request(struct ctl *ctl, const struct ctl_cluster *cluster,
+                        const struct switchover_request *request)
 {
-    auto_free char *body = wish_body(wish);
-    auto_free char *url =
-        ctl_url(whom_to_ask(ctl, cluster, wish), wish->failover ? REST_FAILOVER : REST_SWITCHOVER);
+    auto_free char *body = build_request_body(request);
+    auto_free char *url = ctl_url(request_target_url(ctl, cluster, request),
+                                  request->failover ? REST_FAILOVER : REST_SWITCHOVER);
     struct ctl_answer answer = ctl_rest(ctl, "POST", url, body, SWITCHOVER_TIMEOUT_MS);
     int status = CTL_OK;
     if (answer.code != ERR_OK)
-        status = ctl_fail("%s failed: %s: %s", wish->failover ? "Failover" : "Switchover", url,
+        status = ctl_fail("%s failed: %s: %s", request->failover ? "Failover" : "Switchover", url,
                           answer.error);
     else if (answer.status == 200 || answer.status == 202)
         puts(answer.body);
     else
-        status = ctl_fail("%s failed, details: %d, %s", wish->failover ? "Failover" : "Switchover",
-                          answer.status, answer.body);
+        status =
+            ctl_fail("%s failed, details: %d, %s", request->failover ? "Failover" : "Switchover",
+                     answer.status, answer.body);
     ctl_answer_done(&answer);
     return status;
 }
 
-static int ask_and_send(struct ctl *ctl, const struct ctl_cluster *cluster, struct wish *wish)
+static int ask_and_send(struct ctl *ctl, const struct ctl_cluster *cluster,
+                        struct switchover_request *request)
 {
     if (ctl->args.format == CTL_PRETTY) {
         puts("Current cluster topology");
         ctl_cluster_print(ctl, cluster);
     }
-    if (!pick_leader(ctl, cluster, wish) || !pick_candidate(ctl, cluster, wish))
+    if (!pick_leader(ctl, cluster, request) || !pick_candidate(ctl, cluster, request))
         return CTL_FAILED;
-    pick_time(ctl, wish);
-    return confirm(ctl, cluster, wish) ? send(ctl, cluster, wish) : CTL_FAILED;
+    pick_time(ctl, request);
+    return confirm(ctl, cluster, request) ? send_request(ctl, cluster, request) : CTL_FAILED;
 }
 
-static int run(struct ctl *ctl, bool failover)
+static int run_switchover(struct ctl *ctl, bool failover)
 {
     struct err err;
     struct ctl_cluster cluster;
-    struct wish wish = { .failover = failover };
+    struct switchover_request request = { .failover = failover };
     if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
         return ctl_fail("%s", err.text);
-    int status = ask_and_send(ctl, &cluster, &wish);
+    int status = ask_and_send(ctl, &cluster, &request);
     ctl_cluster_done(&cluster);
-    wish_done(&wish);
+    request_done(&request);
     if (status == CTL_OK && ctl->args.format == CTL_PRETTY &&
         ctl_cluster_load(ctl, &cluster, &err) == ERR_OK) {
         ctl_cluster_print(ctl, &cluster);
@@ -196,10 +202,10 @@ static int run(struct ctl *ctl, bool failover)
 
 int ctl_verb_switchover(struct ctl *ctl)
 {
-    return run(ctl, false);
+    return run_switchover(ctl, false);
 }
 
 int ctl_verb_failover(struct ctl *ctl)
 {
-    return run(ctl, true);
+    return run_switchover(ctl, true);
 }

@@ -1,4 +1,4 @@
-/* version: of this program, and of the members. */
+/* version: prints the versions of pgvigilctl and of the members. */
 #include <stdio.h>
 #include <string.h>
 

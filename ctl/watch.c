@@ -13,7 +13,7 @@ int ctl_watch(struct ctl *ctl, ctl_round_fn *round, void *arg, bool clear)
         struct mono next = mono_add(clock_mono(), (int64_t)(ctl->args.watch_s * 1000));
         if (clear && isatty(STDOUT_FILENO)) {
             fputs("\033[H\033[J", stdout);
-            fflush(stdout); /* before an error on standard error */
+            fflush(stdout); /* so that a later message on stderr is not erased */
         }
         if (round(ctl, arg) == CTL_USAGE)
             return CTL_USAGE;

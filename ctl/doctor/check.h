@@ -1,5 +1,5 @@
 #pragma once
-/* What the checks share. A check is a pure function of the survey (doctor.h). */
+/* Types and helpers shared by the checks. A check is a pure function of the survey (doctor.h). */
 #include "ctl/doctor/doctor.h"
 
 /* A check's status is the highest of its findings. */
@@ -24,7 +24,7 @@ struct finding {
 
 void check_add(struct check *check, struct finding finding, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* The check does not apply to this cluster. */
+/* Marks the check as not applicable to this cluster. */
 void check_skip(struct check *check, const char *why);
 /* Each of these adds an "unknown" finding when it returns false or NULL. */
 bool check_answered(struct check *check, const json_t *member);
@@ -32,7 +32,8 @@ bool check_running(struct check *check, const json_t *member);
 const json_t *check_details(struct check *check, const json_t *member);
 const json_t *check_primary_details(struct check *check);
 
-/* A value by its dotted path, such as "status.pgvigil.reason". NULL, "", false or 0 if it is absent. */
+/* A value by its dotted path, such as "status.pgvigil.reason". NULL, "", false or 0 if it is
+ * absent. */
 json_t *value_at(const json_t *object, const char *path);
 const char *text_at(const json_t *object, const char *path);
 bool true_at(const json_t *object, const char *path);

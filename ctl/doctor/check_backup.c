@@ -3,7 +3,7 @@
 
 #include "ctl/doctor/check.h"
 
-enum { OVERDUE_S = 6 * 3600 }; /* as the alert PgvigilBackupOverdue */
+enum { OVERDUE_S = 6 * 3600 }; /* same threshold as the alert PgvigilBackupOverdue */
 
 static void summarize(struct check *check, const json_t *backup)
 {

@@ -6,8 +6,8 @@
 
 enum { DAY_S = 86400, NOTICE_S = 30 * DAY_S };
 
-/* Issuers such as cert-manager renew with a third of the lifetime left. A sixth means that renewal is
- * overdue, also for a certificate that never had 30 days. */
+/* Issuers such as cert-manager renew with a third of the lifetime left. A sixth means that renewal
+ * is overdue, also for a certificate that never had 30 days. */
 static int64_t notice_period(const json_t *certificate)
 {
     int64_t sixth =

@@ -1,4 +1,4 @@
-/* Which members are up, which one leads, and what they wait for an administrator to do. */
+/* Checks that the members are up and have a leader, and reports a pause or pending restarts. */
 #include <string.h>
 
 #include "base/clean.h"
@@ -64,10 +64,11 @@ void check_members(struct check *check)
               json_array_size(check->members));
 }
 
-/* ---- leader ----------------------------------------------------------------------------------- */
+/* ---- leader ---------------------------------------------------------------------------------- */
 
-/* The holder of the leader key; "" if there is none, NULL if nobody could read it. */
-static const char *leader_key(const struct check *check)
+/* Returns the holder of the leader key, "" if there is none, or NULL if the key could not be
+ * read. */
+static const char *leader_key_holder(const struct check *check)
 {
     const json_t *etcd = value_at(check->survey, "etcd");
     if (etcd != NULL && value_at(etcd, "error") == NULL)
@@ -82,7 +83,7 @@ static const char *leader_key(const struct check *check)
 
 static void report_no_primary(struct check *check)
 {
-    const char *leader = leader_key(check);
+    const char *leader = leader_key_holder(check);
     const json_t *holder = leader != NULL ? roster_find(check->members, leader) : NULL;
     if (holder != NULL && value_at(holder, "status") == NULL) {
         check_add(
@@ -166,7 +167,7 @@ void check_leader(struct check *check)
                   "more than one member is running as primary: %s", text_str(&primaries));
 }
 
-/* ---- pause and restarts ----------------------------------------------------------------------- */
+/* ---- pause and restarts ---------------------------------------------------------------------- */
 
 void check_pause(struct check *check)
 {

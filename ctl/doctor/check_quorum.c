@@ -1,4 +1,4 @@
-/* etcd, from our own requests where we have its endpoints, and from what the members report. */
+/* Checks etcd directly if its endpoints are known, and through the members' reports. */
 #include <string.h>
 
 #include "ctl/doctor/check.h"
@@ -10,7 +10,7 @@ static const struct finding no_quorum = {
 };
 
 struct tally {
-    size_t reach, miss; /* members that report etcd as reachable, and as not */
+    size_t n_reachable, n_unreachable; /* numbers of members that can and cannot reach etcd */
     size_t voters;
     bool external;
 };
@@ -22,8 +22,8 @@ static struct tally tally_members(const json_t *members)
     json_t *member;
     json_array_foreach (members, i, member) {
         const json_t *reachable = value_at(member, "status.details.etcd.reachable");
-        tally.reach += json_is_true(reachable);
-        tally.miss += json_is_false(reachable);
+        tally.n_reachable += json_is_true(reachable);
+        tally.n_unreachable += json_is_false(reachable);
         tally.voters += value_at(member, "etcd_url") != NULL;
         tally.external |= true_at(member, "status.details.etcd.external");
     }
@@ -31,7 +31,7 @@ static struct tally tally_members(const json_t *members)
 }
 
 /* The name of the member that runs the endpoint, or NULL. */
-static const char *owner_of(const struct check *check, const json_t *endpoint)
+static const char *endpoint_owner(const struct check *check, const json_t *endpoint)
 {
     size_t i;
     json_t *member;
@@ -43,7 +43,7 @@ static const char *owner_of(const struct check *check, const json_t *endpoint)
 
 static void check_endpoint(struct check *check, const json_t *endpoint, bool quorum)
 {
-    const char *url = text_at(endpoint, "url"), *owner = owner_of(check, endpoint);
+    const char *url = text_at(endpoint, "url"), *owner = endpoint_owner(check, endpoint);
     const char *alarms = text_at(endpoint, "alarms");
     const struct finding down = { LEVEL_WARNING, "etcd-member-down", owner,
                                   "Start it or repair its network. Do not stop another etcd member "
@@ -78,7 +78,8 @@ static void check_one_cluster(struct check *check, const json_t *endpoints)
         first = first != NULL ? first : endpoint;
         if (strcmp(text_at(first, "cluster"), text_at(endpoint, "cluster")) != 0)
             check_add(check,
-                      (struct finding){ LEVEL_CRITICAL, "etcd-split", owner_of(check, endpoint),
+                      (struct finding){ LEVEL_CRITICAL, "etcd-split",
+                                        endpoint_owner(check, endpoint),
                                         "Check the endpoint list. If it is right, stop the members "
                                         "that use the outdated etcd cluster." },
                       "%s and %s belong to different etcd clusters", text_at(first, "url"),
@@ -95,13 +96,13 @@ static bool check_directly(struct check *check, const json_t *etcd, struct tally
     json_t *endpoint;
     json_array_foreach (endpoints, i, endpoint)
         answered += value_at(endpoint, "error") == NULL;
-    if (!read && (true_at(etcd, "denied") || (answered == 0 && tally.reach > 0))) {
+    if (!read && (true_at(etcd, "denied") || (answered == 0 && tally.n_reachable > 0))) {
         check_add(check,
                   (struct finding){ LEVEL_UNKNOWN, "not-checked", NULL,
                                     "Check the endpoints, credentials and certificates that "
                                     "pgvigilctl uses for etcd." },
                   "pgvigilctl cannot read from etcd: %s", text_at(etcd, "error"));
-        return tally.reach > 0;
+        return tally.n_reachable > 0;
     }
     if (!read)
         check_add(check, no_quorum,
@@ -119,10 +120,10 @@ static bool check_through_members(struct check *check, struct tally tally)
 {
     const struct finding unknown = { LEVEL_UNKNOWN, "not-checked", NULL,
                                      "Run doctor with -c or -e so that it can ask etcd." };
-    if (tally.reach == 0 && tally.miss > 0)
+    if (tally.n_reachable == 0 && tally.n_unreachable > 0)
         check_add(check, no_quorum,
                   "no member that answers can reach etcd, so failover is not possible");
-    else if (tally.reach == 0)
+    else if (tally.n_reachable == 0)
         check_add(check, unknown, "no member reports the state of etcd");
     else if (tally.external)
         check_add(check, unknown, "-d does not reach the members of an external etcd");
@@ -132,17 +133,17 @@ static bool check_through_members(struct check *check, struct tally tally)
         if (value_at(member, "etcd_url") != NULL)
             (void)check_answered(check, member);
     text_addf(&check->summary, "etcd has a quorum with %zu voters", tally.voters);
-    return tally.reach > 0;
+    return tally.n_reachable > 0;
 }
 
 static void check_member(struct check *check, const json_t *member, bool quorum)
 {
-    const char *name = name_of(member), *trouble = text_at(member, "status.pgvigil.etcd");
-    if (trouble[0] != '\0')
+    const char *name = name_of(member), *etcd_error = text_at(member, "status.pgvigil.etcd");
+    if (etcd_error[0] != '\0')
         check_add(check,
                   (struct finding){ LEVEL_CRITICAL, "etcd-trouble", name,
                                     "Follow the message, and see the member's sidecar log." },
-                  "%s reports: %s", name, trouble);
+                  "%s reports: %s", name, etcd_error);
     else if (quorum && json_is_false(value_at(member, "status.pgvigil.etcd_voter")))
         check_add(check,
                   (struct finding){ LEVEL_WARNING, "etcd-not-voting", name,

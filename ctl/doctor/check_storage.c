@@ -1,5 +1,5 @@
-/* Volumes, the WAL archive and replication slots. The members raise alarms for most of these problems, and
- * check_add_alarms reports them. */
+/* Volumes, the WAL archive and replication slots. The members raise alarms for most of these
+ * problems, and check_add_alarms reports them. */
 #include <inttypes.h>
 #include <string.h>
 

@@ -60,7 +60,7 @@ static void await_requests(struct collector *collector)
     }
 }
 
-/* ---- members ---------------------------------------------------------------------------------- */
+/* ---- members --------------------------------------------------------------------------------- */
 
 static void on_member(void *arg, const struct http_result *result)
 {
@@ -73,7 +73,8 @@ static void on_member(void *arg, const struct http_result *result)
     request_done(request);
 }
 
-static void get(struct collector *collector, json_t *target, const char *url, http_done_fn *done)
+static void start_get(struct collector *collector, json_t *target, const char *url,
+                      http_done_fn *done)
 {
     const struct http_request http = { .url = url,
                                        .timeout_ms = collector->timeout_ms,
@@ -91,11 +92,11 @@ static void ask_new_members(struct collector *collector)
             continue;
         auto_json json_t *url = roster_url(member);
         if (url != NULL)
-            get(collector, member, json_string_value(url), on_member);
+            start_get(collector, member, json_string_value(url), on_member);
     }
 }
 
-static void merge_new(json_t *members, json_t *entry)
+static void merge_and_release(json_t *members, json_t *entry)
 {
     roster_merge(members, entry);
     json_decref(entry);
@@ -114,12 +115,12 @@ static void add_configured(json_t *members, const struct config *config)
 {
     for (size_t i = 0; config != NULL && i < config->managed.n; i++) {
         const struct config_member *member = &config->managed.members[i];
-        merge_new(members, json_pack("{s:s,s:s*,s:s*}", "name", member->name, "api_url",
-                                     member->api_url, "etcd_url", member->client_url));
+        merge_and_release(members, json_pack("{s:s,s:s*,s:s*}", "name", member->name, "api_url",
+                                             member->api_url, "etcd_url", member->client_url));
     }
 }
 
-/* ---- the member that -d names ----------------------------------------------------------------- */
+/* ---- the member that -d names ---------------------------------------------------------------- */
 
 /* GET /cluster, for a member that predates `details`. */
 static void on_cluster(void *arg, const struct http_result *result)
@@ -137,16 +138,17 @@ static void on_cluster(void *arg, const struct http_result *result)
     request_done(request);
 }
 
-static void ask_named(struct collector *collector, json_t *named, json_t *listed)
+static void query_rest_member(struct collector *collector, json_t *named, json_t *listed)
 {
     auto_free char *status = ctl_url(collector->ctl->args.rest, ROSTER_PATH);
     auto_free char *cluster = ctl_url(collector->ctl->args.rest, REST_CLUSTER);
-    get(collector, named, status, on_member);
-    get(collector, listed, cluster, on_cluster);
+    start_get(collector, named, status, on_member);
+    start_get(collector, listed, cluster, on_cluster);
 }
 
-/* Its reply is used as it is: the member's own address may not be reachable from here. */
-static void take_named(struct collector *collector, json_t *named, const json_t *listed)
+/* Keeps the reply received through -d, because the member's advertised address may not be reachable
+ * from here. */
+static void merge_rest_member(struct collector *collector, json_t *named, const json_t *listed)
 {
     struct ctl *ctl = collector->ctl;
     const json_t *identity = json_object_get(json_object_get(named, "status"), "patroni");
@@ -166,10 +168,10 @@ static void take_named(struct collector *collector, json_t *named, const json_t 
         json_array_append(collector->members, named);
 }
 
-/* ---- etcd ------------------------------------------------------------------------------------- */
+/* ---- etcd ------------------------------------------------------------------------------------ */
 
 /* The rest of `text` if it starts with `prefix`, else NULL. */
-static const char *after(const char *text, const char *prefix)
+static const char *strip_prefix(const char *text, const char *prefix)
 {
     return text_starts_with(text, prefix) ? text + strlen(prefix) : NULL;
 }
@@ -177,14 +179,14 @@ static const char *after(const char *text, const char *prefix)
 static void read_key(const struct request *request, const char *key, const struct etcd_kv *kv)
 {
     json_t *members = request->collector->members;
-    const char *member = after(key, KEY_MEMBERS), *witness = after(key, KEY_WITNESS);
-    const char *has_data = after(key, KEY_DATA); /* outlives the member's lease */
+    const char *member = strip_prefix(key, KEY_MEMBERS), *witness = strip_prefix(key, KEY_WITNESS);
+    const char *has_data = strip_prefix(key, KEY_DATA); /* outlives the member's lease */
     auto_json json_t *value = NULL;
     (void)json_parse(kv->value, kv->value_len, key, &value, NULL);
     if (member != NULL || witness != NULL)
         roster_merge_key(members, member != NULL ? member : witness, value, member == NULL);
     else if (has_data != NULL)
-        merge_new(members, json_pack("{s:s}", "name", has_data));
+        merge_and_release(members, json_pack("{s:s}", "name", has_data));
     else if (strcmp(key, KEY_LEADER) == 0)
         json_object_set_new(request->target, "leader", json_string(kv->value));
     else if (strcmp(key, KEY_CONFIG) == 0)
@@ -244,7 +246,7 @@ static void ask_endpoints(struct collector *collector, json_t *endpoints)
     }
 }
 
-/* So that the linearizable read does not spend its time on an endpoint that hangs. */
+/* Keeps the linearizable read from spending its timeout on an endpoint that hangs. */
 static void prefer_working_endpoint(struct etcd *etcd, const json_t *endpoints)
 {
     for (size_t i = 0; i < json_array_size(endpoints); i++) {
@@ -255,7 +257,7 @@ static void prefer_working_endpoint(struct etcd *etcd, const json_t *endpoints)
     }
 }
 
-/* ---- the rounds ------------------------------------------------------------------------------- */
+/* ---- the rounds ------------------------------------------------------------------------------ */
 
 static void first_round(struct collector *collector, json_t *endpoints)
 {
@@ -264,9 +266,9 @@ static void first_round(struct collector *collector, json_t *endpoints)
     auto_json json_t *listed = json_array();
     auto_json json_t *ignored = json_object();
     if (ctl->etcd == NULL) {
-        ask_named(collector, named, listed);
+        query_rest_member(collector, named, listed);
         await_requests(collector);
-        take_named(collector, named, listed);
+        merge_rest_member(collector, named, listed);
         return;
     }
     if (ctl->args.endpoints == NULL)

@@ -1,4 +1,4 @@
-/* The certificates that the servers present now, and those that our own configuration names. */
+/* Collects the certificates that the servers present and those in pgvigilctl's configuration. */
 #include <curl/curl.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,7 +9,7 @@
 #include "ctl/doctor/tls_probe.h"
 #include "settings/config.h"
 
-/* REST, etcd and PostgreSQL of a full roster, and the endpoints. */
+/* Three servers (REST, etcd, PostgreSQL) for each possible member, plus the etcd endpoints. */
 enum { PROBES_MAX = 3 * (2 * LIMIT_MEMBERS + 1) + LIMIT_ENDPOINTS };
 
 struct probes {
@@ -22,7 +22,7 @@ struct probes {
     } running[PROBES_MAX];
 };
 
-/* NULL if that place is listed already. */
+/* Returns NULL if the address or file `where` is already listed. */
 static json_t *add_entry(json_t *list, const char *kind, const char *member, const char *where)
 {
     for (size_t i = 0; i < json_array_size(list); i++)

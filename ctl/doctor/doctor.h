@@ -4,8 +4,9 @@
  * The survey is a JSON object:
  *   scope, now     the cluster's name; seconds since 1970
  *   members        a roster (cluster/roster_json.h); every entry has `status` or `error`
- *   etcd           absent with -d. `error` and `denied` if a linearizable read failed, else `leader` and
- *                  `pause`; `endpoints`: [{url, error} or {url, cluster, has_leader, learner, alarms}]
+ *   etcd           absent with -d. `error` and `denied` if a linearizable read failed, else
+ *                  `leader` and `pause`; `endpoints`:
+ *                  [{url, error} or {url, cluster, has_leader, learner, alarms}]
  *   certificates   [{kind, member, where} with {not_before, not_after}, {plaintext} or {error}]
  *
  * The report is what `doctor -f json` prints; see docs/cli.md. */

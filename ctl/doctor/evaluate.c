@@ -35,7 +35,7 @@ static const json_t *only_primary(const json_t *members)
     return primary;
 }
 
-/* The first of the most severe findings. */
+/* Returns the message of the first finding with the highest severity, or else the summary. */
 static json_t *summary_of(const struct check *check)
 {
     size_t n = json_array_size(check->findings);

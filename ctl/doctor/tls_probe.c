@@ -82,7 +82,7 @@ static struct tls_result handshake(int fd, const char *host)
     return result;
 }
 
-static struct tls_result ask(int fd, const char *host, bool postgres)
+static struct tls_result negotiate_tls(int fd, const char *host, bool postgres)
 {
     static const unsigned char ssl_request[] = { 0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f };
     char answer = 'S';
@@ -105,13 +105,13 @@ static struct tls_result probe(const char *host, const char *port, bool postgres
          at = at->ai_next) {
         auto_close int fd = socket(at->ai_family, SOCK_STREAM, 0);
         bool connected = fd >= 0 && connect(fd, at->ai_addr, at->ai_addrlen) == 0;
-        result = connected ? ask(fd, host, postgres) : failure(strerror(errno));
+        result = connected ? negotiate_tls(fd, host, postgres) : failure(strerror(errno));
     }
     freeaddrinfo(list);
     return result;
 }
 
-static void die_after(int64_t ms)
+static void arm_kill_timer(int64_t ms)
 {
     sigset_t none;
     sigemptyset(&none);
@@ -125,17 +125,17 @@ static void die_after(int64_t ms)
 struct tls_probe tls_probe_start(const char *host, const char *port, bool postgres,
                                  int64_t timeout_ms)
 {
-    int ends[2];
-    if (pipe(ends) != 0)
+    int pipe_fds[2];
+    if (pipe(pipe_fds) != 0)
         return (struct tls_probe){ .pid = -1, .fd = -1 };
     pid_t pid = fork();
     if (pid == 0) {
-        die_after(timeout_ms);
+        arm_kill_timer(timeout_ms);
         struct tls_result result = probe(host, port, postgres);
-        _exit(write(ends[1], &result, sizeof(result)) == sizeof(result) ? 0 : 1);
+        _exit(write(pipe_fds[1], &result, sizeof(result)) == sizeof(result) ? 0 : 1);
     }
-    close(ends[1]);
-    return (struct tls_probe){ .pid = pid, .fd = ends[0] };
+    close(pipe_fds[1]);
+    return (struct tls_probe){ .pid = pid, .fd = pipe_fds[0] };
 }
 
 struct tls_result tls_probe_finish(struct tls_probe probe)

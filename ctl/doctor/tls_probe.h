@@ -1,6 +1,6 @@
 #pragma once
-/* The validity period of the certificates that a server presents or a file holds. Nothing is verified, and
- * nothing but the TLS handshake is sent. */
+/* The validity period of the certificates that a server presents or a file holds. Nothing is
+ * verified, and nothing but the TLS handshake is sent. */
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -20,13 +20,13 @@ struct tls_probe {
     int fd;
 };
 
-/* Runs in a child process, which the timeout kills: neither getaddrinfo nor a handshake can block us.
- * `postgres`: sends an SSLRequest first. */
+/* Runs in a child process, which the timeout kills: neither getaddrinfo nor a handshake can block
+ * us. `postgres`: sends an SSLRequest first. */
 struct tls_probe tls_probe_start(const char *host, const char *port, bool postgres,
                                  int64_t timeout_ms);
-/* Waits for it. The result describes the certificate of the chain that expires first. */
+/* Waits for the probe. The result describes the certificate in the chain that expires first. */
 struct tls_result tls_probe_finish(struct tls_probe probe);
 
-/* A CA file describes the certificate that expires last, since it holds the old and the new CA during a
- * rotation; any other file the one that expires first. */
+/* For a CA file, returns the certificate that expires last, because the file holds both the old and
+ * the new CA during a rotation. For any other file, returns the one that expires first. */
 struct tls_result tls_read_file(const char *path, bool ca);

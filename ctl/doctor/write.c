@@ -11,20 +11,20 @@ static bool has_status(const json_t *object, const char *status)
 
 static void write_check(struct text *to, const json_t *check)
 {
-    static const char *const marks[][2] = { { "warning", "WARNING" },
-                                            { "critical", "CRITICAL" },
-                                            { "unknown", "UNKNOWN" } };
-    const char *mark = text_at(check, "status"), *id = text_at(check, "id");
-    for (size_t i = 0; i < sizeof(marks) / sizeof(marks[0]); i++)
-        mark = has_status(check, marks[i][0]) ? marks[i][1] : mark;
+    static const char *const labels[][2] = { { "warning", "WARNING" },
+                                             { "critical", "CRITICAL" },
+                                             { "unknown", "UNKNOWN" } };
+    const char *label = text_at(check, "status"), *id = text_at(check, "id");
+    for (size_t i = 0; i < sizeof(labels) / sizeof(labels[0]); i++)
+        label = has_status(check, labels[i][0]) ? labels[i][1] : label;
     const json_t *findings = value_at(check, "findings");
     if (json_array_size(findings) == 0)
-        text_addf(to, "%-9s %-16s %s\n", mark, id, text_at(check, "summary"));
+        text_addf(to, "%-9s %-16s %s\n", label, id, text_at(check, "summary"));
     for (size_t i = 0; i < json_array_size(findings); i++) {
         const json_t *finding = json_array_get(findings, i);
         const char *remedy = text_at(finding, "remedy");
         bool unknown = has_status(finding, "unknown");
-        text_addf(to, "%-9s %-16s %s%s\n", i == 0 ? mark : "", i == 0 ? id : "",
+        text_addf(to, "%-9s %-16s %s%s\n", i == 0 ? label : "", i == 0 ? id : "",
                   unknown ? "not checked: " : "", text_at(finding, "message"));
         if (strcmp(text_at(finding, "code"), "blocked") != 0) /* another check has the remedy */
             text_addf(to, "%-26s   Remedy: %s\n", "", remedy);
