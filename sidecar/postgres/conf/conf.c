@@ -62,7 +62,7 @@ void conf_add_setting(struct text *conf, const char *name, const char *value)
     text_add(conf, "\n");
 }
 
-/* libpq: a value in quotes, where ' and \ get a backslash. */
+/* Appends a libpq keyword with its value in quotes; ' and \ are escaped with a backslash. */
 static void add_keyword(struct text *conninfo, const char *name, const char *value)
 {
     if (value == NULL || *value == '\0')
@@ -86,20 +86,21 @@ static void add_options(struct text *conninfo, enum session_level level, int ver
 }
 
 /* The WAL receiver truncates a longer primary_conninfo. */
-static void add_if_room(struct text *conninfo, const char *keywords)
+static void add_if_fits(struct text *conninfo, const char *keywords)
 {
     if (conninfo->len + 1 + strlen(keywords) <= PRIMARY_CONNINFO_MAX)
         text_addf(conninfo, " %s", keywords);
 }
 
-/* The WAL receiver ignores connect_timeout, and recovery does not read the archive while it connects. The kernel
- * would try for two minutes, with pauses of up to one. */
+/* The WAL receiver ignores connect_timeout, and recovery does not read the archive while it
+ * connects. Without tcp_user_timeout the kernel would retry for two minutes, with pauses of up to a
+ * minute. */
 static void add_streaming_options(struct text *conninfo)
 {
     auto_text struct text options = text_new(SESSION_SETTINGS_MAX);
     add_options(&options, SESSION_STREAMING, 0);
-    add_if_room(conninfo, text_str(&options));
-    add_if_room(conninfo, "tcp_user_timeout='20000'");
+    add_if_fits(conninfo, text_str(&options));
+    add_if_fits(conninfo, "tcp_user_timeout='20000'");
 }
 
 static bool has_hostaddr(const char *hostaddr)
@@ -107,7 +108,8 @@ static bool has_hostaddr(const char *hostaddr)
     return hostaddr != NULL && hostaddr[0] != '\0';
 }
 
-/* libpq needs the name once for each address. It uses the name for TLS and the password file. */
+/* libpq needs one host entry for each hostaddr entry. It uses the name for TLS and the password
+ * file. */
 static void add_host(struct text *conninfo, const struct conf_target *target)
 {
     const char *name = place_host_name(target->host);
@@ -123,7 +125,7 @@ static void add_host(struct text *conninfo, const struct conf_target *target)
     add_keyword(conninfo, "hostaddr", hostaddr);
 }
 
-void conf_conninfo(const struct place *place, const struct conf_target *target,
+void conf_conninfo(const struct place *paths, const struct conf_target *target,
                    struct text *ret_conninfo)
 {
     struct text *to = ret_conninfo;
@@ -135,7 +137,7 @@ void conf_conninfo(const struct place *place, const struct conf_target *target,
     add_keyword(to, "application_name", target->application_name);
     add_keyword(to, "replication", target->walsender ? "true" : NULL);
     add_keyword(to, "target_session_attrs", target->primary ? "primary" : NULL);
-    add_keyword(to, "passfile", place->pgpass);
+    add_keyword(to, "passfile", paths->pgpass);
     text_addf(to, " connect_timeout='%d'", CONNECT_TIMEOUT_S);
     if (target->copies)
         text_add(to, " keepalives_idle='10' keepalives_interval='5' keepalives_count='3'");
@@ -186,22 +188,22 @@ enum ssn_kind conf_ssn_kind(const struct conf_role *role)
     return role->standby && role->ssn != SSN_NOBODY ? SSN_EMPTY : role->ssn;
 }
 
-void conf_ssn(const struct conf_role *role, char ret_ssn[LIMIT_SSN])
+void conf_ssn(const struct conf_role *role, char ret_value[LIMIT_SSN])
 {
     enum ssn_kind kind = conf_ssn_kind(role);
-    ret_ssn[0] = '\0';
+    ret_value[0] = '\0';
     if (kind == SSN_NAMES)
-        ssn_format(&role->ssn_names, role->ssn_any, ret_ssn);
+        ssn_format(&role->ssn_names, role->ssn_any, ret_value);
     else if (kind == SSN_NOBODY)
-        text_copy(ret_ssn, LIMIT_SSN, SSN_NOBODY_NAME);
+        text_copy(ret_value, LIMIT_SSN, SSN_NOBODY_NAME);
 }
 
 static void add_parameters(struct text *conf, const struct conf_input *input)
 {
     for (size_t i = 0; i < input->parameters->n; i++) {
         const struct parameter *parameter = &input->parameters->item[i];
-        bool theirs = strcmp(parameter->name, "synchronous_standby_names") == 0;
-        if (!theirs)
+        bool written_separately = strcmp(parameter->name, "synchronous_standby_names") == 0;
+        if (!written_separately)
             conf_add_setting(conf, parameter->name, parameter->value);
     }
 }
@@ -217,32 +219,34 @@ static void add_tls(struct text *conf, const struct conf_input *input)
             conf_add_setting(conf, settings[i][0], settings[i][1]);
 }
 
-/* With synchronous_mode off the user's own value stands, once ours has gone (patroni-compat 1.6). */
-static void add_ssn(struct text *conf, const struct conf_input *input)
+/* As in Patroni, the user's own value applies if synchronous_mode is off and ours has been
+ * cleared. */
+static void add_sync_names(struct text *conf, const struct conf_input *input)
 {
-    char ssn[LIMIT_SSN];
+    char value[LIMIT_SSN];
     const char *user = parameters_get(input->parameters, "synchronous_standby_names");
-    conf_ssn(input->role, ssn);
+    conf_ssn(input->role, value);
     if (conf_ssn_kind(input->role) == SSN_NOBODY &&
         input->settings->synchronous_mode == SYNC_QUORUM)
-        text_copy(ssn, sizeof(ssn), SSN_QUORUM_NOBODY);
-    if (ssn[0] == '\0' && !input->role->standby && user != NULL &&
+        text_copy(value, sizeof(value), SSN_QUORUM_NOBODY);
+    if (value[0] == '\0' && !input->role->standby && user != NULL &&
         input->settings->synchronous_mode == SYNC_OFF)
-        text_copy(ssn, sizeof(ssn), user);
-    conf_add_setting(conf, "synchronous_standby_names", ssn);
+        text_copy(value, sizeof(value), user);
+    conf_add_setting(conf, "synchronous_standby_names", value);
 }
 
-/* Design part 6: who reads a logical slot that fails over gets nothing that a synchronous standby lacks.
- * Beside its name, hence in the same reload (S2). A value of the user's own stands. */
+/* Keeps the consumers of failover slots from receiving changes that a synchronous standby lacks.
+ * The list is written together with synchronous_standby_names, so one reload applies both (S2). A
+ * value set by the user takes precedence. */
 static void add_synchronized_slots(struct text *conf, const struct conf_input *input)
 {
     const struct conf_role *role = input->role;
     auto_text struct text slots = text_new(LIMIT_SSN);
     char slot[LIMIT_NAME];
-    bool known = input->server_version == 0 || input->server_version >= 170000;
+    bool supported = input->server_version == 0 || input->server_version >= 170000;
     const struct names *names = role->ssn == SSN_NOBODY ? &role->ssn_former : &role->ssn_names;
     bool waits = role->ssn == SSN_NAMES || (role->ssn == SSN_NOBODY && names->n > 0);
-    if (!known || role->standby || !waits || !input->settings->use_slots ||
+    if (!supported || role->standby || !waits || !input->settings->use_slots ||
         parameters_get(input->parameters, "synchronized_standby_slots") != NULL)
         return;
     for (size_t i = 0; i < names->n; i++) {
@@ -252,8 +256,8 @@ static void add_synchronized_slots(struct text *conf, const struct conf_input *i
     conf_add_setting(conf, "synchronized_standby_slots", text_str(&slots));
 }
 
-/* The same on a primary: what only a start can change must not differ after a promotion, or it would
- * show as a pending restart. */
+/* Written on a primary too. These parameters need a restart, so a value that changed at promotion
+ * would show as a pending restart. */
 static void add_recovery_target(struct text *conf)
 {
     static const char *const no_target[] = { "recovery_target", "recovery_target_lsn",
@@ -264,14 +268,14 @@ static void add_recovery_target(struct text *conf)
         conf_add_setting(conf, no_target[i], "");
 }
 
-static void streaming_conninfo(const struct place *place, struct conf_target upstream,
+static void streaming_conninfo(const struct place *paths, struct conf_target upstream,
                                struct text *ret_conninfo)
 {
-    conf_conninfo(place, &upstream, ret_conninfo);
+    conf_conninfo(paths, &upstream, ret_conninfo);
     if (ret_conninfo->len > PRIMARY_CONNINFO_MAX) {
         upstream.hostaddr = NULL;
         text_clear(ret_conninfo);
-        conf_conninfo(place, &upstream, ret_conninfo);
+        conf_conninfo(paths, &upstream, ret_conninfo);
     }
     add_streaming_options(ret_conninfo);
 }
@@ -307,8 +311,9 @@ static void add_standby(struct text *conf, const struct conf_input *input)
         conf_add_setting(conf, "hot_standby_feedback", "on");
     if (input->slot_sync && slot[0] != '\0' && input->server_version >= 170000)
         conf_add_setting(conf, "sync_replication_slots", "on");
-    /* S9: the probe sees the end of WAL in the wait between two attempts to get more. PostgreSQL omits that
-     * wait if restore_command alone takes longer than the interval. A reload or promotion ends it. */
+    /* S9: the probe detects the end of WAL while recovery waits between two attempts to fetch more.
+     * PostgreSQL skips that wait if restore_command alone takes longer than the interval. A reload
+     * or promotion ends the wait. */
     if (role->upstream[0] == '\0' && input->settings->synchronous_mode == SYNC_QUORUM)
         conf_add_setting(conf, "wal_retrieve_retry_interval", "5s");
     if (input->bypass_archive)
@@ -319,7 +324,7 @@ static void add_standby(struct text *conf, const struct conf_input *input)
     }
 }
 
-static void add_files(struct text *conf, const struct conf_input *input)
+static void add_auth_file_paths(struct text *conf, const struct conf_input *input)
 {
     char path[LIMIT_PATH + 32];
     if (parameters_get(input->parameters, "hba_file") == NULL) {
@@ -358,16 +363,16 @@ static char *render_conf(const struct conf_input *input)
     text_add(&conf, "\n\n");
     add_parameters(&conf, input);
     add_tls(&conf, input);
-    add_ssn(&conf, input);
+    add_sync_names(&conf, input);
     add_synchronized_slots(&conf, input);
-    add_files(&conf, input);
+    add_auth_file_paths(&conf, input);
     add_recovery_target(&conf);
     if (input->role->standby)
         add_standby(&conf, input);
     return text_take(&conf);
 }
 
-/* ---- the others ---- */
+/* ---- the other files ---- */
 
 /* `secured`: the role whose "host replication" lines become hostssl; NULL: none. */
 static char *render_lines(const struct text_list *lines, const char *secured)
@@ -427,7 +432,7 @@ void conf_render_pgpass(const struct config_postgresql *pg, bool standby_cluster
     files->pgpass = render_pgpass(pg, standby_cluster);
 }
 
-static char *render_dynamic(const struct settings *settings)
+static char *render_dynamic_config(const struct settings *settings)
 {
     struct text text = text_new(CONF_FILE_MAX);
     if (settings->config == NULL)
@@ -448,5 +453,5 @@ void conf_render(const struct conf_input *input, struct conf_files *ret_files)
     ret_files->hba = own_hba ? render_lines(&input->settings->pg_hba, secured) : NULL;
     ret_files->ident = own_ident ? render_lines(&input->settings->pg_ident, NULL) : NULL;
     ret_files->pgpass = render_pgpass(&input->config->postgresql, input->settings->standby.active);
-    ret_files->dynamic = render_dynamic(input->settings);
+    ret_files->dynamic = render_dynamic_config(input->settings);
 }

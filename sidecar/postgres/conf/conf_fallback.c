@@ -13,7 +13,7 @@
 #include "sidecar/postgres/conf/conf_scan.h"
 #include "sidecar/postgres/context.h"
 
-enum { FAILURE_TEXT_MS = 200, SAVE_RETRY_MS = 10000, NAMES_MAX = 200 };
+enum { FAILURE_TEXT_WAIT_MS = 200, SAVE_RETRY_MS = 10000, NAMES_MAX = 200 };
 
 /* ---- the parameters in use ---- */
 
@@ -37,7 +37,7 @@ void fallback_update_alarm(struct postgres *postgres)
 /* ---- failures ---- */
 
 /* True: the next start uses other values. */
-static bool fall_back(struct postgres *postgres, const char *reason)
+static bool choose_fallback(struct postgres *postgres, const char *reason)
 {
     json_t *saved = postgres->fallback.saved;
     auto_json json_t *wanted = wanted_parameters(postgres);
@@ -86,10 +86,11 @@ static void handle_failure(void *arg)
     source_disarm(fallback->patience);
     alarm_raise(&postgres->alarms, ALARM_START_FAILED, "PostgreSQL failed to start: %s", reason);
     postgres_changed(postgres);
-    /* Settings that changed meanwhile have not been tried. A restored backup has another cluster's. */
+    /* Do not revert settings that changed after the start began: they have not been tried. The
+     * saved settings in a restored backup belong to another cluster. */
     if (!json_equal(attempt, wanted) || postgres->look.found.dir.restoring)
         return;
-    fallback->due = hba_start_failed(postgres, reason) || fall_back(postgres, reason);
+    fallback->due = hba_start_failed(postgres, reason) || choose_fallback(postgres, reason);
     if (!fallback->due)
         hba_try_again(postgres);
 }
@@ -97,7 +98,7 @@ static void handle_failure(void *arg)
 void fallback_start_failed(struct postgres *postgres)
 {
     postgres->fallback.failed = true;
-    source_arm_in(postgres->fallback.patience, FAILURE_TEXT_MS);
+    source_arm_in(postgres->fallback.patience, FAILURE_TEXT_WAIT_MS);
 }
 
 void fallback_guard_changed(struct postgres *postgres)
@@ -119,7 +120,7 @@ bool fallback_after_recovery(struct postgres *postgres, const char *output)
         return false;
     snprintf(reason, sizeof(reason), "%.*s", (int)strcspn(fatal, "\n"), fatal);
     text_make_printable(reason);
-    return reject_output(postgres, output) || fall_back(postgres, reason);
+    return reject_output(postgres, output) || choose_fallback(postgres, reason);
 }
 
 void fallback_stopped(struct postgres *postgres)
@@ -132,7 +133,7 @@ void fallback_stopped(struct postgres *postgres)
 
 struct save_job {
     struct postgres *postgres;
-    struct place place;
+    struct place paths;
     struct text json;
     enum err_code code;
     struct err err;
@@ -149,7 +150,7 @@ static void write_saved(void *arg)
 {
     struct save_job *job = arg;
     job->code = job->json.overflow ? err_set(&job->err, ERR_LIMIT, "it is too large")
-                                   : conf_saved_write(&job->place, text_str(&job->json), &job->err);
+                                   : conf_saved_write(&job->paths, text_str(&job->json), &job->err);
 }
 
 static void on_saved(void *arg)
@@ -175,7 +176,7 @@ static void save(struct postgres *postgres)
         return;
     struct save_job *job = mem_struct(struct save_job);
     job->postgres = postgres;
-    job->place = postgres->place;
+    job->paths = postgres->place;
     job->json = text_new(CONF_FILE_MAX);
     json_write(&job->json, fallback->saved);
     json_decref(fallback->on_disk);
@@ -209,9 +210,9 @@ static void record_start(struct postgres *postgres)
     fallback_update_alarm(postgres);
 }
 
-/* The server was started by a release that saved nothing. Its postgresql.conf may have values that
- * still wait for a restart; the server reports the ones it runs with. */
-static void reconcile(struct postgres *postgres, const struct probe_state *probe)
+/* For a server that was started by a release that saved no parameters. Its postgresql.conf may have
+ * values that still need a restart, so record the values that the server reports. */
+static void record_running_values(struct postgres *postgres, const struct probe_state *probe)
 {
     const struct revert_input input = input_for(postgres, NULL);
     postgres->fallback.reconciled = true;
@@ -235,7 +236,7 @@ void fallback_probed(struct postgres *postgres)
     if (probe->answered && fallback->attempt != NULL)
         record_start(postgres);
     if (probe->settings_round > 0 && !fallback->reconciled)
-        reconcile(postgres, probe);
+        record_running_values(postgres, probe);
     save(postgres);
 }
 

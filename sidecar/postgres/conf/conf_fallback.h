@@ -1,8 +1,8 @@
 #pragma once
-/* Records the parameters that PostgreSQL starts with, and falls back to those that the error of a failed start
- * implicates.
- * Raises start-failed and config-rejected. It only changes what is written; the rules decide when
- * to start. For struct postgres and its steps. */
+/* Records the parameters that PostgreSQL starts with. After a failed start, it reverts the
+ * parameters that the error message implicates. Raises start-failed and config-rejected. This
+ * module only changes what is written to the files; the rules decide when to start. Used by struct
+ * postgres and its steps. */
 #include "loop/loop.h"
 #include "settings/parameters.h"
 #include "json/json.h"
@@ -11,13 +11,13 @@ struct postgres;
 
 struct fallback {
     json_t *saved;    /* see conf_saved.h; NULL until the data directory has been inspected */
-    json_t *on_disk;  /* what was last written of it */
-    json_t *attempt;  /* the wanted parameters at the start that has not succeeded yet */
+    json_t *on_disk;  /* the version of `saved` that was last written */
+    json_t *attempt;  /* the configured parameters of the start that has not succeeded yet */
     bool substituted; /* that start used the fallback */
     bool reconciled;  /* `saved` has been checked against a running server */
     bool inherited;   /* `saved` was just loaded; whether the server still runs is not known */
     bool failed;      /* a start has failed, and the guard may still report why */
-    bool due;         /* the next start uses something that has not been tried */
+    bool due;         /* the next start uses values that have not been tried yet */
     struct source *patience;
     struct source *saving;
     struct mono save_after;
@@ -33,7 +33,8 @@ void fallback_apply(const struct postgres *postgres, const struct parameter_node
 
 void fallback_starting(struct postgres *postgres);
 void fallback_start_failed(struct postgres *postgres);
-/* After a requested shutdown the wanted parameters are tried again: a missing file may exist now. */
+/* After a requested shutdown the configured parameters are tried again: a missing file may exist
+ * now. */
 void fallback_stopped(struct postgres *postgres);
 void fallback_guard_changed(struct postgres *postgres);
 void fallback_probed(struct postgres *postgres);

@@ -21,7 +21,8 @@ static const char check_sql[] =
     " UNION ALL SELECT 'pg_ident.conf', line_number, error FROM pg_ident_file_mappings"
     "  WHERE map_name IS NULL) AS errors LIMIT 1";
 
-static bool is_new(const struct postgres *postgres, const char *name, const char *content)
+static bool differs_from_saved(const struct postgres *postgres, const char *name,
+                               const char *content)
 {
     const char *saved = saved_file(postgres, name);
     return content != NULL && saved != NULL && strcmp(content, saved) != 0;
@@ -29,10 +30,10 @@ static bool is_new(const struct postgres *postgres, const char *name, const char
 
 static void mark_unverified(struct postgres *postgres, const char *name, const char *content)
 {
-    if (!is_new(postgres, name, content))
+    if (!differs_from_saved(postgres, name, content))
         return;
-    auto_json json_t *mark = json_pack("{s:{s:b}}", "hba_unverified", name, true);
-    json_object_update_recursive(postgres->fallback.saved, mark);
+    auto_json json_t *flag = json_pack("{s:{s:b}}", "hba_unverified", name, true);
+    json_object_update_recursive(postgres->fallback.saved, flag);
 }
 
 void hba_writing(struct postgres *postgres, const struct conf_files *files)
@@ -52,8 +53,8 @@ static bool can_restore(const struct postgres *postgres)
 {
     struct conf_files files;
     postgres_render(postgres, &files);
-    bool differs = is_new(postgres, "pg_hba.conf", files.hba) ||
-                   is_new(postgres, "pg_ident.conf", files.ident);
+    bool differs = differs_from_saved(postgres, "pg_hba.conf", files.hba) ||
+                   differs_from_saved(postgres, "pg_ident.conf", files.ident);
     conf_files_done(&files);
     return differs;
 }
@@ -97,7 +98,7 @@ static void accept_files(struct postgres *postgres)
     json_object_del(saved, "hba_unverified");
     postgres->hba.verified = true;
     alarm_clear(&postgres->alarms, ALARM_HBA_REJECTED);
-    postgres_look(postgres); /* saves them */
+    postgres_look(postgres); /* saves the accepted files */
 }
 
 static void on_checked(void *arg, const struct session_answer *answer)
@@ -129,7 +130,7 @@ void hba_probed(struct postgres *postgres)
     struct hba_check *hba = &postgres->hba;
     const struct probe_state *probe = probe_state(postgres->probe);
     struct mono now = loop_now(postgres->parts.loop);
-    if (hba->suspected && probe->queryable) { /* a running server can tell for certain */
+    if (hba->suspected && probe->queryable) { /* a running server can validate the files */
         hba_try_again(postgres);
         conf_compare(postgres);
     }

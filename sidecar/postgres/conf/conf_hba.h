@@ -10,19 +10,19 @@ struct postgres;
 struct hba_check {
     struct session *session;
     bool verified;  /* the files on disk have been checked */
-    bool rejected;  /* the saved files are written instead of the wanted ones */
-    bool suspected; /* rejected after a start that failed for an unknown reason */
+    bool rejected;  /* the saved files are written instead of the configured ones */
+    bool suspected; /* rejected as a precaution, after a start failed for an unknown reason */
     bool untried;   /* the settings have changed since the files were written */
     struct mono not_before;
 };
 
 void hba_begin(struct postgres *postgres);
 void hba_end(struct postgres *postgres);
-/* Puts the saved contents into `files` where they apply. */
+/* Replaces the contents in `files` with the saved ones where a fallback applies. */
 void hba_apply(const struct postgres *postgres, struct conf_files *files);
-/* `files` are about to be written. */
+/* Call before `files` are written. */
 void hba_writing(struct postgres *postgres, const struct conf_files *files);
-/* Use and check the wanted files again. */
+/* Ends the fallback, so that the configured files are written and validated again. */
 void hba_try_again(struct postgres *postgres);
 /* True: the next start uses the saved files. */
 bool hba_start_failed(struct postgres *postgres, const char *reason);

@@ -5,7 +5,7 @@
 #include "base/clean.h"
 #include "base/mem.h"
 
-/* Built as for a primary, so that they do not depend on the role. */
+/* The parameters are built as for a primary, so that they do not depend on the role. */
 json_t *wanted_parameters(const struct postgres *postgres)
 {
     const struct parameter_node node = { .primary = true,
@@ -37,9 +37,9 @@ struct revert_input input_for(const struct postgres *postgres, json_t *wanted)
     };
 }
 
-/* Release 0.2.0 recorded a scope of parameters instead of their values. Of those, the ones that its error implicates
- * stay reverted. */
-static json_t *values_of_scope(const struct postgres *postgres, json_t *wanted)
+/* Release 0.2.0 recorded only which parameters were reverted, not their replacement values. Of
+ * those parameters, the ones that the recorded error implicates stay reverted. */
+static json_t *values_from_old_record(const struct postgres *postgres, json_t *wanted)
 {
     const struct revert_input input = input_for(postgres, wanted);
     json_t *values = json_object();
@@ -67,17 +67,17 @@ json_t *values_in_use(const struct postgres *postgres)
     if (!json_equal(now, rejected))
         return json_object();
     json_t *values = recorded(postgres, "values");
-    return json_is_object(values) ? json_copy(values) : values_of_scope(postgres, wanted);
+    return json_is_object(values) ? json_copy(values) : values_from_old_record(postgres, wanted);
 }
 
 void fallback_apply(const struct postgres *postgres, const struct parameter_node *node,
                     struct parameters *parameters)
 {
-    auto_json json_t *instead = values_in_use(postgres);
-    if (json_object_size(instead) == 0)
+    auto_json json_t *replacement = values_in_use(postgres);
+    if (json_object_size(replacement) == 0)
         return;
     auto_json json_t *wanted = wanted_parameters(postgres);
-    auto_json json_t *values = revert_apply(wanted, instead);
+    auto_json json_t *values = revert_apply(wanted, replacement);
     /* Built again so that a standby's minimum values and our fixed parameters still apply. */
     struct settings settings = *postgres->parts.settings;
     settings.parameters = settings.store_parameters = values;
@@ -91,9 +91,9 @@ const char *saved_file(const struct postgres *postgres, const char *name)
     return json_string_value(json_object_get(postgres->fallback.saved, name));
 }
 
-/* Without a setting the file is left alone, unless removing the setting reverts a change that never
- * worked. */
-static void restore(const struct postgres *postgres, const char *name, char **content)
+/* If the file's setting (pg_hba or pg_ident) is absent, the file is left alone, unless it holds a
+ * change that never passed validation. Removing the setting then reverts that change. */
+static void use_saved_file(const struct postgres *postgres, const char *name, char **content)
 {
     json_t *unverified = json_object_get(postgres->fallback.saved, "hba_unverified");
     bool applies =
@@ -106,8 +106,8 @@ static void restore(const struct postgres *postgres, const char *name, char **co
 
 void hba_apply(const struct postgres *postgres, struct conf_files *files)
 {
-    restore(postgres, "pg_hba.conf", &files->hba);
-    restore(postgres, "pg_ident.conf", &files->ident);
+    use_saved_file(postgres, "pg_hba.conf", &files->hba);
+    use_saved_file(postgres, "pg_ident.conf", &files->ident);
 }
 
 const json_t *reject_last_valid(const struct postgres *postgres)
@@ -121,12 +121,12 @@ void reject_apply(const struct postgres *postgres, struct parameters *parameters
     size_t kept = 0;
     for (size_t i = 0; i < parameters->n; i++) {
         struct parameter parameter = parameters->item[i];
-        const json_t *instead = json_object_get(postgres->rejects.ours, parameter.name);
-        if (instead != NULL)
+        const json_t *replacement = json_object_get(postgres->rejects.ours, parameter.name);
+        if (replacement != NULL)
             free(parameter.value);
-        if (json_is_string(instead))
-            parameter.value = mem_strdup(json_string_value(instead));
-        if (json_is_null(instead))
+        if (json_is_string(replacement))
+            parameter.value = mem_strdup(json_string_value(replacement));
+        if (json_is_null(replacement))
             free(parameter.name);
         else
             parameters->item[kept++] = parameter;

@@ -1,6 +1,6 @@
 #pragma once
-/* The saved values that replace rejected parameters and authentication files. conf_fallback.c,
- * conf_hba.c and conf_reject.c decide when they apply; nobody else includes this. */
+/* The saved values that replace rejected parameters and authentication files. Private to
+ * conf_fallback.c, conf_hba.c and conf_reject.c, which decide when they apply. */
 #include "sidecar/postgres/conf/conf_revert.h"
 #include "sidecar/postgres/context.h"
 

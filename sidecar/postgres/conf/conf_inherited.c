@@ -10,21 +10,21 @@
 #include "sidecar/postgres/datadir/place.h"
 
 /* Prefixes of parameter names. */
-static const char *const tied[] = {
+static const char *const source_specific[] = {
     /* the archive and the peers */
     "archive_", "restore_command", "recovery_", "primary_", "synchronous_standby_names",
     "synchronized_standby_slots", "cluster_name",
     /* files and addresses */
     "data_directory", "hba_file", "ident_file", "external_pid_file", "include", "log_directory",
     "ssl", "krb_server_keyfile", "listen_addresses", "port", "unix_socket_",
-    /* what may keep the server from starting or from accepting writes */
+    /* settings that may keep the server from starting or from accepting writes */
     "shared_buffers", "huge_page", "max_connections", "shared_preload_libraries",
     "default_transaction_read_only", NULL
 };
 
-static bool is_tied(const char *name)
+static bool is_source_specific(const char *name)
 {
-    for (const char *const *prefix = tied; *prefix != NULL; prefix++)
+    for (const char *const *prefix = source_specific; *prefix != NULL; prefix++)
         if (strncasecmp(name, *prefix, strlen(*prefix)) == 0)
             return true;
     return false;
@@ -37,7 +37,7 @@ void inherited_filter(const char *conf, struct text *kept, struct text *dropped)
         const char *name = conf + strspn(conf, " \t");
         size_t name_len = strcspn(name, " \t='\n");
         len += conf[len] == '\n';
-        if (is_tied(name) && memchr(name, '.', name_len) == NULL)
+        if (is_source_specific(name) && memchr(name, '.', name_len) == NULL)
             text_addf(dropped, "%s%.*s", dropped->len > 0 ? ", " : "", (int)name_len, name);
         else
             text_add_bytes(kept, conf, len);
@@ -73,7 +73,7 @@ static enum err_code filter_file(const char *path, struct err *err)
     return file_replace(path, text_str(&kept), kept.len, 0600, err);
 }
 
-/* R3: the source's copy of /config would say that this is no standby cluster. */
+/* R3: the source's copy of /config is removed, because it does not describe a standby cluster. */
 enum err_code inherited_adopt(const char *data, const char *hba, struct err *err)
 {
     static const char *const removed[] = { DATADIR_DYNAMIC, CONF_SAVED_FILE, NULL };

@@ -1,15 +1,18 @@
 #pragma once
-/* The configuration that comes with a copy of another cluster's data. What ties it to the source's
- * archive, peers or machine must not reach this cluster. */
+/* Cleans the configuration that comes with a copy of another cluster's data. Settings that refer to
+ * the source's archive, peers or machine must not take effect in this cluster. */
 #include "base/err.h"
 #include "base/text.h"
 #include "settings/option.h"
 
-/* Copies a configuration file's text without those settings, and lists their names. Pure. */
+/* Copies the text `conf` to `kept` without the source-specific settings, and lists their names in
+ * `dropped`. No I/O. */
 void inherited_filter(const char *conf, struct text *kept, struct text *dropped);
 
-/* A pg_hba.conf of these lines (bootstrap.pg_hba), or one that asks for passwords. The caller frees it. */
+/* Returns a pg_hba.conf with `lines` (bootstrap.pg_hba), or with password authentication if there
+ * are none. The caller frees it. */
 char *inherited_hba(const struct text_list *lines);
-/* After a clone or rewind from a standby cluster's remote: filters the files in `data`, removes what the
- * remote's own manager keeps there, and writes `hba` if the remote has no pg_hba.conf there. Blocks. */
+/* After a clone or rewind from a standby cluster's remote: filters the configuration files in
+ * `data`, removes the files of the remote's own cluster manager, and writes `hba` if `data` has no
+ * pg_hba.conf. Blocks. */
 enum err_code inherited_adopt(const char *data, const char *hba, struct err *err);

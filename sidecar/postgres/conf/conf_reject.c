@@ -31,9 +31,9 @@ void reject_forget(struct postgres *postgres, bool users_too)
     postgres->rejects.users.blocked[0] = '\0';
 }
 
-/* ---- attribution: each returns whether it has found something new ---- */
+/* ---- attribution: each function returns true if it has recorded a new rejection ---- */
 
-static bool reject_ours(struct postgres *postgres, const char *name, bool unknown)
+static bool reject_own_parameter(struct postgres *postgres, const char *name, bool unknown)
 {
     struct parameters parameters;
     postgres_parameters(postgres, !postgres->role.standby, &parameters);
@@ -48,7 +48,7 @@ static bool reject_ours(struct postgres *postgres, const char *name, bool unknow
     return found;
 }
 
-static bool reject_users(struct postgres *postgres, const char *name, const char *value)
+static bool reject_user_setting(struct postgres *postgres, const char *name, const char *value)
 {
     json_t *rejected = postgres->rejects.users.rejected;
     auto_free char *key = value != NULL ? conf_setting_key(name, value) : mem_strdup(name);
@@ -56,17 +56,19 @@ static bool reject_users(struct postgres *postgres, const char *name, const char
            json_object_set_new_nocheck(rejected, key, json_true()) == 0;
 }
 
-static bool reject_in(struct postgres *postgres, const struct conf_scan *scan, const char *name)
+static bool reject_scanned_setting(struct postgres *postgres, const struct conf_scan *scan,
+                                   const char *name)
 {
     for (size_t i = scan->n; i > 0; i--)
         if (strcmp(scan->entry[i - 1].name, name) == 0 &&
-            reject_users(postgres, name, scan->entry[i - 1].value))
+            reject_user_setting(postgres, name, scan->entry[i - 1].value))
             return true;
     return false;
 }
 
-/* For an error that our own reading of the base file cannot confirm. It holds until that file changes. */
-static bool reject_base(struct postgres *postgres, const char *message, size_t len)
+/* Records an error in the base file that our own parser cannot confirm. It applies until that file
+ * changes. */
+static bool reject_base_file(struct postgres *postgres, const char *message, size_t len)
 {
     struct conf_evidence *users = &postgres->rejects.users;
     const struct conf_survey *survey = postgres->watch.survey;
@@ -84,26 +86,26 @@ static bool reject_value(struct postgres *postgres, const char *name)
     const struct conf_survey *survey = postgres->watch.survey;
     const json_t *last_base = json_object_get(postgres->fallback.saved, "base");
     const char *last = json_string_value(json_object_get(last_base, name));
-    return (survey != NULL && reject_in(postgres, &survey->automatic, name)) ||
-           reject_ours(postgres, name, false) ||
-           (survey != NULL && reject_in(postgres, &survey->base, name)) ||
-           (last != NULL && reject_users(postgres, name, last));
+    return (survey != NULL && reject_scanned_setting(postgres, &survey->automatic, name)) ||
+           reject_own_parameter(postgres, name, false) ||
+           (survey != NULL && reject_scanned_setting(postgres, &survey->base, name)) ||
+           (last != NULL && reject_user_setting(postgres, name, last));
 }
 
 static bool reject_name(struct postgres *postgres, const char *name)
 {
     const struct conf_survey *survey = postgres->watch.survey;
-    bool found = reject_users(postgres, name, NULL);
-    if (reject_ours(postgres, name, true))
+    bool found = reject_user_setting(postgres, name, NULL);
+    if (reject_own_parameter(postgres, name, true))
         return true;
     if (found || survey == NULL)
         return found;
-    char message[LIMIT_REASON]; /* it is in a file that only PostgreSQL can read */
+    char message[LIMIT_REASON]; /* the name is in a file that only PostgreSQL can read */
     (void)snprintf(message, sizeof(message), "an included file: unrecognized parameter %s", name);
-    return reject_base(postgres, message, strlen(message));
+    return reject_base_file(postgres, message, strlen(message));
 }
 
-/* ---- sources ---- */
+/* ---- error messages and pg_file_settings rows ---- */
 
 static bool reject_file_error(struct postgres *postgres, const char *line)
 {
@@ -118,7 +120,8 @@ static bool reject_file_error(struct postgres *postgres, const char *line)
         const char *at = strstr(line, *error);
         const char *token = at != NULL ? strstr(at, ", near ") : NULL; /* may be part of a secret */
         if (at != NULL)
-            return reject_base(postgres, at, token != NULL ? (size_t)(token - at) : strlen(at));
+            return reject_base_file(postgres, at,
+                                    token != NULL ? (size_t)(token - at) : strlen(at));
     }
     return false;
 }
@@ -174,7 +177,7 @@ static bool reject_row(struct postgres *postgres, const PGresult *rows, int row,
         auto_text struct text message = text_new(LIMIT_REASON);
         text_addf(&message, "%s line %s: %s", PQgetvalue(rows, row, ROW_FILE),
                   PQgetvalue(rows, row, ROW_LINE), error);
-        (void)reject_base(postgres, text_str(&message), message.len);
+        (void)reject_base_file(postgres, text_str(&message), message.len);
     }
     return true;
 }

@@ -1,6 +1,6 @@
 #pragma once
-/* Attributes PostgreSQL's complaints about the configuration files to the setting or file that caused them, so
- * that the next write leaves it out. */
+/* Attributes PostgreSQL's configuration errors to the setting or file that caused them, so that the
+ * next write omits it. */
 #include <libpq-fe.h>
 #include <stdbool.h>
 
@@ -10,7 +10,7 @@
 struct postgres;
 
 struct conf_rejects {
-    json_t *ours; /* name of a parameter to the value that replaces it, or to null */
+    json_t *ours; /* our rejected parameters: name to replacement value, or to null if omitted */
     struct conf_evidence users;
 };
 
@@ -23,10 +23,12 @@ enum reject_column { ROW_FILE, ROW_LINE, ROW_NAME, ROW_VALUE, ROW_ERROR, ROW_OWN
 
 void reject_begin(struct conf_rejects *rejects);
 void reject_end(struct conf_rejects *rejects);
-/* Our parameters are tried again; with `users_too`, also the user's files. */
+/* Forgets the rejections of our parameters, so that they are tried again. With `users_too`, also
+ * those in the user's files. */
 void reject_forget(struct postgres *postgres, bool users_too);
 
-/* The output of a postgres that has refused the files. True: more is left out from now on. */
+/* Parses the output of a postgres process that refused the configuration files. True if it found
+ * something new to omit. */
 bool reject_output(struct postgres *postgres, const char *output);
 /* Rows of pg_file_settings. True: an error keeps a reload from applying our settings. */
 bool reject_rows(struct postgres *postgres, const PGresult *rows);

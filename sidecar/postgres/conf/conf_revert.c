@@ -47,7 +47,7 @@ static bool may_revert(const struct revert_input *input, const char *name)
            !(input->keep_socket && strcmp(name, "unix_socket_directories") == 0);
 }
 
-/* ---- what an error implicates ---- */
+/* ---- parameters that an error implicates ---- */
 
 /* A size beyond 2 PB is reported as an invalid value of shared_memory_size. */
 static bool is_out_of_memory(const char *reason)
@@ -57,8 +57,9 @@ static bool is_out_of_memory(const char *reason)
            strstr(reason, "Permission denied") == NULL;
 }
 
-/* Such an error may still mention a parameter, or a path from one. semget() and shmget() report their limits as
- * a lack of space. */
+/* True for errors that the configuration did not cause, even if they mention a parameter or a
+ * configured path. "No space left" is not one if it comes from the limits of semget() or
+ * shmget(). */
 static bool has_other_cause(const char *reason)
 {
     return has_any(reason, LIST("by signal", "already in use", "still in use", "already exists",
@@ -71,8 +72,8 @@ static bool is_name_part(char c)
     return isalnum((unsigned char)c) || c == '_' || c == '/';
 }
 
-/* A name such as "ssl" is also a plain word, and counts only in quotes. */
-static bool names_parameter(const char *reason, const char *name)
+/* A parameter name such as "ssl" is also an ordinary word, so it matches only in quotes. */
+static bool mentions_parameter(const char *reason, const char *name)
 {
     size_t len = strlen(name);
     bool plain = strpbrk(name, "_.") == NULL;
@@ -85,8 +86,8 @@ static bool names_parameter(const char *reason, const char *name)
     return false;
 }
 
-/* As a file, library, group or socket directory. */
-static bool names_item(const char *reason, const char *item)
+/* True if the error mentions `item` as a file, library, group or socket directory. */
+static bool mentions_item(const char *reason, const char *item)
 {
     size_t len = strlen(item);
     for (const char *at = reason; len > 0 && (at = strstr(at, item)) != NULL; at++) {
@@ -100,7 +101,7 @@ static bool names_item(const char *reason, const char *item)
 }
 
 /* Returns whether the error names an item of the list; `others` gets the remaining ones. */
-static bool names_one_of(const char *reason, const char *list, struct text *others)
+static bool mentions_list_item(const char *reason, const char *list, struct text *others)
 {
     bool found = false;
     while (list != NULL && *list != '\0') {
@@ -109,7 +110,7 @@ static bool names_one_of(const char *reason, const char *list, struct text *othe
         while (item_len > 0 && (begin[item_len - 1] == ' ' || begin[item_len - 1] == '/'))
             item_len--;
         auto_free char *item = mem_strndup(begin, item_len);
-        if (names_item(reason, item))
+        if (mentions_item(reason, item))
             found = true;
         else
             text_addf(others, "%s%.*s", others->len > 0 ? "," : "", (int)len, list);
@@ -118,20 +119,21 @@ static bool names_one_of(const char *reason, const char *list, struct text *othe
     return found;
 }
 
-static bool names_value(const char *reason, const char *name, const char *value)
+static bool mentions_value(const char *reason, const char *name, const char *value)
 {
     auto_text struct text others = text_new(LIMIT_FILE);
     return has_prefix(name, LIST(LIBRARIES, "hba_file", "ident_file", "unix_socket_directories",
                                  "unix_socket_group", "external_pid_file")) &&
-           names_one_of(reason, value, &others);
+           mentions_list_item(reason, value, &others);
 }
 
-/* Errors that name neither a parameter nor its value. */
-static bool is_subject(const char *reason, const char *name)
+/* Matches errors that mention neither a parameter nor its value to the parameters that can cause
+ * them. */
+static bool can_cause_error(const char *reason, const char *name)
 {
     const struct {
         const char *const *errors, *const *prefixes;
-    } subjects[] = {
+    } causes[] = {
         { LIST("certificate", "private key"),
           LIST("ssl_cert_", "ssl_key_", "ssl_ca_", "ssl_crl_", "ssl_passphrase_") },
         { LIST("cipher"), LIST("ssl_ciphers", "ssl_tls13_ciphers") },
@@ -147,19 +149,18 @@ static bool is_subject(const char *reason, const char *name)
           LIST("max_connections", "max_worker_", "max_wal_senders", "autovacuum_max_workers",
                "autovacuum_worker_slots") },
     };
-    for (size_t i = 0; i < sizeof(subjects) / sizeof(subjects[0]); i++) {
-        bool enables =
-            strcmp(name, "ssl") == 0 && text_starts_with(subjects[i].prefixes[0], "ssl_");
-        if (has_any(reason, subjects[i].errors) &&
-            (enables || has_prefix(name, subjects[i].prefixes)))
+    for (size_t i = 0; i < sizeof(causes) / sizeof(causes[0]); i++) {
+        bool enables = strcmp(name, "ssl") == 0 && text_starts_with(causes[i].prefixes[0], "ssl_");
+        if (has_any(reason, causes[i].errors) && (enables || has_prefix(name, causes[i].prefixes)))
             return true;
     }
     return is_out_of_memory(reason) && parameters_needs_restart(name) &&
            has_any(name, LIST("buffer", "max_", "huge_", "memory", "_size"));
 }
 
-/* One of `libraries` that was not loaded before occurs in the error. Very short names occur by chance. */
-static bool names_new_library(const char *reason, const char *libraries, const char *good)
+/* True if the error mentions a library in `libraries` that is not in `good`. Names of up to three
+ * characters are ignored, because they match by chance. */
+static bool mentions_new_library(const char *reason, const char *libraries, const char *good)
 {
     for (const char *at = libraries; at != NULL && *(at += strspn(at, " ,\"")) != '\0';) {
         size_t len = strcspn(at, " ,\"");
@@ -180,14 +181,14 @@ static bool concerns_extension(const char *reason, const char *name, const char 
     auto_free char *library = mem_strndup(name, dot != NULL ? (size_t)(dot - name) : 0);
     if (dot == NULL)
         return strcmp(name, LIBRARIES) == 0 &&
-               (is_out_of_memory(reason) || names_new_library(reason, libraries, good));
+               (is_out_of_memory(reason) || mentions_new_library(reason, libraries, good));
     return libraries != NULL && strstr(libraries, library) != NULL &&
            (is_out_of_memory(reason) || strstr(reason, library) != NULL);
 }
 
 /* ---- reverting ---- */
 
-static const char *text_at(const json_t *parameters, const char *name)
+static const char *value_of(const json_t *parameters, const char *name)
 {
     return json_string_value(json_object_get(parameters, name));
 }
@@ -201,13 +202,13 @@ static bool revert_implicated(const struct revert_input *input, json_t *values, 
     bool more = false;
     json_object_update_missing(names, input->good);
     json_object_foreach (names, name, unused) {
-        const char *good = text_at(input->good, name), *value = text_at(used, name);
+        const char *good = value_of(input->good, name), *value = value_of(used, name);
         if (text_equal(good, value) || json_object_get(values, name) != NULL ||
             !may_revert(input, name))
             continue;
-        if (extensions ? !concerns_extension(reason, name, text_at(used, LIBRARIES), good)
-                       : !names_parameter(reason, name) && !names_value(reason, name, value) &&
-                             !is_subject(reason, name))
+        if (extensions ? !concerns_extension(reason, name, value_of(used, LIBRARIES), good)
+                       : !mentions_parameter(reason, name) &&
+                             !mentions_value(reason, name, value) && !can_cause_error(reason, name))
             continue;
         json_object_set_new(values, name, good != NULL ? json_string(good) : json_null());
         more = true;
@@ -215,18 +216,18 @@ static bool revert_implicated(const struct revert_input *input, json_t *values, 
     return more;
 }
 
-/* Without a start on record. SSL is deliberately not turned off on a guess. */
+/* Used if no successful start is on record. SSL is deliberately not turned off on a guess. */
 static bool omit_implicated(const struct revert_input *input, json_t *values)
 {
     auto_json json_t *used = revert_apply(input->wanted, values);
     auto_text struct text others = text_new(LIMIT_FILE);
-    bool more = names_one_of(input->reason, text_at(used, LIBRARIES), &others);
+    bool more = mentions_list_item(input->reason, value_of(used, LIBRARIES), &others);
     if (more)
         json_object_set_new(values, LIBRARIES, json_string(text_str(&others)));
     if (strstr(input->reason, "could not map anonymous shared memory") == NULL)
         return more;
     for (const char *const *name = LIST("shared_buffers", "huge_pages"); *name != NULL; name++)
-        if (text_at(used, *name) != NULL)
+        if (value_of(used, *name) != NULL)
             more |= json_object_set_new(values, *name, json_null()) == 0;
     return more;
 }

@@ -6,17 +6,19 @@
 
 struct revert_input {
     json_t *wanted;
-    json_t *good;       /* of the last start that is on record; NULL: none */
+    json_t *good;       /* parameters of the last recorded successful start; NULL: none */
     bool started;       /* this member has started with `good` */
     bool keep_socket;   /* we connect through unix_socket_directories */
     const char *reason; /* the server's error message */
 };
 
-/* `values` (may be NULL) maps a name to the value that replaces the wanted one, or to null if it is omitted. */
+/* In the functions below, `values` (may be NULL) maps a parameter name to the value that replaces
+ * the configured one, or to null if the parameter is omitted. */
 
 /* New object: the parameters to use. */
 json_t *revert_apply(json_t *wanted, json_t *values);
-/* New object: the wanted values that `values` replaces; null for one that was not set. */
+/* New object: the configured values that `values` replaces; null for one that was not set. */
 json_t *revert_rejected(json_t *wanted, json_t *values);
-/* The start with `values` has failed. Adds what the error implicates; false if that changes nothing. */
+/* After a failed start with `values`: adds the parameters that the error implicates to `values`.
+ * False if there are no new ones. */
 bool revert_more(const struct revert_input *input, json_t *values);

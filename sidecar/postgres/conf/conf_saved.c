@@ -35,74 +35,75 @@ static void parse_setting(const char *line, json_t *parameters)
     json_object_setn_new(parameters, line, len, json_string(text_str(&value)));
 }
 
-/* conf_render() adds the default path itself, and takes any value here for the user's own file. */
-static void drop_default_path(const struct place *place, json_t *parameters, const char *name,
+/* conf_render() adds the default path itself, and would treat any value here as a file of the
+ * user's. */
+static void drop_default_path(const struct place *paths, json_t *parameters, const char *name,
                               const char *file)
 {
     char path[LIMIT_PATH];
     if (text_equal(json_string_value(json_object_get(parameters, name)),
-                   path_join(path, place->conf_dir, file)))
+                   path_join(path, paths->conf_dir, file)))
         json_object_del(parameters, name);
 }
 
-static void add_parameters(const struct place *place, json_t *saved)
+static void add_parameters(const struct place *paths, json_t *saved)
 {
     char path[LIMIT_PATH];
     auto_text struct text text = text_new(CONF_FILE_MAX);
-    if (file_read(path_join(path, place->conf_dir, "postgresql.conf"), &text, NULL) != ERR_OK ||
+    if (file_read(path_join(path, paths->conf_dir, "postgresql.conf"), &text, NULL) != ERR_OK ||
         !text_starts_with(text_str(&text), CONF_MARK))
         return;
     json_t *parameters = json_object();
     for (const char *at = strchr(text_str(&text), '\n'); at != NULL; at = strchr(at + 1, '\n'))
         parse_setting(at + 1, parameters);
     json_object_del(parameters, "primary_conninfo"); /* may contain sslpassword */
-    drop_default_path(place, parameters, "hba_file", "pg_hba.conf");
-    drop_default_path(place, parameters, "ident_file", "pg_ident.conf");
+    drop_default_path(paths, parameters, "hba_file", "pg_hba.conf");
+    drop_default_path(paths, parameters, "ident_file", "pg_ident.conf");
     json_object_set_new(saved, "parameters", parameters);
 }
 
-static json_t *read_authentication(const struct place *place, bool managed_too)
+static json_t *read_authentication(const struct place *paths, bool managed_too)
 {
     static const char *const names[] = { "pg_hba.conf", "pg_ident.conf" };
     json_t *files = json_object();
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         char path[LIMIT_PATH];
         auto_text struct text text = text_new(CONF_FILE_MAX);
-        if (file_read(path_join(path, place->conf_dir, names[i]), &text, NULL) == ERR_OK &&
+        if (file_read(path_join(path, paths->conf_dir, names[i]), &text, NULL) == ERR_OK &&
             (managed_too || !text_starts_with(text_str(&text), CONF_MARK)))
             json_object_set_new(files, names[i], json_string(text_str(&text)));
     }
     return files;
 }
 
-json_t *conf_saved_unmanaged(const struct place *place)
+json_t *conf_saved_unmanaged(const struct place *paths)
 {
-    return read_authentication(place, false);
+    return read_authentication(paths, false);
 }
 
-json_t *conf_saved_read(const struct place *place)
+json_t *conf_saved_read(const struct place *paths)
 {
-    json_t *saved = read_copy(place->state_dir);
+    json_t *saved = read_copy(paths->state_dir);
     if (saved == NULL) {
-        saved = read_copy(place->data); /* possibly another member's */
+        saved = read_copy(paths->data); /* possibly another member's */
         json_object_del(saved, "started");
         json_object_del(saved, "fallback");
     }
     if (saved == NULL) {
-        saved = read_authentication(place, true);
-        add_parameters(place, saved);
+        saved = read_authentication(paths, true);
+        add_parameters(paths, saved);
     }
-    json_object_update_new(saved, conf_saved_unmanaged(place));
+    json_object_update_new(saved, conf_saved_unmanaged(paths));
     return saved;
 }
 
-enum err_code conf_saved_write(const struct place *place, const char *json, struct err *err)
+enum err_code conf_saved_write(const struct place *paths, const char *json, struct err *err)
 {
     char path[LIMIT_PATH];
     size_t len = strlen(json);
     enum err_code code =
-        file_replace(path_join(path, place->state_dir, CONF_SAVED_FILE), json, len, 0600, err);
+        file_replace(path_join(path, paths->state_dir, CONF_SAVED_FILE), json, len, 0600, err);
     if (code != ERR_OK)
         return code;
-    return file_replace(path_join(path, place->data, CONF_SAVED_FILE), json, len, 0600, err);
+    return file_replace(path_join(path, paths->data, CONF_SAVED_FILE), json, len, 0600, err);
 }

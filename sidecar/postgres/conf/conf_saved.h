@@ -16,8 +16,8 @@
 
 #define CONF_SAVED_FILE "pgvigil.last-good.json"
 
-/* New object. Without a readable copy it is made from the configuration files as they are. */
-json_t *conf_saved_read(const struct place *place);
-enum err_code conf_saved_write(const struct place *place, const char *json, struct err *err);
+/* New object. If no saved copy is readable, it is built from the current configuration files. */
+json_t *conf_saved_read(const struct place *paths);
+enum err_code conf_saved_write(const struct place *paths, const char *json, struct err *err);
 /* New object with pg_hba.conf and pg_ident.conf, each only if pgvigil did not write it. */
-json_t *conf_saved_unmanaged(const struct place *place);
+json_t *conf_saved_unmanaged(const struct place *paths);

@@ -36,7 +36,7 @@ static void add_entry(struct conf_scan *scan, const struct position *at, enum co
 }
 
 /* A relative path starts at the directory of the including file. */
-static char *resolve(const struct position *at, const char *name)
+static char *resolve_path(const struct position *at, const char *name)
 {
     struct text path = text_new(CONF_FILE_MAX);
     const char *slash = strrchr(at->file, '/');
@@ -71,7 +71,7 @@ static int is_conf_file(const struct dirent *entry)
     return entry->d_name[0] != '.' && len > 5 && strcmp(entry->d_name + len - 5, ".conf") == 0;
 }
 
-static int by_name(const struct dirent **a, const struct dirent **b)
+static int compare_names(const struct dirent **a, const struct dirent **b)
 {
     return strcmp((*a)->d_name, (*b)->d_name);
 }
@@ -80,7 +80,7 @@ static void include_directory(struct conf_scan *scan, const struct position *at,
                               const char *directory)
 {
     struct dirent **list = NULL;
-    int n = scandir(directory, &list, is_conf_file, by_name);
+    int n = scandir(directory, &list, is_conf_file, compare_names);
     if (n < 0)
         add_entry(scan, at, CONF_ENTRY_UNREADABLE, "", directory);
     for (int i = 0; i < n; i++) {
@@ -94,14 +94,14 @@ static void include_directory(struct conf_scan *scan, const struct position *at,
     free(list);
 }
 
-/* False: it is no directive. */
+/* Returns false if `name` is not an include directive. */
 static bool follow_directive(struct conf_scan *scan, const struct position *at, const char *name,
                              const char *value)
 {
     bool directory = strcmp(name, "include_dir") == 0, required = strcmp(name, "include") == 0;
     if (!directory && !required && strcmp(name, "include_if_exists") != 0)
         return false;
-    auto_free char *path = resolve(at, value);
+    auto_free char *path = resolve_path(at, value);
     if (value[strspn(value, " \t\r\n")] == '\0')
         add_entry(scan, at, CONF_ENTRY_SYNTAX_ERROR, "", "");
     else if (directory)

@@ -11,7 +11,7 @@
 
 #define CHECKSUM "# checksum: "
 #define DISABLED "# pgvigil disabled this line ("
-#define SSN "synchronous_standby_names"
+#define SYNC_NAMES "synchronous_standby_names"
 
 char *conf_setting_key(const char *name, const char *value)
 {
@@ -20,9 +20,9 @@ char *conf_setting_key(const char *name, const char *value)
     return text_take(&key);
 }
 
-/* What is wrong with a setting according to PostgreSQL, or NULL. */
-static const char *rejection(const struct conf_evidence *evidence, const char *name,
-                             const char *value)
+/* Returns the reason why PostgreSQL rejected the setting, or NULL. */
+static const char *rejection_reason(const struct conf_evidence *evidence, const char *name,
+                                    const char *value)
 {
     auto_free char *key = conf_setting_key(name, value);
     if (json_object_get(evidence->rejected, name) != NULL)
@@ -30,7 +30,7 @@ static const char *rejection(const struct conf_evidence *evidence, const char *n
     return json_object_get(evidence->rejected, key) != NULL ? "invalid value" : NULL;
 }
 
-static const char *fault_of(const struct conf_evidence *evidence, const struct conf_entry *entry)
+static const char *entry_error(const struct conf_evidence *evidence, const struct conf_entry *entry)
 {
     switch (entry->kind) {
     case CONF_ENTRY_SETTING:
@@ -40,7 +40,7 @@ static const char *fault_of(const struct conf_evidence *evidence, const struct c
     case CONF_ENTRY_UNREADABLE:
         return "cannot include";
     }
-    return rejection(evidence, entry->name, entry->value);
+    return rejection_reason(evidence, entry->name, entry->value);
 }
 
 /* ---- the base file ---- */
@@ -52,12 +52,13 @@ static char *render_copy(const struct conf_survey *survey, const struct conf_evi
     const char *name;
     json_t *value;
     json_object_foreach (evidence->last_base, name, value) {
-        if (json_is_string(value) && rejection(evidence, name, json_string_value(value)) == NULL)
+        if (json_is_string(value) &&
+            rejection_reason(evidence, name, json_string_value(value)) == NULL)
             json_object_set(values, name, value);
     }
     for (size_t i = 0; i < survey->base.n; i++) {
         const struct conf_entry *entry = &survey->base.entry[i];
-        if (fault_of(evidence, entry) == NULL)
+        if (entry_error(evidence, entry) == NULL)
             json_object_set_new_nocheck(values, entry->name, json_string_nocheck(entry->value));
     }
     text_add(&copy, CONF_MARK ", changes are overwritten. Used while the base file has errors.\n");
@@ -66,27 +67,28 @@ static char *render_copy(const struct conf_survey *survey, const struct conf_evi
     return text_take(&copy);
 }
 
-static void report_base(struct conf_survey *survey, const struct conf_entry *entry,
-                        const char *fault)
+static void report_base_error(struct conf_survey *survey, const struct conf_entry *entry,
+                              const char *error)
 {
     const char *subject = entry->kind == CONF_ENTRY_UNREADABLE ? entry->value : entry->name;
-    text_addf(&survey->problems, "%s line %u: %s%s%s (skipped)\n", entry->file, entry->line, fault,
+    text_addf(&survey->problems, "%s line %u: %s%s%s (skipped)\n", entry->file, entry->line, error,
               subject[0] != '\0' ? ": " : "", subject);
 }
 
-/* That we cannot read an include is no reason for the copy, unless PostgreSQL has complained too. */
-static void survey_base(struct conf_survey *survey, const struct conf_evidence *evidence)
+/* An include that we cannot read does not cause a switch to the copy, unless PostgreSQL has
+ * reported an error too. */
+static void check_base_file(struct conf_survey *survey, const struct conf_evidence *evidence)
 {
     bool broken = evidence->blocked[0] != '\0' && evidence->blocked_digest == survey->base_digest;
     for (size_t i = 0; i < survey->base.n; i++)
         broken |= survey->base.entry[i].kind != CONF_ENTRY_UNREADABLE &&
-                  fault_of(evidence, &survey->base.entry[i]) != NULL;
+                  entry_error(evidence, &survey->base.entry[i]) != NULL;
     if (!broken)
         return;
     for (size_t i = 0; i < survey->base.n; i++) {
-        const char *fault = fault_of(evidence, &survey->base.entry[i]);
-        if (fault != NULL)
-            report_base(survey, &survey->base.entry[i], fault);
+        const char *error = entry_error(evidence, &survey->base.entry[i]);
+        if (error != NULL)
+            report_base_error(survey, &survey->base.entry[i], error);
     }
     if (survey->problems.len == 0)
         text_addf(&survey->problems, "%s (skipped)\n", evidence->blocked);
@@ -106,40 +108,40 @@ bool conf_is_recovery_setting(const char *name)
     return false;
 }
 
-/* It is read last, so these would override ours. */
+/* postgresql.auto.conf is read last, so these settings in it would override ours. */
 static bool is_managed(const struct conf_survey *survey, const struct conf_evidence *evidence,
                        const char *name)
 {
     bool upstream = strcmp(name, "primary_conninfo") == 0 || strcmp(name, "primary_slot_name") == 0;
     if (survey->moment != CONF_RUNNING)
-        return upstream || strcmp(name, SSN) == 0 ||
+        return upstream || strcmp(name, SYNC_NAMES) == 0 ||
                (survey->moment == CONF_STARTING && conf_is_recovery_setting(name));
     return (upstream && conf_scan_find(&survey->ours, name) != NULL) ||
-           (evidence->synchronous && strcmp(name, SSN) == 0);
+           (evidence->synchronous && strcmp(name, SYNC_NAMES) == 0);
 }
 
 enum verdict { LINE_KEEP, LINE_REMOVE, LINE_DISABLE };
 
-/* Judges the entries that `line` leads to, which start at *next. */
-static enum verdict judge_line(const struct conf_survey *survey,
-                               const struct conf_evidence *evidence, unsigned line, size_t *next,
-                               struct text *why)
+/* Decides what to do with `line`, from the entries that it produced. They start at index *next. */
+static enum verdict decide_line(const struct conf_survey *survey,
+                                const struct conf_evidence *evidence, unsigned line, size_t *next,
+                                struct text *why)
 {
     enum verdict verdict = LINE_KEEP;
     const struct conf_scan *scan = &survey->automatic;
     for (; *next < scan->n && scan->entry[*next].top_line == line; ++*next) {
         const struct conf_entry *entry = &scan->entry[*next];
-        const char *fault = fault_of(evidence, entry);
+        const char *error = entry_error(evidence, entry);
         bool managed = is_managed(survey, evidence, entry->name);
         bool direct = strcmp(strrchr(entry->file, '/'), "/postgresql.auto.conf") == 0;
-        if (verdict != LINE_KEEP || (fault == NULL && !managed))
+        if (verdict != LINE_KEEP || (error == NULL && !managed))
             continue;
         /* pg_basebackup, pg_rewind and restore tools leave such lines. */
         verdict = managed && direct && survey->moment != CONF_RUNNING ? LINE_REMOVE : LINE_DISABLE;
         if (managed)
             text_addf(why, "%s is managed by pgvigil", entry->name);
         else
-            text_addf(why, "%s%s", entry->kind == CONF_ENTRY_UNREADABLE ? "missing include" : fault,
+            text_addf(why, "%s%s", entry->kind == CONF_ENTRY_UNREADABLE ? "missing include" : error,
                       direct ? "" : " in an included file");
     }
     return verdict;
@@ -158,12 +160,12 @@ static void report_disabled(struct conf_survey *survey, const char *path)
     }
 }
 
-static void survey_auto_conf(struct conf_survey *survey, const struct place *place,
-                             const struct conf_evidence *evidence)
+static void check_auto_conf(struct conf_survey *survey, const struct place *paths,
+                            const struct conf_evidence *evidence)
 {
     char path[LIMIT_PATH];
     auto_text struct text text = text_new(CONF_FILE_MAX / 2);
-    if (file_read(path_join(path, place->data, "postgresql.auto.conf"), &text, NULL) != ERR_OK)
+    if (file_read(path_join(path, paths->data, "postgresql.auto.conf"), &text, NULL) != ERR_OK)
         return; /* PostgreSQL skips it too */
     conf_scan_text(&survey->automatic, path, text_str(&text), text.len, true);
     size_t next = 0;
@@ -172,7 +174,7 @@ static void survey_auto_conf(struct conf_survey *survey, const struct place *pla
         const char *newline = memchr(text.data + begin, '\n', text.len - begin);
         size_t end = newline != NULL ? (size_t)(newline - text.data) + 1 : text.len;
         auto_text struct text why = text_new(LIMIT_REASON);
-        enum verdict verdict = judge_line(survey, evidence, line, &next, &why);
+        enum verdict verdict = decide_line(survey, evidence, line, &next, &why);
         if (verdict == LINE_DISABLE)
             text_addf(&survey->auto_conf, DISABLED "%s): ", text_str(&why));
         if (verdict != LINE_REMOVE)
@@ -199,14 +201,14 @@ static bool is_edited(const struct text *disk)
     const char *checksum = strstr(text_str(disk), "\n" CHECKSUM);
     if (checksum == NULL)
         return !text_starts_with(text_str(disk), CONF_MARK);
-    auto_text struct text sealed = text_new(CONF_FILE_MAX);
-    text_add_bytes(&sealed, disk->data, (size_t)(checksum - disk->data) + 1);
-    add_checksum(&sealed, sealed.len);
-    return sealed.len != disk->len || memcmp(sealed.data, disk->data, disk->len) != 0;
+    auto_text struct text expected = text_new(CONF_FILE_MAX);
+    text_add_bytes(&expected, disk->data, (size_t)(checksum - disk->data) + 1);
+    add_checksum(&expected, expected.len);
+    return expected.len != disk->len || memcmp(expected.data, disk->data, disk->len) != 0;
 }
 
-static char *final_conf(const struct conf_survey *survey, const char *generated,
-                        const char *copy_path)
+static char *render_final_conf(const struct conf_survey *survey, const char *generated,
+                               const char *copy_path)
 {
     struct text conf = text_new(CONF_FILE_MAX);
     const char *include = survey->copy != NULL ? strstr(generated, "\ninclude '") : NULL;
@@ -231,7 +233,7 @@ static bool has_content(const char *path, const char *content, struct text *disk
     return disk->len == strlen(content) && strcmp(text_str(disk), content) == 0;
 }
 
-struct conf_survey *conf_survey_new(const struct place *place, const struct conf_files *files,
+struct conf_survey *conf_survey_new(const struct place *paths, const struct conf_files *files,
                                     enum conf_moment moment)
 {
     char path[LIMIT_PATH], copy_path[LIMIT_PATH];
@@ -241,19 +243,19 @@ struct conf_survey *conf_survey_new(const struct place *place, const struct conf
     survey->auto_conf = text_new(CONF_FILE_MAX);
     survey->edited = text_new(CONF_FILE_MAX);
     survey->problems = text_new(LIMIT_FILE);
-    path_join(path, place->conf_dir, "postgresql.conf");
-    path_join(copy_path, place->state_dir, CONF_BASE_COPY);
+    path_join(path, paths->conf_dir, "postgresql.conf");
+    path_join(copy_path, paths->state_dir, CONF_BASE_COPY);
 
     conf_scan_text(&survey->ours, path, files->conf, strlen(files->conf), false);
     const struct conf_entry *include = conf_scan_find(&survey->ours, "include");
     if (include != NULL)
         conf_scan_include(&survey->base, include);
     survey->base_digest = conf_scan_digest(&survey->base);
-    survey_base(survey, &files->evidence);
-    survey_auto_conf(survey, place, &files->evidence);
+    check_base_file(survey, &files->evidence);
+    check_auto_conf(survey, paths, &files->evidence);
     survey->digest = survey->base_digest * 31 + conf_scan_digest(&survey->automatic);
 
-    survey->conf = final_conf(survey, files->conf, copy_path);
+    survey->conf = render_final_conf(survey, files->conf, copy_path);
     bool same = has_content(path, survey->conf, &survey->edited);
     if (same || !is_edited(&survey->edited))
         text_done(&survey->edited);

@@ -1,10 +1,11 @@
 #pragma once
-/* Works out what must be on disk so that PostgreSQL accepts our settings whatever the user's files contain. One
- * syntax error, unknown parameter or missing include would make it ignore every reload, and refuse to start.
+/* Computes the file contents with which PostgreSQL accepts our settings, whatever the user's files
+ * contain. One syntax error, unknown parameter or missing include would make it ignore every
+ * reload, and refuse to start.
  *
- * The base file and its includes are never modified. While they have an error, postgresql.conf includes a copy
- * instead: their last valid settings, and over them the lines that are valid now. postgresql.auto.conf is always
- * read, so an offending line there is turned into a comment. */
+ * The base file and its includes are never modified. While they have an error, postgresql.conf
+ * includes a copy instead, which has their last valid settings overridden by the lines that are
+ * valid now. postgresql.auto.conf is always read, so an offending line there is commented out. */
 #include "base/text.h"
 #include "sidecar/postgres/conf/conf.h"
 #include "sidecar/postgres/conf/conf_scan.h"
@@ -21,25 +22,26 @@ enum conf_moment {
 struct conf_survey {
     enum conf_moment moment;
     struct conf_scan ours;      /* the generated postgresql.conf */
-    struct conf_scan base;      /* what it includes */
-    struct conf_scan automatic; /* postgresql.auto.conf, as it is to be */
+    struct conf_scan base;      /* the base file and its includes */
+    struct conf_scan automatic; /* postgresql.auto.conf after our corrections */
     uint64_t base_digest, digest;
 
-    char *conf; /* postgresql.conf, as it is to be */
-    char *copy; /* CONF_BASE_COPY; NULL: the base file is included */
+    char *conf; /* postgresql.conf as it should be written */
+    char *copy; /* content of CONF_BASE_COPY; NULL: the base file is included */
     struct text auto_conf;
     bool auto_differs;
-    struct text edited;   /* postgresql.conf on disk, if somebody else has changed it */
-    bool differs;         /* one of the three must be written */
+    struct text edited;   /* postgresql.conf on disk, if it was edited outside pgvigil */
+    bool differs;         /* `conf`, `copy` or `auto_conf` differs from the file on disk */
     struct text problems; /* one line each, without values */
 };
 
-/* Blocks. */
-struct conf_survey *conf_survey_new(const struct place *place, const struct conf_files *files,
+/* Reads the files on disk, which blocks. */
+struct conf_survey *conf_survey_new(const struct place *paths, const struct conf_files *files,
                                     enum conf_moment moment);
 struct conf_survey *conf_survey_free(struct conf_survey *survey);
 
-/* What a reload makes of a setting that we generate; NULL: we do not. */
+/* The value that a setting which we generate has after a reload, allowing for postgresql.auto.conf.
+ * NULL if we do not generate it. */
 const char *conf_survey_value(const struct conf_survey *survey, const char *name);
 /* The key of one setting in conf_evidence.rejected. The caller frees it. */
 char *conf_setting_key(const char *name, const char *value);

@@ -86,7 +86,7 @@ static const char *match_real(const char *at, const char *end)
     return is_in(exponent, end, DIGITS) ? skip(exponent, end, DIGITS) : last;
 }
 
-/* The longest match wins, and the first of equally long ones. */
+/* As in flex, the longest match wins, and the first one wins a tie. */
 static struct token next_token(const char *at, const char *end)
 {
     at = skip(at, end, " \t\r");

@@ -42,13 +42,13 @@ static void add_overrides(struct text *to, const struct postgres *postgres,
             strcmp(ours->value, entry->value) == 0 ||
             (ours->value[0] == '\0' && strcmp(entry->name, "synchronous_standby_names") == 0))
             continue;
-        bool loses = false;
+        bool overridden = false;
         for (size_t j = 0; j < parameters->n; j++)
-            loses |= parameters->item[j].command_line &&
-                     strcmp(parameters->item[j].name, entry->name) == 0;
+            overridden |= parameters->item[j].command_line &&
+                          strcmp(parameters->item[j].name, entry->name) == 0;
         text_addf(to, "%s line %u: %s %s the cluster's value (run ALTER SYSTEM RESET %s)\n",
-                  entry->file, entry->line, entry->name, loses ? "cannot override" : "overrides",
-                  entry->name);
+                  entry->file, entry->line, entry->name,
+                  overridden ? "cannot override" : "overrides", entry->name);
     }
 }
 
@@ -58,15 +58,15 @@ static void update_alarm(struct postgres *postgres)
     auto_text struct text problems = text_new(LIMIT_FILE), message = text_new(ALARM_TEXT_MAX - 1);
     struct parameters parameters;
     const char *name;
-    json_t *instead;
+    json_t *replacement;
     postgres_parameters(postgres, !postgres->role.standby, &parameters);
     text_add(&problems, text_str(&watch->survey->problems));
     text_add(&problems, text_str(&watch->errors));
     add_overrides(&problems, postgres, &parameters);
     parameters_done(&parameters);
-    json_object_foreach (postgres->rejects.ours, name, instead)
+    json_object_foreach (postgres->rejects.ours, name, replacement)
         text_addf(&problems, "postgresql.parameters: %s: rejected by PostgreSQL (%s)\n", name,
-                  json_is_null(instead) ? "skipped" : "keeping the last valid value");
+                  json_is_null(replacement) ? "skipped" : "keeping the last valid value");
     if (strcmp(text_str(&problems), text_str(&watch->reported)) != 0)
         log_warn_lines("configuration", text_str(&problems));
     text_clear(&watch->reported);
@@ -81,8 +81,10 @@ static void update_alarm(struct postgres *postgres)
 
 /* ---- validation ---- */
 
-/* `error`: the last valid value stays on record. */
-static void record(json_t *to, const json_t *former, const PGresult *rows, int row, bool error)
+/* Records the row's value in `to`. If it has an `error`, records the last valid value from `former`
+ * instead. */
+static void record_value(json_t *to, const json_t *former, const PGresult *rows, int row,
+                         bool error)
 {
     const char *name = PQgetvalue(rows, row, ROW_NAME);
     if (strcmp(name, "primary_conninfo") == 0) /* may contain a password */
@@ -92,7 +94,7 @@ static void record(json_t *to, const json_t *former, const PGresult *rows, int r
                               : json_string(PQgetvalue(rows, row, ROW_VALUE)));
 }
 
-static void take_rows(struct postgres *postgres, const PGresult *rows)
+static void record_valid_settings(struct postgres *postgres, const PGresult *rows)
 {
     json_t *saved = postgres->fallback.saved;
     auto_json json_t *accepted = json_object(), *base = json_object();
@@ -107,15 +109,15 @@ static void take_rows(struct postgres *postgres, const PGresult *rows)
             text_addf(&postgres->watch.errors, "%s line %s: invalid value for %s (not applied)\n",
                       PQgetvalue(rows, row, ROW_FILE), PQgetvalue(rows, row, ROW_LINE), name);
         if (strcmp(owner, "base") == 0)
-            record(base, json_object_get(saved, "base"), rows, row, error);
+            record_value(base, json_object_get(saved, "base"), rows, row, error);
         else if (strcmp(owner, "ours") == 0 &&
                  parameters_find(postgres->parts.settings->parameters, name) != NULL)
-            record(accepted, reject_last_valid(postgres), rows, row, error);
+            record_value(accepted, reject_last_valid(postgres), rows, row, error);
     }
     json_object_set(saved, "accepted", accepted);
     if (postgres->watch.survey->copy == NULL && !postgres->files_differ)
         json_object_set(saved, "base", base);
-    postgres_look(postgres); /* saves them */
+    postgres_look(postgres); /* saves the accepted values */
 }
 
 static void on_validated(void *arg, const struct session_answer *answer)
@@ -130,7 +132,7 @@ static void on_validated(void *arg, const struct session_answer *answer)
         if (watch->due)
             conf_compare(postgres);
         else
-            take_rows(postgres, answer->result);
+            record_valid_settings(postgres, answer->result);
         update_alarm(postgres);
     } else {
         watch->due = true;
@@ -146,7 +148,7 @@ static void on_checkpointed(void *arg, const struct session_answer *answer)
     session_close(watch->session);
 }
 
-static void ask(struct postgres *postgres, const char *sql, session_done_fn *done)
+static void send_query(struct postgres *postgres, const char *sql, session_done_fn *done)
 {
     const struct session_query query = { .sql = sql,
                                          .deadline =
@@ -156,12 +158,13 @@ static void ask(struct postgres *postgres, const char *sql, session_done_fn *don
     session_query(postgres->watch.session, &query);
 }
 
-static void doubt_waiting(struct conf_watch *watch)
+static void reset_commits_wait(struct conf_watch *watch)
 {
     watch->commits_wait = watch->confirming = false;
 }
 
-/* Confirms the placeholder of a strict standby in advance, so that a promotion need not. */
+/* On a standby in strict mode, confirms in advance that the checkpointer has read the placeholder,
+ * so that a promotion need not wait for it. */
 static void on_tick(void *arg)
 {
     struct postgres *postgres = arg;
@@ -173,11 +176,11 @@ static void on_tick(void *arg)
     if (!probe->queryable || postgres->writing)
         return;
     if (probe->view.ssn != SSN_NOBODY || !probe->view.in_recovery) {
-        doubt_waiting(watch);
+        reset_commits_wait(watch);
     } else if (!watch->commits_wait && !watch->due && !session_busy(watch->session) &&
                postgres->state == PG_UP) {
         watch->confirming = true;
-        ask(postgres, WATCH_CHECKPOINT_SQL, on_checkpointed);
+        send_query(postgres, WATCH_CHECKPOINT_SQL, on_checkpointed);
     }
 }
 
@@ -194,17 +197,17 @@ void watch_surveyed(struct postgres *postgres, struct conf_survey *survey)
     }
     conf_survey_free(watch->survey);
     watch->survey = survey;
-    const char *ssn = conf_survey_value(survey, "synchronous_standby_names");
-    bool placeholder = ssn != NULL && ssn_parse(ssn, &names, &any) == SSN_NOBODY;
+    const char *sync_names = conf_survey_value(survey, "synchronous_standby_names");
+    bool placeholder = sync_names != NULL && ssn_parse(sync_names, &names, &any) == SSN_NOBODY;
     if (survey->moment != CONF_RUNNING || !placeholder || survey->auto_differs ||
         survey->edited.len > 0)
-        doubt_waiting(watch);
+        reset_commits_wait(watch);
     if (survey->moment != CONF_RUNNING) {
         watch->commits_wait = placeholder;
         watch->due = true;
         text_clear(&watch->errors);
     }
-    if (survey->moment != CONF_RUNNING || !postgres->writing) /* not in the way of a failover */
+    if (survey->moment != CONF_RUNNING || !postgres->writing) /* do not delay a failover */
         update_alarm(postgres);
 }
 
@@ -216,7 +219,7 @@ static void on_compared(struct postgres *postgres, struct conf_survey *survey)
         session_busy(watch->session) || !watch->ticked)
         return;
     watch->due = watch->ticked = false;
-    ask(postgres, validate_sql, on_validated);
+    send_query(postgres, validate_sql, on_validated);
 }
 
 void watch_reloaded(struct postgres *postgres, bool soon)

@@ -6,28 +6,31 @@
 
 struct postgres;
 
-/* Returns once the checkpointer has gone round its loop, and so has processed an earlier reload. The timeout keeps
- * sessions from piling up behind a checkpointer that is stuck. */
+/* Returns once the checkpointer has completed an iteration of its main loop, and so has processed
+ * any earlier reload. The timeout keeps sessions from piling up behind a checkpointer that is
+ * stuck. */
 #define WATCH_CHECKPOINT_SQL "SET LOCAL statement_timeout = 2500; CHECKPOINT"
 
 struct conf_watch {
-    struct conf_survey *survey; /* of the last write or comparison; NULL: none yet */
-    /* conf_compare() reports here. Takes the survey. */
+    struct conf_survey *survey; /* from the last write or comparison; NULL: none yet */
+    /* Receives the result of conf_compare(), and takes ownership of the survey. */
     void (*compared)(struct postgres *postgres, struct conf_survey *survey);
     struct source *timer;
     struct session *session;
-    bool due;             /* the server has not validated the files as they are */
-    bool ticked;          /* it is asked at most once for each tick of the timer */
+    bool due;             /* the server has not validated the current files */
+    bool ticked;          /* limits validation to one query per timer tick */
     struct text errors;   /* from its last validation, one line each */
     struct text reported; /* all problems, as last logged */
-    /* S2: commits wait only if the checkpointer has read the placeholder. It is known to have done so. */
+    /* S2: the checkpointer is known to have read the placeholder. Commits wait for a standby only
+     * after it has. */
     bool commits_wait;
-    bool confirming; /* a checkpoint that would show it is under way */
+    bool confirming; /* a CHECKPOINT that will confirm `commits_wait` is running */
 };
 
 void watch_begin(struct postgres *postgres);
 void watch_end(struct postgres *postgres);
-/* Takes the survey. */
+/* Records a new survey of the files, and takes ownership of it. */
 void watch_surveyed(struct postgres *postgres, struct conf_survey *survey);
-/* The server has been told to reload them. `soon`: nothing urgent is under way. */
+/* Call after a reload was requested. `soon`: validate the files at once, because nothing urgent is
+ * in progress. */
 void watch_reloaded(struct postgres *postgres, bool soon);

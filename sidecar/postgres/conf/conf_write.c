@@ -23,21 +23,21 @@ static enum err_code write_text(const char *path, const char *content, struct er
     return file_replace(path, content, strlen(content), PRIVATE_FILE, err);
 }
 
-enum err_code conf_write_pgpass(const struct place *place, const struct conf_files *files,
+enum err_code conf_write_pgpass(const struct place *paths, const struct conf_files *files,
                                 struct err *err)
 {
-    enum err_code code = dir_make(place->state_dir, PRIVATE_DIR, err);
-    return code == ERR_OK ? write_text(place->pgpass, files->pgpass, err) : code;
+    enum err_code code = dir_make(paths->state_dir, PRIVATE_DIR, err);
+    return code == ERR_OK ? write_text(paths->pgpass, files->pgpass, err) : code;
 }
 
-/* patroni-compat 1.3: what was there before us is kept under another name and included. A file that
- * we (or Patroni) wrote is not kept: it comes from the server that was cloned. */
-static enum err_code keep_base(const struct place *place, struct err *err)
+/* As Patroni does, renames the original postgresql.conf to postgresql.base.conf, which ours
+ * includes. A file that pgvigil wrote is not kept: it comes from the server that was cloned. */
+static enum err_code preserve_base_file(const struct place *paths, struct err *err)
 {
     char conf[LIMIT_PATH];
     char base[LIMIT_PATH];
-    path_join(conf, place->conf_dir, "postgresql.conf");
-    path_join(base, place->conf_dir, "postgresql.base.conf");
+    path_join(conf, paths->conf_dir, "postgresql.conf");
+    path_join(base, paths->conf_dir, "postgresql.base.conf");
     if (file_exists(base))
         return ERR_OK;
     struct text text = text_new(CONF_FILE_MAX);
@@ -49,31 +49,32 @@ static enum err_code keep_base(const struct place *place, struct err *err)
     return file_replace(base, "", 0, PRIVATE_FILE, err);
 }
 
-static enum err_code keep_edited(const struct place *place, const struct text *edited,
-                                 struct err *err)
+static enum err_code back_up_edited_conf(const struct place *paths, const struct text *edited,
+                                         struct err *err)
 {
     char name[64], path[LIMIT_PATH];
     if (edited->len == 0)
         return ERR_OK;
     (void)snprintf(name, sizeof(name), CONF_EDITED "%08" PRIx32,
                    (uint32_t)conf_digest(edited->data, edited->len));
-    return file_replace(path_join(path, place->conf_dir, name), edited->data, edited->len,
+    return file_replace(path_join(path, paths->conf_dir, name), edited->data, edited->len,
                         PRIVATE_FILE, err);
 }
 
 /* postgresql.conf comes last, so that what it includes exists. */
-static enum err_code write_survey(const struct place *place, const struct conf_survey *survey,
-                                  bool durable, struct err *err)
+static enum err_code write_surveyed_files(const struct place *paths,
+                                          const struct conf_survey *survey, bool durable,
+                                          struct err *err)
 {
     char path[LIMIT_PATH];
-    enum err_code code = keep_edited(place, &survey->edited, err);
-    path_join(path, place->state_dir, CONF_BASE_COPY);
+    enum err_code code = back_up_edited_conf(paths, &survey->edited, err);
+    path_join(path, paths->state_dir, CONF_BASE_COPY);
     if (code == ERR_OK)
         code = write_text(path, survey->copy, err);
     if (code == ERR_OK && survey->auto_differs)
-        code = file_replace(path_join(path, place->data, "postgresql.auto.conf"),
+        code = file_replace(path_join(path, paths->data, "postgresql.auto.conf"),
                             text_str(&survey->auto_conf), survey->auto_conf.len, PRIVATE_FILE, err);
-    path_join(path, place->conf_dir, "postgresql.conf");
+    path_join(path, paths->conf_dir, "postgresql.conf");
     if (code != ERR_OK || durable)
         return code == ERR_OK ? write_text(path, survey->conf, err) : code;
     return file_replace_soon(path, survey->conf, strlen(survey->conf), PRIVATE_FILE, err);
@@ -85,7 +86,7 @@ static enum err_code write_settings(const struct conf_write *write, bool durable
                               : write->signal == CONF_SIGNAL_RECOVERY ? CONF_RECOVERING
                                                                       : CONF_STARTING;
     struct conf_survey *survey = conf_survey_new(write->place, write->files, moment);
-    enum err_code code = write_survey(write->place, survey, durable, err);
+    enum err_code code = write_surveyed_files(write->place, survey, durable, err);
     if (code == ERR_OK && write->ret_survey != NULL)
         *write->ret_survey = survey;
     else
@@ -93,12 +94,13 @@ static enum err_code write_settings(const struct conf_write *write, bool durable
     return code;
 }
 
-static enum err_code set_signal(const struct place *place, enum conf_signal signal, struct err *err)
+static enum err_code set_signal_file(const struct place *paths, enum conf_signal signal,
+                                     struct err *err)
 {
     char standby[LIMIT_PATH];
     char recovery[LIMIT_PATH];
-    path_join(standby, place->data, "standby.signal");
-    path_join(recovery, place->data, "recovery.signal");
+    path_join(standby, paths->data, "standby.signal");
+    path_join(recovery, paths->data, "recovery.signal");
     if (signal == CONF_SIGNAL_KEEP)
         return ERR_OK;
     enum err_code code = signal == CONF_SIGNAL_RECOVERY ? ERR_OK : file_remove(recovery, err);
@@ -112,7 +114,7 @@ static enum err_code write_conf_files(const struct conf_write *write, struct err
 {
     char path[LIMIT_PATH];
     const char *directory = write->place->conf_dir;
-    enum err_code code = keep_base(write->place, err);
+    enum err_code code = preserve_base_file(write->place, err);
     if (code == ERR_OK)
         code = write_text(path_join(path, directory, "pg_hba.conf"), write->files->hba, err);
     if (code == ERR_OK)
@@ -128,11 +130,11 @@ static enum err_code write_conf_files(const struct conf_write *write, struct err
     return code;
 }
 
-/* postmaster.pid, and the lock file of a socket: process, data directory, start time, port, directory of
- * the first socket; a line each. */
+/* Lines of postmaster.pid and of a socket lock file: PID, data directory, start time, port, and the
+ * directory of the first socket. */
 enum pid_line { PID_DATA = 1, PID_PORT = 3, PID_SOCKET = 4 };
 
-static void pid_line(const char *content, enum pid_line line, char to[LIMIT_PATH])
+static void get_pid_line(const char *content, enum pid_line line, char to[LIMIT_PATH])
 {
     for (int i = 0; i < (int)line; i++) {
         const char *end = strchr(content, '\n');
@@ -151,53 +153,53 @@ static enum err_code remove_stale(const char *path, struct err *err)
     return ERR_OK;
 }
 
-/* The socket's lock is the leftover of the same postmaster only if it names our PGDATA. */
-static enum err_code remove_stale_socket_lock(const struct place *place, const char *pid_file,
+/* The socket lock file was left by the same postmaster only if it names our PGDATA. */
+static enum err_code remove_stale_socket_lock(const struct place *paths, const char *pid_file,
                                               struct err *err)
 {
     char directory[LIMIT_PATH];
     char port[LIMIT_PATH];
     char data[LIMIT_PATH];
     char path[LIMIT_PATH];
-    pid_line(pid_file, PID_SOCKET, directory);
-    pid_line(pid_file, PID_PORT, port);
+    get_pid_line(pid_file, PID_SOCKET, directory);
+    get_pid_line(pid_file, PID_PORT, port);
     int len = snprintf(path, sizeof(path), "%s/.s.PGSQL.%s.lock", directory, port);
     if (directory[0] != '/' || len >= (int)sizeof(path))
         return ERR_OK;
     auto_text struct text lock = text_new(LIMIT_FILE);
     if (file_read(path, &lock, NULL) != ERR_OK)
         return ERR_OK;
-    pid_line(text_str(&lock), PID_DATA, data);
-    return strcmp(data, place->data) == 0 ? remove_stale(path, err) : ERR_OK;
+    get_pid_line(text_str(&lock), PID_DATA, data);
+    return strcmp(data, paths->data) == 0 ? remove_stale(path, err) : ERR_OK;
 }
 
-static enum err_code remove_stale_pid(const struct place *place, struct err *err)
+static enum err_code remove_stale_pid(const struct place *paths, struct err *err)
 {
     char path[LIMIT_PATH];
-    path_join(path, place->data, "postmaster.pid");
+    path_join(path, paths->data, "postmaster.pid");
     auto_text struct text content = text_new(LIMIT_FILE);
     if (file_read(path, &content, NULL) != ERR_OK)
         return remove_stale(path, err);
-    enum err_code code = remove_stale_socket_lock(place, text_str(&content), err);
+    enum err_code code = remove_stale_socket_lock(paths, text_str(&content), err);
     return code == ERR_OK ? remove_stale(path, err) : code;
 }
 
 enum err_code conf_write(const struct conf_write *write, struct err *err)
 {
-    const struct place *place = write->place;
-    if (write->alone && remove_stale_pid(place, err) != ERR_OK)
+    const struct place *paths = write->place;
+    if (write->alone && remove_stale_pid(paths, err) != ERR_OK)
         return ERR_SYSTEM;
-    if (write->starting && chmod(place->data, PRIVATE_DIR) != 0)
-        return err_errno(err, errno, "cannot set %s to 0700", place->data);
+    if (write->starting && chmod(paths->data, PRIVATE_DIR) != 0)
+        return err_errno(err, errno, "cannot set %s to 0700", paths->data);
     if (write->starting)
-        lost_found_make_readable(place);
-    enum err_code code = conf_write_pgpass(place, write->files, err);
+        lost_found_make_readable(paths);
+    enum err_code code = conf_write_pgpass(paths, write->files, err);
     if (code == ERR_OK)
         code = write_conf_files(write, err);
     if (code == ERR_OK && write->starting)
-        code = timelines_release_unused(place->data, err);
+        code = timelines_release_unused(paths->data, err);
     if (code == ERR_OK)
-        code = set_signal(place, write->signal, err);
+        code = set_signal_file(paths, write->signal, err);
     return code;
 }
 
@@ -206,7 +208,7 @@ enum err_code conf_write_soon(const struct conf_write *write, struct err *err)
     return write_settings(write, false, err);
 }
 
-static bool differs(const char *path, const char *content)
+static bool file_differs(const char *path, const char *content)
 {
     if (content == NULL)
         return false;
@@ -216,11 +218,11 @@ static bool differs(const char *path, const char *content)
     return !same;
 }
 
-bool conf_others_differ(const struct place *place, const struct conf_files *files)
+bool conf_others_differ(const struct place *paths, const struct conf_files *files)
 {
     char path[LIMIT_PATH];
-    return differs(place->pgpass, files->pgpass) ||
-           differs(path_join(path, place->conf_dir, "pg_hba.conf"), files->hba) ||
-           differs(path_join(path, place->conf_dir, "pg_ident.conf"), files->ident) ||
-           differs(path_join(path, place->data, DATADIR_DYNAMIC), files->dynamic);
+    return file_differs(paths->pgpass, files->pgpass) ||
+           file_differs(path_join(path, paths->conf_dir, "pg_hba.conf"), files->hba) ||
+           file_differs(path_join(path, paths->conf_dir, "pg_ident.conf"), files->ident) ||
+           file_differs(path_join(path, paths->data, DATADIR_DYNAMIC), files->dynamic);
 }

@@ -1,6 +1,6 @@
 #pragma once
-/* Puts the files of conf.h on the disk (thread pool only). Files that are as they should be are not
- * touched; a file is replaced whole and fsynced, never changed in place. */
+/* Writes the files of conf.h to disk (thread pool only). A file that already has the right content
+ * is not touched. Others are replaced atomically and fsynced, never changed in place. */
 #include "base/err.h"
 #include "sidecar/postgres/conf/conf.h"
 #include "sidecar/postgres/conf/conf_survey.h"
@@ -12,32 +12,34 @@
 enum conf_signal {
     CONF_SIGNAL_KEEP,
     CONF_SIGNAL_STANDBY,
-    CONF_SIGNAL_RECOVERY, /* recovery.signal and its settings stay: a new cluster's first start */
+    CONF_SIGNAL_RECOVERY, /* keep recovery.signal and its settings: a new cluster's first start */
     CONF_SIGNAL_NONE,
 };
 
 struct conf_write {
     const struct place *place;
     const struct conf_files *files;
-    enum conf_signal signal; /* what the start is to be */
-    bool starting; /* no postmaster runs: PGDATA is set to 0700, and what would win over us
-                                is taken out of postgresql.auto.conf */
-    bool alone; /* nobody else can run on PGDATA: the guard holds its lock (G3) and has no child. A
-                   postmaster.pid, and the lock of its socket, are then leftovers of a node that was
-                   killed; the number in them may be that of any process by now, and a start would
-                   believe it */
+    enum conf_signal signal; /* the signal file for the next start */
+    /* No postmaster is running. PGDATA is set to mode 0700, and settings that would override ours
+     * are removed from postgresql.auto.conf. */
+    bool starting;
+    /* No other server can be running on PGDATA: the guard holds its lock (G3) and has no child.
+     * postmaster.pid and the socket lock file are then stale, and are removed. Their PID may belong
+     * to an unrelated process by now, which would make the start fail. */
+    bool alone;
     struct conf_survey **ret_survey; /* what was written; may be NULL */
 };
 
-/* The password file comes first: primary_conninfo names it. */
+/* Writes the password file first, because primary_conninfo refers to it. */
 enum err_code conf_write(const struct conf_write *write, struct err *err);
 
-/* Only postgresql.conf of a running server, and not durably: for what a start would not want. */
+/* Updates postgresql.conf of a running server without fsync, for temporary values that a later
+ * start does not need. */
 enum err_code conf_write_soon(const struct conf_write *write, struct err *err);
 
-/* Only the password file and the state directory: what tools need before there is a PGDATA. */
-enum err_code conf_write_pgpass(const struct place *place, const struct conf_files *files,
+/* Creates only the state directory and the password file, which tools need before PGDATA exists. */
+enum err_code conf_write_pgpass(const struct place *paths, const struct conf_files *files,
                                 struct err *err);
 
-/* Does the disk differ in a file that conf_survey.h does not cover? Unreadable counts as different. */
-bool conf_others_differ(const struct place *place, const struct conf_files *files);
+/* True if a file that conf_survey.h does not cover differs on disk or is unreadable. */
+bool conf_others_differ(const struct place *paths, const struct conf_files *files);

@@ -1,4 +1,5 @@
-/* What the files of Postgres should be now, and whether they are. */
+/* Generates the PostgreSQL configuration files for the current state, and compares them with the
+ * files on disk. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,16 +14,16 @@
 
 struct compare_job {
     struct postgres *postgres;
-    struct place place;
+    struct place paths;
     struct conf_files files;
-    bool users_only; /* of conf_compare_users */
+    bool users_only; /* started by conf_compare_users() */
     bool differs;
     struct conf_survey *survey;
-    json_t *unmanaged; /* read before a new setting overwrites them */
+    json_t *unmanaged; /* the user's pg_hba.conf and pg_ident.conf, before we overwrite them */
 };
 
-/* The same settings are looked at again and again; a person is told once. */
-static void say_once(struct text *warned, const char *warnings)
+/* The same settings are evaluated repeatedly, so log the warnings only when they change. */
+static void log_warnings_once(struct text *warned, const char *warnings)
 {
     if (strcmp(text_str(warned), warnings) == 0)
         return;
@@ -60,7 +61,7 @@ void postgres_parameters(const struct postgres *postgres, bool primary,
     parameters_build(postgres->parts.settings, postgres->parts.config, &node, ret_parameters,
                      &warnings);
     fallback_apply(postgres, &node, ret_parameters);
-    say_once(postgres->warned, text_str(&warnings));
+    log_warnings_once(postgres->warned, text_str(&warnings));
     text_done(&warnings);
     reject_apply(postgres, ret_parameters);
 }
@@ -78,8 +79,8 @@ bool postgres_reads_archive(const struct postgres *postgres)
     return has;
 }
 
-/* S2: in strict mode a standby has the placeholder all along, so that the checkpointer has read it long before
- * a promotion. It has no effect during recovery. */
+/* S2: in strict mode a standby always has the placeholder, so that the checkpointer has read it
+ * long before a promotion. It has no effect during recovery. */
 static bool standby_holds_placeholder(const struct postgres *postgres)
 {
     const struct settings *settings = postgres->parts.settings;
@@ -125,15 +126,15 @@ static void free_job(void *arg)
     free(job);
 }
 
-static void compare(void *arg)
+static void compare_files(void *arg)
 {
     struct compare_job *job = arg;
-    job->survey = conf_survey_new(&job->place, &job->files, CONF_RUNNING);
+    job->survey = conf_survey_new(&job->paths, &job->files, CONF_RUNNING);
     job->differs = job->survey->differs;
     if (job->users_only)
         return;
-    job->differs |= conf_others_differ(&job->place, &job->files);
-    job->unmanaged = conf_saved_unmanaged(&job->place);
+    job->differs |= conf_others_differ(&job->paths, &job->files);
+    job->unmanaged = conf_saved_unmanaged(&job->paths);
 }
 
 static void on_compared(void *arg)
@@ -157,7 +158,8 @@ static void on_compared(void *arg)
     free_job(job);
 }
 
-/* A placeholder that was read from the file, or left by an abandoned promotion, ends with strict mode. */
+/* Outside strict mode, removes a standby's placeholder that was read from the file or left by an
+ * abandoned promotion. */
 static void drop_placeholder(struct postgres *postgres)
 {
     if (postgres->role.standby && postgres->parts.settings->config != NULL &&
@@ -165,7 +167,7 @@ static void drop_placeholder(struct postgres *postgres)
         postgres->role.ssn = SSN_EMPTY;
 }
 
-/* Only while Postgres runs: a start writes the files anyway. */
+/* Compares only while PostgreSQL is running, because a start writes the files anyway. */
 static void start_comparing(struct postgres *postgres, bool users_only)
 {
     if (!postgres->role_known || !postgres->look.found.control_known || postgres->writing ||
@@ -178,10 +180,10 @@ static void start_comparing(struct postgres *postgres, bool users_only)
     drop_placeholder(postgres);
     struct compare_job *job = mem_struct(struct compare_job);
     job->postgres = postgres;
-    job->place = postgres->place;
+    job->paths = postgres->place;
     job->users_only = users_only;
     postgres_render(postgres, &job->files);
-    postgres->compare = loop_work(postgres->parts.loop, compare, on_compared, free_job, job);
+    postgres->compare = loop_work(postgres->parts.loop, compare_files, on_compared, free_job, job);
 }
 
 void conf_compare(struct postgres *postgres)
@@ -210,28 +212,30 @@ void postgres_note_ssn(struct postgres *postgres)
     postgres->ssn_disk_any = postgres->ssn_disk == SSN_NAMES ? postgres->role.ssn_any : 0;
 }
 
-/* It runs where it was started, whatever the configuration says by now. */
+/* A running server listens at the address that it was started with, even if the configuration has
+ * changed since. */
 static void adopt_address(struct postgres *postgres, const struct conf_state *conf)
 {
-    struct place *place = &postgres->place;
+    struct place *paths = &postgres->place;
     if (!postgres->lives.running || conf->local_port == 0)
         return;
-    memcpy(place->local_host, conf->local_host, sizeof(place->local_host));
-    place->port = conf->local_port;
+    memcpy(paths->local_host, conf->local_host, sizeof(paths->local_host));
+    paths->port = conf->local_port;
 }
 
-/* While the name in postgresql.listen is not resolved, the recorded address stands in for it. */
+/* While the name in postgresql.listen is not resolved, the address recorded in the file is used. */
 static void adopt_resolved_name(struct postgres *postgres, const char *recorded)
 {
     const struct listen_name *listen = &postgres->listen_name;
-    struct place *place = &postgres->place;
+    struct place *paths = &postgres->place;
     const char *address = text_is_address(recorded) ? recorded : listen->address;
-    if (address[0] != '\0' && strcmp(place->local_host, listen->name) == 0)
-        text_copy(place->local_host, sizeof(place->local_host), address);
+    if (address[0] != '\0' && strcmp(paths->local_host, listen->name) == 0)
+        text_copy(paths->local_host, sizeof(paths->local_host), address);
 }
 
-/* After a restart of the sidecar the file tells what we have done; afterwards we know. A value that
- * is not ours stays foreign until a step writes (S2). */
+/* After a restart of the sidecar, recovers the role settings from postgresql.conf. Later calls keep
+ * the settings in memory while the server runs. A synchronous_standby_names that pgvigil did not
+ * write is reported as foreign until a step writes the file (S2). */
 void conf_adopt_disk(struct postgres *postgres)
 {
     const struct datadir *dir = &postgres->look.found.dir;
@@ -259,14 +263,15 @@ void conf_adopt_disk(struct postgres *postgres)
     probe_look(postgres->probe);
 }
 
-/* Promoted, by us or by somebody else: the files of a primary have no upstream. */
+/* Updates the role settings when the server's recovery state changes, also after a promotion by
+ * another program. A primary has no upstream. */
 void conf_follow_role(struct postgres *postgres)
 {
     const struct probe_state *probe = probe_state(postgres->probe);
     struct conf_role *role = &postgres->role;
     if (!probe->queryable || !postgres->role_known || role->standby == probe->view.in_recovery)
         return;
-    /* What the file has. */
+    /* Keep the value that is currently in the file. */
     role->ssn =
         role->standby && standby_holds_placeholder(postgres) ? SSN_NOBODY : conf_ssn_kind(role);
     role->standby = probe->view.in_recovery;

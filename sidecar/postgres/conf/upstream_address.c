@@ -72,8 +72,8 @@ void upstream_address_adopt(struct postgres *postgres, const struct conf_state *
     memcpy(address->list, conf->upstream_hostaddr, sizeof(address->list));
 }
 
-/* A deleted name's address may be given to another host. The delay keeps it through a failover, in which
- * a partly failing DNS can report a name as deleted. */
+/* The address of a deleted name may be given to another host, so it expires. The delay keeps it
+ * through a failover, in which a partly failing DNS can report a name as deleted. */
 static bool has_expired(const struct postgres *postgres, struct mono now)
 {
     struct mono since = probe_state(postgres->probe)->not_streaming_since;
@@ -81,12 +81,12 @@ static bool has_expired(const struct postgres *postgres, struct mono now)
 }
 
 /* True if the list has changed. */
-static bool take_resolved(struct postgres *postgres, bool suspect)
+static bool update_addresses(struct postgres *postgres, bool unreachable)
 {
     struct upstream_address *address = &postgres->upstream_address;
     const char *host = postgres->role.upstream_host;
     struct mono now = loop_now(postgres->parts.loop);
-    struct http_addresses found = http_host_addresses(postgres->parts.http, host, suspect);
+    struct http_addresses found = http_host_addresses(postgres->parts.http, host, unreachable);
     char list[CONF_HOSTADDR_MAX];
     hostaddr_format(found.list, list);
     bool known = list[0] != '\0' || (found.deleted && has_expired(postgres, now));
@@ -104,10 +104,11 @@ void upstream_address_writing(struct postgres *postgres, bool starting)
     if (!follows_member(&postgres->role))
         address->host[0] = '\0';
     else if (starting || !text_equal(address->host, postgres->role.upstream_host))
-        (void)take_resolved(postgres, false);
+        (void)update_addresses(postgres, false);
 }
 
-/* An address that streams is kept: DNS caches can alternate between a replaced pod's old and new address. */
+/* The list is kept while the standby streams: DNS caches can alternate between a replaced pod's old
+ * and new address. */
 bool upstream_address_probed(struct postgres *postgres)
 {
     const struct probe_state *probe = probe_state(postgres->probe);
@@ -117,7 +118,7 @@ bool upstream_address_probed(struct postgres *postgres)
     bool trying = mono_diff(loop_now(postgres->parts.loop), address->changed_at) < TRY_MS;
     if (!follows_member(&postgres->role) || postgres->writing || (has_list && (streams || trying)))
         return false;
-    bool changed = take_resolved(postgres, !streams);
+    bool changed = update_addresses(postgres, !streams);
     if (changed && address->list[0] != '\0')
         log_info("dns: upstream %s is at %s", address->host, address->list);
     return changed;

@@ -1,7 +1,7 @@
 #pragma once
-/* hostaddr in primary_conninfo. A WAL receiver or slot sync worker cannot be interrupted while it resolves
- * a name, and a promotion waits for both. So the sidecar resolves the name of an upstream member for them.
- * The remote of a standby cluster is left to libpq. */
+/* Maintains hostaddr in primary_conninfo. A WAL receiver or slot sync worker cannot be interrupted
+ * while it resolves a name, and a promotion waits for both. So the sidecar resolves the name of an
+ * upstream member for them. The remote of a standby cluster is left to libpq. */
 #include <stdbool.h>
 
 #include "base/instant.h"
@@ -14,17 +14,19 @@ struct upstream_address {
     char host[LIMIT_URL];         /* the name that `list` belongs to */
     char list[CONF_HOSTADDR_MAX]; /* "10.0.0.1,fd00::1"; "": PostgreSQL resolves the name */
     struct mono changed_at;
-    struct mono resolve_at; /* when the members' names are next due */
+    struct mono resolve_at; /* when to resolve the members' names again */
 };
 
-/* `resolved` is as from http_host_addresses. Addresses that do not fit or need a zone are left out. */
+/* Converts a list from http_host_addresses() to hostaddr format. Addresses that do not fit or need
+ * an IPv6 zone are omitted. */
 void hostaddr_format(const char *resolved, char ret_list[CONF_HOSTADDR_MAX]);
 /* Whether two lists have the same addresses, in any order. */
 bool hostaddr_same(const char *a, const char *b);
 
 /* For the upstream in postgres->role; "" if there is none or its addresses are unknown. */
 const char *upstream_address_list(const struct postgres *postgres);
-/* Takes the addresses from postgresql.conf, which outlive the sidecar and a DNS outage. */
+/* Restores the addresses from postgresql.conf, so that they survive a sidecar restart during a DNS
+ * outage. */
 void upstream_address_adopt(struct postgres *postgres, const struct conf_state *conf);
 /* Before the files are rendered for writing. */
 void upstream_address_writing(struct postgres *postgres, bool starting);
