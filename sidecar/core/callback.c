@@ -137,7 +137,7 @@ static enum callback_kind next_while_running(struct callback_state *state, const
             state->role = MEMBER_ROLE_REPLICA;
             return CALLBACK_ROLE_CHANGE;
         }
-        if (facts->role == MEMBER_ROLE_REPLICA) /* also during the promotion of the cluster */
+        if (facts->role == MEMBER_ROLE_REPLICA) /* no change yet, e.g. during a promotion */
             return CALLBACK_NONE;
     }
     if (!is_serving(view, facts))

@@ -24,7 +24,7 @@
     X(READ_WAL, "read WAL") /* S7: check that the local WAL reaches the confirmed position */      \
     X(START_PRIMARY, "restart in place")                                                           \
     X(RELEASE, "release")         /* release the leader key after PostgreSQL has stopped */        \
-    X(TAKE, "acquire leader key") /* and then promote */                                           \
+    X(TAKE, "acquire leader key") /* acquire the leader key, then promote */                       \
     X(PROMOTE, "promote")         /* promote the standby of a member that holds the leader key */  \
     X(HANDOVER, "hand over")      /* switchover, or stop of a primary */                           \
     X(DEMOTE_CLUSTER, "demote cluster") /* a clean stop of the primary, which keeps the key */     \
@@ -64,7 +64,7 @@ struct decision {
     bool preempts;     /* H1: the running plan waits for a stalled server */
     bool keeps_data;   /* reclone: move the old data aside instead of removing it */
     bool needs_reinit; /* this member cannot rejoin without an administrator */
-    /* There is no leader, and this member cannot become one until something else intervenes. */
+    /* There is no leader, and waiting will not remove what keeps this member from leading. */
     bool refuses;
 };
 

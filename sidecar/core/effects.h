@@ -13,8 +13,8 @@ struct effects {
     int64_t stalled_ms; /* the gap since the last cycle if the process stalled; otherwise 0 */
     /* G1: lease renewal was just suspended because the guard's report is overdue */
     bool guard_silent;
-    bool replace_guard;   /* the guard that we started died: kill its processes and start another */
-    bool write_record;    /* S6: write record.writing to the state file, then MACHINE_RECORDED */
+    bool replace_guard; /* the guard that we started died: kill its processes and start another */
+    bool write_record;  /* S6: write the state file (record.writing), then send MACHINE_RECORDED */
     bool reinit_canceled; /* the member became the leader before it was cloned */
 
     /* A step has ended: cancel its operation. Its plan has ended too unless plan is
@@ -25,7 +25,7 @@ struct effects {
         enum step_kind kind;
         bool optional;
         int64_t step_ms, plan_ms;
-        struct err failure; /* unless the step completed */
+        struct err failure; /* the error, unless the step completed */
     } ended;
     /* S5: clear the nosync flag by which the member key asks to leave /sync */
     bool withdraw_nosync;

@@ -52,7 +52,8 @@ lsn_t history_fork(const struct view *view)
     return leader != NULL ? timeline_divergence(leader, &view->pg.timeline) : LSN_NONE;
 }
 
-/* Without either setting, WAL that the leader lacks is kept for an administrator. */
+/* Without use_pg_rewind or remove_data_directory_on_diverged_timelines, WAL that the leader lacks
+ * is kept for an administrator. */
 static bool may_trim(const struct view *view)
 {
     return !view->pg.was_primary && !view->pg.in_backup &&
@@ -174,7 +175,8 @@ bool history_wal_missing(const struct view *view, struct decision *decision)
     bool removes = (view->policy.clone_on_divergence || view->policy.clone_on_rewind_failure) &&
                    !view->pg.archive;
     bool etcd_trusted = view->store.same_cluster || view->accept_restored; /* S6 */
-    /* In strict mode the leader removes its last standby only on request, which the plan makes. */
+    /* In strict mode the leader removes its last standby from /sync only if that standby asks it
+     * to, which the reclone plan does. */
     bool requests_removal =
         view->policy.sync_strict && names_has(&view->store.sync.standbys, view->self);
     bool awaits_removal = sync_names(&view->store.sync, view->self) && !requests_removal;

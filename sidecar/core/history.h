@@ -7,9 +7,9 @@
 #include "sidecar/core/view.h"
 
 enum history_verdict {
-    HISTORY_SAME,     /* the local WAL is part of the leader's history, so it can follow */
+    HISTORY_SAME,     /* the local WAL is part of the leader's history */
     HISTORY_DIVERGED, /* this member has WAL that the leader lacks */
-    HISTORY_SURPLUS,  /* a standby has received such WAL, and has not replayed any of it */
+    HISTORY_SURPLUS,  /* the same, but this standby has not replayed any of it */
     HISTORY_UNKNOWN,  /* the leader's history or the end of the local WAL is not known */
 };
 

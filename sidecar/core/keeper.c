@@ -235,7 +235,7 @@ static void finish_lease_move(struct keeper *keeper, int64_t revision, struct mo
 void keeper_move_granted(struct keeper *keeper, const struct keeper_grant *grant)
 {
     if (grant->id == 0) {
-        keeper->move.granting = false; /* the next renewal asks again */
+        keeper->move.granting = false; /* the next renewal requests the lease again */
         return;
     }
     record_etcd_min_ttl(keeper, grant->ttl_s * 1000);

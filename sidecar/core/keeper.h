@@ -43,7 +43,7 @@ struct keeper_effects {
 struct keeper_policy {
     int64_t ttl_ms;
     bool cpu_limited;       /* the container has a CPU limit, which widens the margin of L3 */
-    int64_t stall_limit_ms; /* 0: ttl */
+    int64_t stall_limit_ms; /* renewal stops after this long without progress; 0: ttl */
     bool witness;           /* a witness has no guard and never acquires the leader key */
 };
 
@@ -127,7 +127,7 @@ bool keeper_took(struct keeper *keeper, int64_t lease_id, const struct lease_tak
 struct lease_adoption {
     int64_t lease_id;
     int64_t create_revision;
-    int64_t mod_revision; /* of the rewrite */
+    int64_t mod_revision; /* the revision at which the key was rewritten */
     /* The lease is known to be held until slightly after this deadline. MONO_NEVER: PostgreSQL is
      * down or has no deadline (L8), so the lease does not count as held yet. */
     struct mono guard_deadline;

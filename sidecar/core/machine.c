@@ -16,7 +16,7 @@ enum {
     RETRY_MS = 100, /* the first delay after a failed plan; doubles up to RETRY_MAX_MS */
     RETRY_MAX_MS = 5000,
     RACE_POLL_MS = 500,
-    VOTE_POLL_MS = 50, /* a vote is ready only after a reload */
+    VOTE_POLL_MS = 50, /* shorter, because a peer's vote is ready only after it has reloaded */
     CLOCK_JUMP_MS = 1000,
 };
 
@@ -293,7 +293,7 @@ struct pace machine_pace(const struct machine *machine)
         pace = (struct pace){ true, is_handing_over(run) ? CYCLE_HANDOVER_MS : CYCLE_BUSY_MS, 0 };
     if (run->running && run->deadline.ms != MONO_NEVER.ms)
         schedule_no_later_than(&pace, mono_diff(run->deadline, view->now));
-    if (view_fresh_primary(view)) /* the former primary needs its slot */
+    if (view_fresh_primary(view)) /* then create the former primary's slot */
         schedule_no_later_than(&pace, view_fresh_for_ms(view));
     int64_t spare_ms = lease_left_ms(&view->lease, view->now) -
                        lease_demote_ms(&view->lease, view->policy.cpu_limited);

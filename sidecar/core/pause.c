@@ -50,7 +50,7 @@ bool pause_start_is_requested(const struct view *view)
            is_next_leader(view) || has_handed_over(view);
 }
 
-/* G1: the next rules would release the key or revoke its lease. */
+/* G1: returns true if a later rule would release the leader key or revoke its lease. */
 static bool is_giving_up_key(const struct view *view)
 {
     const struct lease_holder *holder = &view->store.holder;

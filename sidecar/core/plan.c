@@ -64,7 +64,7 @@ static void add_promotion(struct plan *plan, const struct view *view)
     if (!view_has_confirmed(view) || (!synchronous && view->store.confirmed_exists))
         add(plan, STEP_DROP_CONFIRMED, QUICK_MS);
     if (view->policy.sync_on && view->policy.sync_strict)
-        add_ssn(plan, SSN_NOBODY, &no_standbys); /* or the first commits would not wait */
+        add_ssn(plan, SSN_NOBODY, &no_standbys); /* strict: the first commits must wait too */
     if (synchronous)
         add_names(plan, STEP_WRITE_SYNC, QUICK_MS, &no_standbys);
     add(plan, STEP_PROMOTE, QUICK_MS);

@@ -66,7 +66,7 @@
     X(SEEK_END, "find end of WAL") /* searches for a record at or after step.lsn */                \
     X(TRIM_WAL, "trim WAL")        /* removes all records at or after step.lsn */                  \
     X(INITDB, "initdb") /* leaves a complete and durable data directory that is not in use yet */  \
-    X(ADOPT_NEW, "move initdb into place") /* renames it, or removes its marker file */            \
+    X(ADOPT_NEW, "move initdb into place") /* by a rename, or by removing the marker file */       \
     X(CREATE_ROLES, "create roles")                                                                \
     X(POST_BOOTSTRAP, "post_bootstrap") /* runs the user's command once, after initdb */           \
     /* checks that step.name responds as a primary, because its keys may outlive it */             \
@@ -76,10 +76,10 @@
     /* checks that a clone of step.name fits beside the old data */                                \
     X(CHECK_ROOM, "check free space")                                                              \
     X(SET_ASIDE, "move data aside")                                                                \
-    X(ARCHIVE_WAL, "archive pending WAL") /* or saves it for a later attempt */                    \
+    X(ARCHIVE_WAL, "archive pending WAL") /* unarchived files are saved for a retry */             \
     /* marks the segment with the shutdown checkpoint as ready for archiving */                    \
     X(SEAL_WAL, "finish last WAL segment")                                                         \
-    /* from the next start until the standby streams */                                            \
+    /* omits restore_command from the next start until the standby streams */                      \
     X(BYPASS_ARCHIVE, "disable restore_command")                                                   \
     X(RECOVER, "crash recovery") /* in single-user mode, as pg_rewind would run it */              \
     /* waits for the first checkpoint of step.name since its promotion */                          \
@@ -97,7 +97,7 @@
     X(AWAIT_SSN_SHOWN, "await synchronous names") /* a new session shows the value */              \
     /* S2: a probe commit waits for SyncRep, and every WAL sender has sync_priority 0 */           \
     X(PROBE_WAITS, "verify commits wait")                                                          \
-    X(READ_FLUSH, "read flush position") /* saves it for AWAIT_SYNC in this plan */                \
+    X(READ_FLUSH, "read flush position") /* the LSN is saved for this plan's AWAIT_SYNC */         \
     /* S2: waits until the named standbys are synchronous and have flushed that position */        \
     X(AWAIT_SYNC, "await sync")                                                                    \
     /* writes a WAL record, so that the standbys reply and waiting commits are released */         \

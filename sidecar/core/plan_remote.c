@@ -43,7 +43,8 @@ static void plan_standby_leader_upkeep(struct plan *plan, const struct view *vie
         add(plan, STEP_SLOTS, QUICK_MS);
 }
 
-/* R2: a server without a deadline cannot have been promoted, so its readers stay connected. */
+/* R2: a server without a fencing deadline cannot have been promoted. It keeps running when the
+ * leader key is given up, so its readers stay connected. */
 static bool plan_release_without_stop(struct plan *plan, const struct view *view,
                                       const struct decision *decision)
 {

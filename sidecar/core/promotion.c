@@ -114,7 +114,8 @@ bool promotion_is_pending(const struct view *view)
 
 /* --- an ordinary cluster --- */
 
-/* A manual failover can overrule S1 and S7. */
+/* Does /sync guarantee that this member has every acknowledged commit (S1)? It does not if a manual
+ * failover promotes a member that lacks the confirmed position (S7). */
 static bool sync_guarantees_commits(const struct view *view)
 {
     const struct store_view *store = &view->store;
@@ -133,7 +134,7 @@ bool promotion_await_archive(const struct view *view, struct decision *decision)
                "lacks");
 }
 
-/* --- both --- */
+/* --- both kinds of cluster --- */
 
 bool promotion_observe(struct view *view)
 {
