@@ -202,8 +202,7 @@ void keeper_missed(struct keeper *keeper, int64_t lease_id, struct mono now)
     if (lease_id == 0 || keeper->lease.id != lease_id)
         return;
     if (keeper->lease.owns_key)
-        schedule_renewal_round(keeper,
-                               now); /* the renewal shows whether the leader key still exists */
+        schedule_renewal_round(keeper, now); /* to check whether the key still exists */
     else
         lease_expired(keeper, now);
 }
