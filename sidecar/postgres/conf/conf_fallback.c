@@ -57,7 +57,8 @@ static bool choose_fallback(struct postgres *postgres, const char *reason)
     return more;
 }
 
-/* Alarms are public, and a misquoted option in pg_hba.conf may be part of an LDAP or RADIUS secret. */
+/* Alarms are public, and a misquoted option in pg_hba.conf may be part of an LDAP or RADIUS
+ * secret. */
 static void hide_hba_option(char *reason)
 {
     char *option = strstr(reason, "authentication option");

@@ -9,8 +9,8 @@
 
 enum { CHECK_MS = 3000, RETRY_MS = 2000 };
 
-/* A rule that has both a type and an error is only a warning (hostssl while SSL is off). The message
- * is cut before the offending token, which may be part of an LDAP or RADIUS secret. */
+/* A rule that has both a type and an error is only a warning (hostssl while SSL is off). The
+ * message is cut before the offending token, which may be part of an LDAP or RADIUS secret. */
 static const char check_sql[] =
     "SELECT format('%s line %s: %s', file, line_number,"
     " coalesce(rtrim(substring(error FROM '^[^:\"]*')), 'invalid entry'))"

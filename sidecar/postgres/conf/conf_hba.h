@@ -1,7 +1,7 @@
 #pragma once
 /* Has the server validate pg_hba.conf and pg_ident.conf after each change, and restores the last
- * valid pair if it finds an error: a reload ignores an invalid file, but a start does not. The check
- * uses a new connection, so it also detects rules that lock us out. Raises hba-rejected. */
+ * valid pair if it finds an error: a reload ignores an invalid file, but a start does not. The
+ * check uses a new connection, so it also detects rules that lock us out. Raises hba-rejected. */
 #include "sidecar/postgres/conf/conf.h"
 #include "sidecar/postgres/probe/session.h"
 

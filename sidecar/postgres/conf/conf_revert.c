@@ -173,7 +173,8 @@ static bool mentions_new_library(const char *reason, const char *libraries, cons
     return false;
 }
 
-/* A preloaded library has its own errors, and allocates shared memory according to its own parameters. */
+/* A preloaded library has its own errors, and allocates shared memory according to its own
+ * parameters. */
 static bool concerns_extension(const char *reason, const char *name, const char *libraries,
                                const char *good)
 {

@@ -1,7 +1,8 @@
 #pragma once
-/* Chooses the parameters to revert after a failed start. Pure. Parameter sets are JSON objects of name to text.
- * Only a parameter that the server's error implicates is reverted: most changes since the last start have been
- * reloaded and are in use, and most failures have a cause outside the configuration. */
+/* Chooses the parameters to revert after a failed start. Pure. Parameter sets are JSON objects of
+ * name to text. Only a parameter that the server's error implicates is reverted: most changes since
+ * the last start have been reloaded and are in use, and most failures have a cause outside the
+ * configuration. */
 #include "json/json.h"
 
 struct revert_input {

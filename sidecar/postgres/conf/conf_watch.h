@@ -1,6 +1,6 @@
 #pragma once
-/* Notices changes to the configuration files, has the server validate them, records the values that it accepts,
- * and raises setting-ignored for each setting that is not in effect. */
+/* Notices changes to the configuration files, has the server validate them, records the values that
+ * it accepts, and raises setting-ignored for each setting that is not in effect. */
 #include "sidecar/postgres/conf/conf_survey.h"
 #include "sidecar/postgres/probe/session.h"
 

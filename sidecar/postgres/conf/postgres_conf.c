@@ -214,7 +214,7 @@ void postgres_note_ssn(struct postgres *postgres)
 
 /* A running server listens at the address that it was started with, even if the configuration has
  * changed since. */
-static void adopt_address(struct postgres *postgres, const struct conf_state *conf)
+static void use_recorded_address(struct postgres *postgres, const struct conf_state *conf)
 {
     struct place *paths = &postgres->place;
     if (!postgres->lives.running || conf->local_port == 0)
@@ -224,7 +224,7 @@ static void adopt_address(struct postgres *postgres, const struct conf_state *co
 }
 
 /* While the name in postgresql.listen is not resolved, the address recorded in the file is used. */
-static void adopt_resolved_name(struct postgres *postgres, const char *recorded)
+static void use_resolved_address(struct postgres *postgres, const char *recorded)
 {
     const struct listen_name *listen = &postgres->listen_name;
     struct place *paths = &postgres->place;
@@ -249,8 +249,8 @@ void conf_adopt_disk(struct postgres *postgres)
         conf_compare(postgres);
         return;
     }
-    adopt_address(postgres, &dir->conf);
-    adopt_resolved_name(postgres, dir->conf.local_host);
+    use_recorded_address(postgres, &dir->conf);
+    use_resolved_address(postgres, dir->conf.local_host);
     *role = (struct conf_role){ .standby = dir->standby_signal,
                                 .ssn = dir->conf.ssn_kind,
                                 .ssn_names = dir->conf.ssn_names,

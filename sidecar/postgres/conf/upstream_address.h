@@ -32,5 +32,6 @@ void upstream_address_adopt(struct postgres *postgres, const struct conf_state *
 void upstream_address_writing(struct postgres *postgres, bool starting);
 /* After each probe. True if the list has changed. */
 bool upstream_address_probed(struct postgres *postgres);
-/* Once per cycle: resolves every data member's name, because any of them can become the upstream. */
+/* Once per cycle: resolves every data member's name, because any of them can become the
+ * upstream. */
 void upstream_address_see_members(struct postgres *postgres, const struct view *view);
