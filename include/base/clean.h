@@ -1,6 +1,7 @@
 #pragma once
-/* Scope-bound ownership: `auto_x` frees at the end of the scope, `take` moves a value out of it.
- * Destructors accept NULL and half-built objects. */
+/* Scope-bound ownership. A variable declared with an auto_ attribute is released at the end of its
+ * scope, unless take() has moved its value out. Destructors accept NULL and partly built
+ * objects. */
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -21,7 +22,7 @@ static inline void clean_close(const int *fd)
 #define auto_close __attribute__((cleanup(clean_close)))
 #define auto_text __attribute__((cleanup(text_done)))
 
-/* Moves a pointer out: the value is returned, the variable becomes NULL. */
+/* Transfers ownership: returns the pointer and sets the variable to NULL. */
 #define take(pointer)                                                                              \
     ({                                                                                             \
         __typeof__(pointer) taken_ = (pointer);                                                    \

@@ -3,9 +3,10 @@
 #include <stdbool.h>
 #include <string.h>
 
-/* In the environment of a start or run request, one of these stands for the guard's own variables.
- * Entries before it are defaults and entries after it are overrides. Without one, nothing is
- * inherited (etcd). Older guards pass it on as an ordinary variable. */
+/* In the environment of a start or run request to the guard, one of these entries is replaced by
+ * the guard's own variables. Entries before it are defaults and entries after it are overrides.
+ * Without one, nothing is inherited, as for etcd. Older guards pass it on as an ordinary
+ * variable. */
 #define ENV_INHERIT_SERVER "_PGVIGIL_INHERIT=server"
 #define ENV_INHERIT_TOOL "_PGVIGIL_INHERIT=tool"
 
@@ -22,7 +23,7 @@ static inline bool env_same_name(const char *one, const char *other)
     return strncmp(one, other, strcspn(one, "=") + 1) == 0;
 }
 
-/* `tool`: pgvigil chooses the program's connection and parses its output. */
+/* `tool` is true for a program whose connection pgvigil chooses and whose output it parses. */
 static inline bool env_is_inherited(const char *variable, bool tool)
 {
     /* PATH is merged instead. An image's PGDATA is usually not the data directory in use. */

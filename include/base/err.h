@@ -1,23 +1,23 @@
 #pragma once
-/* Errors: one form everywhere (docs/design.md, A6 of the style notes).
+/* Error reporting.
  *
- * A function that can fail returns `enum err_code` (ERR_OK is 0) and takes `struct err *err` as its
- * last parameter, which may be NULL. On success `err` and every ret_ parameter are untouched until
- * the very end; on failure ret_ parameters are untouched and `err` says what happened. The code says
- * what the caller can do about it; the text is for a person. Nothing is allocated. */
+ * A function that can fail returns `enum err_code` (ERR_OK is 0) and takes `struct err *err`, which
+ * may be NULL, as its last parameter. The ret_ parameters are set only on success, and `err` only
+ * on failure. The code tells the caller how to react; the text is a human-readable message. Nothing
+ * is allocated. */
 
 #define ERR_CODES(X)                                                                               \
     X(OK, "ok")                                                                                    \
-    X(TIMEOUT, "timeout")         /* no answer in time: the operation may have happened */         \
-    X(UNREACHABLE, "unreachable") /* nobody there: it did not happen */                            \
-    X(CONFLICT, "conflict")       /* a compare failed or somebody else holds it: look again */     \
+    X(TIMEOUT, "timeout")         /* no response: the operation may have taken effect */           \
+    X(UNREACHABLE, "unreachable") /* not reached: the operation had no effect */                   \
+    X(CONFLICT, "conflict")       /* a comparison failed or another owner holds it */              \
     X(NOT_FOUND, "not found")                                                                      \
-    X(REFUSED, "refused")   /* understood and denied: trying again does not help */                \
-    X(PROTOCOL, "protocol") /* an answer that makes no sense */                                    \
-    X(LIMIT, "limit")       /* a ceiling of base/limits.h was reached */                           \
-    X(INVALID, "invalid")   /* bad input from a person or a file */                                \
+    X(REFUSED, "refused")   /* understood and denied; a retry does not help */                     \
+    X(PROTOCOL, "protocol") /* malformed response */                                               \
+    X(LIMIT, "limit")       /* see base/limits.h */                                                \
+    X(INVALID, "invalid")   /* invalid user input or file */                                       \
     X(CANCELLED, "cancelled")                                                                      \
-    X(SYSTEM, "system") /* the operating system said no */
+    X(SYSTEM, "system") /* a system call failed */
 
 #define ERR_CODE_ENUM(name, text) ERR_##name,
 enum err_code { ERR_CODES(ERR_CODE_ENUM) ERR_MAX };
@@ -30,7 +30,7 @@ struct err {
     char text[ERR_TEXT_MAX];
 };
 
-/* Sets code and text; returns the code, so that a failure is one line. */
+/* Sets the code and the text. Returns the code, so that a caller can return the result directly. */
 enum err_code err_set(struct err *err, enum err_code code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
@@ -38,9 +38,9 @@ enum err_code err_set(struct err *err, enum err_code code, const char *format, .
 enum err_code err_errno(struct err *err, int errnum, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* Puts "<prefix>: " before the text that is there; returns the code that is there. */
+/* Prepends the formatted text and ": " to the error's text. Returns the error's existing code. */
 enum err_code err_wrap(struct err *err, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* "timeout", "conflict" … for logs. */
+/* Returns the name of the code for log messages, such as "timeout". */
 const char *err_code_name(enum err_code code);

@@ -1,8 +1,9 @@
 #pragma once
-/* Time as types, so that a deadline and a date cannot be mixed up.
+/* Distinct types for monotonic and wall-clock time, so that they cannot be mixed up.
  *
- * struct mono: CLOCK_BOOTTIME in milliseconds, for every deadline and duration (design part 3: all
- * containers of a node share it). struct wall: what people see, milliseconds since 1970 UTC. */
+ * struct mono is CLOCK_BOOTTIME in milliseconds, which all containers of a node share. It is used
+ * for every deadline and duration. struct wall is milliseconds since 1970 UTC, the time that users
+ * see. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -32,16 +33,16 @@ static inline bool mono_before(struct mono a, struct mono b)
     return a.ms < b.ms;
 }
 
-/* Keeps in `since` from when on something is so; 0: it is not. */
-static inline void mono_keep_since(struct mono *since, bool is_so, struct mono now)
+/* Tracks in `since` when a condition became true. `since` is 0 while the condition is false. */
+static inline void mono_keep_since(struct mono *since, bool condition, struct mono now)
 {
-    if (!is_so)
+    if (!condition)
         *since = (struct mono){ 0 };
     else if (since->ms == 0)
         *since = now;
 }
 
-/* It is so, and has been for `ms`. */
+/* Returns true if the condition tracked by mono_keep_since() has been true for at least `ms`. */
 static inline bool mono_is_so_for(struct mono since, struct mono now, int64_t ms)
 {
     return since.ms != 0 && mono_diff(now, since) >= ms;

@@ -1,6 +1,6 @@
 #pragma once
-/* The limits that several components share. Beyond one, the input is refused or an alarm is raised; a list is
- * never cut silently. docs/limits.md lists those that a user can reach. */
+/* Limits that several components share. Exceeding one rejects the input or raises an alarm; a list
+ * is never truncated silently. docs/limits.md lists those that a user can reach. */
 
 enum {
     LIMIT_NAME = 64,              /* bytes of a member, slot or role name with terminator */
@@ -25,7 +25,7 @@ enum {
     LIMIT_HTTP_CALLS = 64,       /* requests in flight */
     LIMIT_VIEW_TEXT = 1 << 16,   /* bytes of one recorded view */
     LIMIT_API_BODY = 1 << 20,    /* bytes of a request body to our REST API */
-    LIMIT_API_CONNECTIONS = 256, /* to our REST API; another one closes the longest idle */
+    LIMIT_API_CONNECTIONS = 256, /* REST connections; a new one evicts the longest idle */
     LIMIT_WATCH_LINE = 1 << 22,  /* bytes of one event line of a watch */
     LIMIT_FILE = 1 << 20,        /* bytes of a configuration or state file */
     LIMIT_LOG_LINE = 2048,
@@ -34,6 +34,6 @@ enum {
     LIMIT_ARGV = 64,                /* arguments of a child */
     LIMIT_PROCESS_OUTPUT = 1 << 16, /* bytes kept of what a child printed */
     LIMIT_FRAME = 1 << 16,          /* bytes of a guard frame */
-    LIMIT_EVENTS = 64,              /* ring of events and of recorded views */
-    LIMIT_KEYS = 4096,              /* keys of the cluster in the store, gravestones included */
+    LIMIT_EVENTS = 64,              /* entries in the rings of events and recorded views */
+    LIMIT_KEYS = 4096,              /* the cluster's etcd keys, including tombstones */
 };

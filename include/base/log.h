@@ -1,17 +1,18 @@
 #pragma once
-/* The log: one line per event on standard error, never blocking the loop (design part 2: lines are
- * dropped and counted when the pipe is full).
+/* Logging: one line per event on standard error. Logging never blocks the loop; lines are dropped
+ * and counted when the pipe is full.
  *
- * Line form: `2026-01-31T23:59:59.123Z LEVEL  member topic: fact; consequence`. Libraries log
- * at debug only; programs log decisions. No secret is ever an argument. */
+ * The format is `2026-01-31T23:59:59.123Z LEVEL  member topic: fact; consequence`. Libraries
+ * normally log only at debug level, and programs log decisions. Never pass a secret as an
+ * argument. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 enum log_level { LOG_LEVEL_DEBUG, LOG_LEVEL_INFO, LOG_LEVEL_WARN, LOG_LEVEL_ERROR };
 
-/* Call once in main before any line. `who` is the member's name, shown in every line; borrowed. */
-void log_open(const char *who, enum log_level lowest, bool json);
+/* Call once in main, before logging. `member_name` is shown in every line and is borrowed. */
+void log_open(const char *member_name, enum log_level lowest, bool json);
 void log_set_level(enum log_level lowest);
 bool log_level_from_name(const char *name, enum log_level *ret_level);
 
@@ -26,22 +27,23 @@ struct log_fields {
     const char *rule;
     const char *action;
     const char *step;
-    const char *outcome; /* of a plan, step or alarm */
-    const char *alarm;   /* its code */
-    const char *event;   /* its kind */
+    const char *outcome; /* outcome of a plan, step or alarm */
+    const char *alarm;   /* alarm code */
+    const char *event;   /* event kind */
 };
 
 void log_with(enum log_level level, struct log_fields fields, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* Warnings as the settings' readers collect them, a line each: "<what>: <line>" of every one. */
-void log_warn_lines(const char *what, const char *lines);
+/* Logs each line of `lines`, as collected by the settings parsers, as a warning "<prefix>:
+ * <line>". */
+void log_warn_lines(const char *prefix, const char *lines);
 
-/* For base/log_file.h. A sink takes whole lines in place of standard error, from any thread and without
- * blocking; false: it has no room. NULL: no sink. */
+/* Used by base/log_file.h. A sink receives whole lines instead of standard error. It may be called
+ * from any thread, must not block, and returns false if it is full. NULL removes the sink. */
 typedef bool log_sink_fn(const char *line, size_t len);
 void log_set_sink(log_sink_fn *sink);
 void log_to_stderr(const char *line, size_t len);
 
-/* Lines that a full pipe or sink made us drop since the start. */
+/* Returns the number of lines dropped since startup because the pipe or the sink was full. */
 uint64_t log_dropped(void);

@@ -1,6 +1,6 @@
 #pragma once
-/* Checked allocation: out of memory aborts (dying at any instruction is safe by design part 3), so
- * that no caller tests for NULL. */
+/* Allocation functions that abort when out of memory, so callers need not check for NULL. The
+ * design tolerates a crash at any point (L3). */
 #include <stddef.h>
 
 void *mem_new(size_t size);                 /* zeroed */

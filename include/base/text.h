@@ -1,8 +1,8 @@
 #pragma once
-/* A growing text buffer with a ceiling. All strings of unknown length are built here.
+/* A growable string buffer with a maximum length, used for all strings of unknown length.
  *
- * The content is always 0-terminated once something was added. Reaching `max` sets `overflow` and
- * drops what would not fit; the owner checks it once at the end instead of after every call. */
+ * The content is NUL-terminated once anything has been added. Text beyond `max` is dropped and sets
+ * `overflow`, so the owner can check once at the end instead of after every call. */
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -10,12 +10,12 @@
 struct text {
     char *data; /* NULL while empty */
     size_t len; /* bytes without the terminator */
-    size_t max; /* never longer than this */
+    size_t max; /* maximum length */
     size_t room;
     bool overflow;
 };
 
-/* An empty text that may grow to `max` bytes. */
+/* Returns an empty text that may grow to `max` bytes. */
 struct text text_new(size_t max);
 void text_done(struct text *text);
 void text_clear(struct text *text);
@@ -26,19 +26,19 @@ void text_addf(struct text *text, const char *format, ...) __attribute__((format
 void text_vaddf(struct text *text, const char *format, va_list args)
     __attribute__((format(printf, 2, 0)));
 
-/* The content, "" when empty; borrowed. */
+/* Returns the content (borrowed), or "" if it is empty. */
 const char *text_str(const struct text *text);
-/* Hands the content over (never NULL); the caller frees it; the text is empty afterwards. */
+/* Returns the content (never NULL), which the caller must free, and leaves the text empty. */
 char *text_take(struct text *text);
 
-/* Copies `from` into a fixed field; false (and a cut copy) when it does not fit. */
+/* Copies `from` into a fixed-size buffer. If it does not fit, truncates it and returns false. */
 bool text_copy(char *to, size_t size, const char *from);
-/* Two that are absent are equal. */
+/* Compares two strings, which may be NULL. Two NULLs are equal. */
 bool text_equal(const char *a, const char *b);
-/* Equal when counters, WAL positions and WAL file names are disregarded. */
+/* Compares two strings, ignoring counters, WAL positions and WAL file names. */
 bool text_equal_ignoring_numbers(const char *a, const char *b);
 /* Replaces control characters with spaces, and bytes that are not valid UTF-8 with '?'. */
 void text_make_printable(char *text);
 bool text_starts_with(const char *string, const char *prefix);
-/* An IPv4 or IPv6 address, no name. */
+/* Returns true for a numeric IPv4 or IPv6 address. */
 bool text_is_address(const char *text);

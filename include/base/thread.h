@@ -1,6 +1,6 @@
 #pragma once
-/* Threads beside the loop and its pool, for work that may hang. */
+/* Threads outside the loop's thread pool, for work that may hang. */
 #include <stdbool.h>
 
-/* Nobody waits for the thread, and it receives no signals. False: no thread is available. */
+/* Starts a detached thread with all signals blocked. Returns false if it cannot be created. */
 bool thread_start_detached(void *(*run)(void *), void *arg);

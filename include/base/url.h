@@ -12,7 +12,7 @@ struct url {
     int port;             /* 0: the URL has none */
 };
 
-/* Tells "http://h:2379" from "h:2379". The URL may still be malformed. */
+/* Distinguishes "http://h:2379" from "h:2379". The URL may still be malformed. */
 bool url_has_scheme(const char *text);
 
 /* False unless `text` is a well-formed URL with a scheme, a host and, if any, a port above 0. */

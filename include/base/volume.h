@@ -7,6 +7,6 @@ struct volume {
     uint64_t free;
 };
 
-/* Blocks that only root may use count as neither size nor free space, as in df's "Use%". Touches the
- * disk. */
+/* Blocks reserved for root count toward neither size nor free space, as in df's "Use%". May block
+ * on the disk. */
 struct volume volume_of(const char *path);

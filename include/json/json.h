@@ -1,7 +1,8 @@
 #pragma once
-/* JSON values with the path in the message. A reader is a jansson object and the name under which a
- * person knows it; every getter says "<name>: <key>: not an integer" when it fails. jansson's words
- * for references are used: new, borrowed, takes. jansson itself is not hidden. */
+/* Helpers for reading and writing jansson values. A reader pairs an object with the name that a
+ * user knows it by, so that a getter can fail with "<name>: <key>: not an integer". Ownership is
+ * described in jansson's terms (new and borrowed references), and callers also use jansson
+ * directly. */
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -15,18 +16,17 @@ static inline void json_cleanup(json_t **json)
 }
 #define auto_json __attribute__((cleanup(json_cleanup)))
 
-/* Gives jansson the checked allocation of base/mem, and its hash a seed. Call once, in main, first. */
+/* Makes jansson allocate through base/mem.h and seeds its hash. Call once, early in main. */
 void json_setup(void);
 
-/* New reference. `name` is for the message. Errors: ERR_PROTOCOL with line and column. Any value is
- * accepted at the top; duplicate keys: the last wins, as in Python. */
+/* Returns a new reference. `name` appears in the error message. Errors: ERR_PROTOCOL, with line and
+ * column. Any value is accepted at the top level. Of duplicate keys the last wins, as in Python. */
 enum err_code json_parse(const char *bytes, size_t len, const char *name, json_t **ret_json,
                          struct err *err);
 
 struct json_reader {
-    const json_t
-        *object;      /* borrowed; anything but an object fails every getter with "not an object" */
-    const char *name; /* borrowed: "members/a" */
+    const json_t *object; /* borrowed; every getter fails if it is not an object */
+    const char *name;     /* borrowed; for error messages, such as "members/a" */
 };
 
 /* Required values. Errors: ERR_PROTOCOL. Strings are borrowed from the object. */
@@ -48,21 +48,22 @@ enum err_code json_opt_int(struct json_reader reader, const char *key, int64_t f
                            int64_t *ret_value, struct err *err);
 enum err_code json_opt_bool(struct json_reader reader, const char *key, bool fallback,
                             bool *ret_value, struct err *err);
-/* NULL when absent or null. */
+/* These return NULL if the value is absent or null. */
 enum err_code json_opt_object(struct json_reader reader, const char *key, const json_t **ret_object,
                               struct err *err);
 enum err_code json_opt_array(struct json_reader reader, const char *key, const json_t **ret_array,
                              struct err *err);
 
-/* Copies a required string into a fixed field. ERR_LIMIT "<name>: <key>: longer than …". */
+/* Copies a required string into a fixed-size buffer. Fails with ERR_LIMIT if it is too long. */
 enum err_code json_copy_string(struct json_reader reader, const char *key, char *ret_string,
                                size_t size, struct err *err);
 
-/* Both write what Python's json.dumps writes, byte for byte, so that Patroni's tools see no
- * difference: keys in their order, everything beyond ASCII as \u, reals as Python's repr (1.0, 1e-05).
- * Compact is separators=(',', ':'), Patroni's form of values in etcd: {"a":1,"b":"\u00e4"}. */
+/* json_write and json_write_python match Python's json.dumps byte for byte, so that Patroni's tools
+ * see no difference: keys keep their order, non-ASCII characters become \u escapes, and reals
+ * follow Python's repr (1.0, 1e-05). json_write uses the compact separators of Patroni's values in
+ * etcd: {"a":1,"b":"\u00e4"}. */
 void json_write(struct text *to, const json_t *json);
-/* The default separators, Patroni's form of REST bodies: {"a": 1, "b": "\u00e4"}. */
+/* Uses Python's default separators, as Patroni's REST bodies do: {"a": 1, "b": "\u00e4"}. */
 void json_write_python(struct text *to, const json_t *json);
-/* One string with its quotes. */
+/* Writes one quoted and escaped string. */
 void json_write_string(struct text *to, const char *string);

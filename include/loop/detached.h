@@ -1,7 +1,7 @@
 #pragma once
-/* One blocking call on a thread of its own. The loop's pool is not used: a silent DNS server would occupy
- * it and delay disk work and the exit of the process. The thread works on a copy of a plain value and
- * sends it back, so it shares no memory with the loop. */
+/* Runs one blocking call on a dedicated thread. The loop's thread pool is not used, because an
+ * unresponsive DNS server would occupy it and delay disk work and process exit. The thread works on
+ * a copy of a plain value and sends it back, so it shares no memory with the loop. */
 #include <stddef.h>
 
 #include "loop/loop.h"
@@ -9,14 +9,15 @@
 struct detached;
 
 typedef void detached_work_fn(void *value);
-/* Called once, from the loop or detached_wait; must free the handle, which ends the life of `value`. */
+/* Called once, from the loop or detached_wait. It must free the handle, which invalidates
+ * `value`. */
 typedef void detached_done_fn(void *arg, const void *value);
 
-/* `value` has no pointers and is a few kB at most. If the result is lost, `done` gets it back unchanged.
- * NULL: no thread or descriptor is available. */
+/* `value` must contain no pointers and be at most a few kB. If the result is lost, `done` receives
+ * the value unchanged. Returns NULL if no thread or descriptor is available. */
 struct detached *detached_start(struct loop *loop, detached_work_fn *work, const void *value,
                                 size_t size, detached_done_fn *done, void *arg);
-/* Only before the loop runs: blocks for up to `ms`, and calls `done` if the work ends in that time. */
+/* Blocks for up to `ms`, and calls `done` if the work finishes. Use only before the loop runs. */
 void detached_wait(struct detached *detached, int ms);
-/* Does not wait for the thread. NULL is fine; returns NULL. */
+/* Does not wait for the thread. Accepts NULL and returns NULL. */
 struct detached *detached_free(struct detached *detached);

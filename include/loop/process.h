@@ -1,6 +1,6 @@
 #pragma once
-/* A child process of our own (initdb, pg_rewind, a user's callback …): argument vector, environment,
- * captured output, a deadline. No shell. Postgres itself is never started here but by the guard. */
+/* Runs a child process (initdb, pg_rewind, a user's callback) without a shell, with captured output
+ * and a deadline. PostgreSQL itself is started by the guard, never here. */
 #include <stddef.h>
 
 #include "base/err.h"
@@ -10,9 +10,9 @@
 struct process;
 
 struct process_result {
-    int exit_code;      /* -1 when it ended by a signal */
-    int term_signal;    /* 0 when it exited */
-    bool timed_out;     /* the deadline passed: it was killed */
+    int exit_code;      /* -1 if it was killed by a signal */
+    int term_signal;    /* 0 if it exited normally */
+    bool timed_out;     /* it was killed because the deadline passed */
     const char *output; /* stdout and stderr mixed, the last 64 kB; borrowed during the callback */
 };
 
@@ -22,10 +22,10 @@ typedef void process_line_fn(void *arg, const char *line);
 
 struct process_spec {
     const char *const *argv; /* NULL-terminated; argv[0] is looked up in PATH */
-    const char *const *env;  /* NULL-terminated; NULL: inherit ours */
-    const char *cwd;         /* NULL: ours */
-    const char *input;       /* written to its standard input, then closed; NULL: /dev/null */
-    struct mono deadline;    /* killed with its process group then; MONO_NEVER is allowed */
+    const char *const *env;  /* NULL-terminated; NULL: inherit the environment */
+    const char *cwd;         /* NULL: inherit the working directory */
+    const char *input;       /* content of its standard input; NULL: /dev/null */
+    struct mono deadline;    /* when its process group is killed; may be MONO_NEVER */
     process_line_fn *line;
     process_done_fn *done;
     void *arg;
@@ -34,9 +34,10 @@ struct process_spec {
 /* Strings are copied. Errors: ERR_SYSTEM (not started; done is not called). */
 enum err_code process_start(struct loop *loop, const struct process_spec *spec,
                             struct process **ret_process, struct err *err);
-/* Also the ID of its process group; 0 once it has ended. */
+/* Returns the PID, which is also the process group ID, or 0 once the process has exited. */
 int process_id(const struct process *process);
-/* Sends a signal to it and to what it forked (its process group); nothing once it has ended. */
+/* Signals the child's process group. Does nothing once the child has exited. */
 void process_signal(struct process *process, int signum);
-/* Kills it if it still runs; `done` is not called afterwards; NULL is fine; returns NULL. */
+/* Kills the process if it is still running, without calling `done`. Accepts NULL and returns
+ * NULL. */
 struct process *process_free(struct process *process);

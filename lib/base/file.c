@@ -43,15 +43,16 @@ enum err_code file_read(const char *path, struct text *to, struct err *err)
 enum err_code file_publish(const char *directory, const char *name, const struct text *content,
                            struct err *err)
 {
-    char path[2 * LIMIT_PATH], fresh[2 * LIMIT_PATH];
+    char path[2 * LIMIT_PATH], temp_path[2 * LIMIT_PATH];
     (void)snprintf(path, sizeof(path), "%s/%s", directory, name);
-    (void)snprintf(fresh, sizeof(fresh), "%s/%s.new", directory, name);
+    (void)snprintf(temp_path, sizeof(temp_path), "%s/%s.new", directory, name);
     if (content->overflow)
         return err_set(err, ERR_LIMIT, "%s would exceed %zu bytes", path, content->max);
     errno = ENOSPC; /* for a short write */
-    auto_close int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+    auto_close int fd =
+        open(temp_path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd < 0 || write(fd, text_str(content), content->len) != (ssize_t)content->len ||
-        rename(fresh, path) != 0)
+        rename(temp_path, path) != 0)
         return err_errno(err, errno, "could not write %s", path);
     return ERR_OK;
 }

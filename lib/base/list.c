@@ -7,14 +7,14 @@
 #include "base/mem.h"
 #include "base/text.h"
 
-void *list_grow(void *items, size_t *room, size_t n, size_t size)
+void *list_grow(void *items, size_t *capacity, size_t n, size_t size)
 {
-    if (n <= *room)
+    if (n <= *capacity)
         return items;
     if (n > SIZE_MAX / 2 / size)
         abort();
-    *room = n + n / 2;
-    return mem_grow(items, *room * size);
+    *capacity = n + n / 2;
+    return mem_grow(items, *capacity * size);
 }
 
 /* The index of the first item that does not sort before `name`. */

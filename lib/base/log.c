@@ -11,15 +11,14 @@
 #include "base/clock.h"
 #include "base/limits.h"
 
-/* The log level and the stream are the one mutable global that the style allows. Work in the thread pool
- * logs, too. */
+/* The logger is the only permitted mutable global. Jobs in the thread pool also log. */
 static struct {
-    const char *who;
+    const char *member_name;
     _Atomic enum log_level lowest;
     bool json;
     _Atomic uint64_t dropped;
     log_sink_fn *_Atomic sink;
-} logger = { .who = "", .lowest = LOG_LEVEL_INFO };
+} logger = { .member_name = "", .lowest = LOG_LEVEL_INFO };
 
 static const char *const level_names[] = {
     [LOG_LEVEL_DEBUG] = "DEBUG",
@@ -28,9 +27,9 @@ static const char *const level_names[] = {
     [LOG_LEVEL_ERROR] = "ERROR",
 };
 
-void log_open(const char *who, enum log_level lowest, bool json)
+void log_open(const char *member_name, enum log_level lowest, bool json)
 {
-    logger.who = who;
+    logger.member_name = member_name;
     logger.lowest = lowest;
     logger.json = json;
 }
@@ -57,8 +56,8 @@ uint64_t log_dropped(void)
     return logger.dropped;
 }
 
-/* Standard error may be shared with other programs, so it is not made non-blocking: a line is
- * written only when poll says that there is room (a pipe then takes PIPE_BUF bytes at least). */
+/* Standard error may be shared with other programs, so it is not made non-blocking. Instead, a line
+ * is written only if poll reports it writable; a pipe then accepts at least PIPE_BUF bytes. */
 void log_to_stderr(const char *line, size_t len)
 {
     struct pollfd ready = { .fd = STDERR_FILENO, .events = POLLOUT };
@@ -73,7 +72,8 @@ void log_set_sink(log_sink_fn *sink)
     logger.sink = sink;
 }
 
-/* An error may be why the program exits, which the service manager's log should show. */
+/* Errors also go to standard error, so that the service manager's log shows why a program
+ * exited. */
 static void log_write(enum log_level level, const char *line, size_t len)
 {
     log_sink_fn *sink = logger.sink;
@@ -143,10 +143,10 @@ static void log_line(enum log_level level, const struct log_fields *fields, cons
         len =
             snprintf(line, sizeof(line),
                      "{\"time\":\"%sZ\",\"level\":\"%s\",\"member\":\"%s\",\"message\":\"%s\"%s}\n",
-                     at, level_names[level], logger.who, escaped, extra);
+                     at, level_names[level], logger.member_name, escaped, extra);
     } else {
-        len = snprintf(line, sizeof(line), "%sZ %-5s %s %s\n", at, level_names[level], logger.who,
-                       message);
+        len = snprintf(line, sizeof(line), "%sZ %-5s %s %s\n", at, level_names[level],
+                       logger.member_name, message);
     }
     if (len > 0)
         log_write(level, line, (size_t)len < sizeof(line) ? (size_t)len : sizeof(line) - 1);
@@ -174,12 +174,12 @@ void log_with(enum log_level level, struct log_fields fields, const char *format
     va_end(args);
 }
 
-void log_warn_lines(const char *what, const char *lines)
+void log_warn_lines(const char *prefix, const char *lines)
 {
     while (*lines != '\0') {
         size_t len = strcspn(lines, "\n");
         if (len > 0)
-            log_warn("%s: %.*s", what, (int)len, lines);
+            log_warn("%s: %.*s", prefix, (int)len, lines);
         lines += len + (lines[len] == '\n');
     }
 }

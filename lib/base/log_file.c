@@ -33,7 +33,7 @@ static struct {
             .written = PTHREAD_COND_INITIALIZER,
             .lines = { .max = LIMIT_LOG_QUEUE } };
 
-/* ---- the writer's thread ---------------------------------------------------------------------- */
+/* ---- writer thread --------------------------------------------------------------------------- */
 
 static void make_directories(const char *dir)
 {
@@ -73,8 +73,10 @@ static bool rotate(const char *path, int64_t kept)
     return rename(path, to) == 0;
 }
 
-/* The whole lines that fit into a file of `size` bytes; into an empty one, at least one. */
-static size_t fitting(const struct log_file_spec *spec, int64_t size, const char *lines, size_t len)
+/* Returns the length of the whole lines that can be appended to a file of `size` bytes without
+ * rotating it. An empty file always accepts at least one line. */
+static size_t bytes_before_rotation(const struct log_file_spec *spec, int64_t size,
+                                    const char *lines, size_t len)
 {
     if (spec->size_bytes == 0 || spec->kept == 0 || size + (int64_t)len <= spec->size_bytes)
         return len;
@@ -86,7 +88,7 @@ static size_t fitting(const struct log_file_spec *spec, int64_t size, const char
     return end != NULL ? (size_t)(end - lines) + 1 : len;
 }
 
-/* Writes some lines or rotates. The bytes written, or minus errno. */
+/* Writes some lines, or rotates the file. Returns the number of bytes written, or -errno. */
 static ssize_t write_some(const struct target *target, const char *path, const char *lines,
                           size_t len)
 {
@@ -97,7 +99,7 @@ static ssize_t write_some(const struct target *target, const char *path, const c
     if (S_ISREG(status.st_mode)) {
         if (target->spec.mode >= 0 && (int)(status.st_mode & 0777) != target->spec.mode)
             (void)fchmod(fd, (mode_t)target->spec.mode);
-        len = fitting(&target->spec, status.st_size, lines, len);
+        len = bytes_before_rotation(&target->spec, status.st_size, lines, len);
     }
     if (len == 0)
         return rotate(path, target->spec.kept) ? 0 : -errno;
@@ -105,7 +107,8 @@ static ssize_t write_some(const struct target *target, const char *path, const c
     return written > 0 ? written : written == 0 ? -EIO : -errno;
 }
 
-/* `failing`: the previous batch could not be written either. Returns that for the next one. */
+/* Returns true if the batch could not be written. `failing` is the result for the previous
+ * batch. */
 static bool write_batch(const struct target *target, const struct text *batch, bool failing)
 {
     char path[LIMIT_PATH + 32];
@@ -154,7 +157,7 @@ static void *run_writer(void *arg)
     return arg;
 }
 
-/* ---- every other thread ----------------------------------------------------------------------- */
+/* ---- other threads --------------------------------------------------------------------------- */
 
 static bool enqueue(const char *line, size_t len)
 {

@@ -15,8 +15,8 @@ bool url_has_scheme(const char *text)
     return strstr(text, "://") != NULL;
 }
 
-/* NULL: malformed. The caller frees it with curl_url_cleanup. */
-static CURLU *parse(const char *text)
+/* Returns NULL for a malformed URL. The caller frees the result with curl_url_cleanup. */
+static CURLU *parse_with_curl(const char *text)
 {
     CURLU *parsed = curl_url();
     if (parsed != NULL && curl_url_set(parsed, CURLUPART_URL, text, PARSE_FLAGS) == CURLUE_OK)
@@ -25,7 +25,7 @@ static CURLU *parse(const char *text)
     return NULL;
 }
 
-/* A part that the URL does not have is "". False: it does not fit, or libcurl failed. */
+/* A missing part yields "". Returns false if the part does not fit or libcurl fails. */
 static bool get_part(CURLU *parsed, CURLUPart part, char *to, size_t size)
 {
     char *value = NULL;
@@ -51,7 +51,7 @@ bool url_parse(const char *text, struct url *ret_url)
 {
     struct url url = { 0 };
     char port[sizeof("65535")] = "";
-    CURLU *parsed = url_has_scheme(text) ? parse(text) : NULL;
+    CURLU *parsed = url_has_scheme(text) ? parse_with_curl(text) : NULL;
     bool ok = parsed != NULL &&
               get_part(parsed, CURLUPART_SCHEME, url.scheme, sizeof(url.scheme)) &&
               get_host(parsed, url.host) && get_part(parsed, CURLUPART_PORT, port, sizeof(port));
@@ -69,7 +69,7 @@ bool url_with_path(struct text *to, const char *base, const char *path)
     auto_text struct text whole = text_new(LIMIT_PATH);
     /* libcurl would guess the scheme from host names such as "ftp.example.org". */
     text_addf(&whole, "%s%s", url_has_scheme(base) ? "" : "http://", base);
-    CURLU *parsed = whole.overflow ? NULL : parse(text_str(&whole));
+    CURLU *parsed = whole.overflow ? NULL : parse_with_curl(text_str(&whole));
     bool ok = parsed != NULL && curl_url_set(parsed, CURLUPART_PATH, "/", 0) == CURLUE_OK &&
               curl_url_set(parsed, CURLUPART_QUERY, NULL, 0) == CURLUE_OK &&
               curl_url_set(parsed, CURLUPART_FRAGMENT, NULL, 0) == CURLUE_OK &&

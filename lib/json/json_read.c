@@ -22,15 +22,15 @@ enum err_code json_parse(const char *bytes, size_t len, const char *name, json_t
     return ERR_OK;
 }
 
-static enum err_code wrong(struct json_reader reader, const char *key, const char *what,
-                           struct err *err)
+static enum err_code key_error(struct json_reader reader, const char *key, const char *problem,
+                               struct err *err)
 {
-    return err_set(err, ERR_PROTOCOL, "%s: %s: %s", reader.name, key, what);
+    return err_set(err, ERR_PROTOCOL, "%s: %s: %s", reader.name, key, problem);
 }
 
-/* Absent and null give NULL. */
-static enum err_code look_up(struct json_reader reader, const char *key, const json_t **ret_value,
-                             struct err *err)
+/* An absent key and a JSON null both yield NULL. */
+static enum err_code get_value(struct json_reader reader, const char *key, const json_t **ret_value,
+                               struct err *err)
 {
     if (!json_is_object(reader.object))
         return err_set(err, ERR_PROTOCOL, "%s: not an object", reader.name);
@@ -39,42 +39,42 @@ static enum err_code look_up(struct json_reader reader, const char *key, const j
     return ERR_OK;
 }
 
-/* The value of a key when it is there, with its type checked by one of the two. */
-static enum err_code find(struct json_reader reader, const char *key, json_type type,
-                          const char *wrong_type, const json_t **ret_value, struct err *err)
+/* Like get_value(), but fails with the message `wrong_type` if a value has another type. */
+static enum err_code get_optional(struct json_reader reader, const char *key, json_type type,
+                                  const char *wrong_type, const json_t **ret_value, struct err *err)
 {
     const json_t *value = NULL;
-    enum err_code code = look_up(reader, key, &value, err);
+    enum err_code code = get_value(reader, key, &value, err);
     if (code != ERR_OK)
         return code;
     if (value != NULL && json_typeof(value) != type)
-        return wrong(reader, key, wrong_type, err);
+        return key_error(reader, key, wrong_type, err);
     *ret_value = value;
     return ERR_OK;
 }
 
-static enum err_code need(struct json_reader reader, const char *key, json_type type,
-                          const char *wrong_type, const json_t **ret_value, struct err *err)
+static enum err_code get_required(struct json_reader reader, const char *key, json_type type,
+                                  const char *wrong_type, const json_t **ret_value, struct err *err)
 {
     const json_t *value = NULL;
-    enum err_code code = find(reader, key, type, wrong_type, &value, err);
+    enum err_code code = get_optional(reader, key, type, wrong_type, &value, err);
     if (code != ERR_OK)
         return code;
     if (value == NULL)
-        return wrong(reader, key, "missing", err);
+        return key_error(reader, key, "missing", err);
     *ret_value = value;
     return ERR_OK;
 }
 
-static enum err_code find_bool(struct json_reader reader, const char *key, const json_t **ret_value,
-                               struct err *err)
+static enum err_code get_optional_bool(struct json_reader reader, const char *key,
+                                       const json_t **ret_value, struct err *err)
 {
     const json_t *value = NULL;
-    enum err_code code = look_up(reader, key, &value, err);
+    enum err_code code = get_value(reader, key, &value, err);
     if (code != ERR_OK)
         return code;
     if (value != NULL && !json_is_boolean(value))
-        return wrong(reader, key, "not a boolean", err);
+        return key_error(reader, key, "not a boolean", err);
     *ret_value = value;
     return ERR_OK;
 }
@@ -83,7 +83,7 @@ enum err_code json_get_string(struct json_reader reader, const char *key, const 
                               struct err *err)
 {
     const json_t *value = NULL;
-    enum err_code code = need(reader, key, JSON_STRING, "not a string", &value, err);
+    enum err_code code = get_required(reader, key, JSON_STRING, "not a string", &value, err);
     if (code == ERR_OK)
         *ret_string = json_string_value(value);
     return code;
@@ -93,7 +93,7 @@ enum err_code json_get_int(struct json_reader reader, const char *key, int64_t *
                            struct err *err)
 {
     const json_t *value = NULL;
-    enum err_code code = need(reader, key, JSON_INTEGER, "not an integer", &value, err);
+    enum err_code code = get_required(reader, key, JSON_INTEGER, "not an integer", &value, err);
     if (code == ERR_OK)
         *ret_value = json_integer_value(value);
     return code;
@@ -103,11 +103,11 @@ enum err_code json_get_bool(struct json_reader reader, const char *key, bool *re
                             struct err *err)
 {
     const json_t *value = NULL;
-    enum err_code code = find_bool(reader, key, &value, err);
+    enum err_code code = get_optional_bool(reader, key, &value, err);
     if (code != ERR_OK)
         return code;
     if (value == NULL)
-        return wrong(reader, key, "missing", err);
+        return key_error(reader, key, "missing", err);
     *ret_value = json_is_true(value);
     return ERR_OK;
 }
@@ -115,20 +115,20 @@ enum err_code json_get_bool(struct json_reader reader, const char *key, bool *re
 enum err_code json_get_object(struct json_reader reader, const char *key, const json_t **ret_object,
                               struct err *err)
 {
-    return need(reader, key, JSON_OBJECT, "not an object", ret_object, err);
+    return get_required(reader, key, JSON_OBJECT, "not an object", ret_object, err);
 }
 
 enum err_code json_get_array(struct json_reader reader, const char *key, const json_t **ret_array,
                              struct err *err)
 {
-    return need(reader, key, JSON_ARRAY, "not an array", ret_array, err);
+    return get_required(reader, key, JSON_ARRAY, "not an array", ret_array, err);
 }
 
 enum err_code json_opt_string(struct json_reader reader, const char *key, const char *fallback,
                               const char **ret_string, struct err *err)
 {
     const json_t *value = NULL;
-    enum err_code code = find(reader, key, JSON_STRING, "not a string", &value, err);
+    enum err_code code = get_optional(reader, key, JSON_STRING, "not a string", &value, err);
     if (code == ERR_OK)
         *ret_string = value == NULL ? fallback : json_string_value(value);
     return code;
@@ -138,7 +138,7 @@ enum err_code json_opt_int(struct json_reader reader, const char *key, int64_t f
                            int64_t *ret_value, struct err *err)
 {
     const json_t *value = NULL;
-    enum err_code code = find(reader, key, JSON_INTEGER, "not an integer", &value, err);
+    enum err_code code = get_optional(reader, key, JSON_INTEGER, "not an integer", &value, err);
     if (code == ERR_OK)
         *ret_value = value == NULL ? fallback : json_integer_value(value);
     return code;
@@ -148,7 +148,7 @@ enum err_code json_opt_bool(struct json_reader reader, const char *key, bool fal
                             bool *ret_value, struct err *err)
 {
     const json_t *value = NULL;
-    enum err_code code = find_bool(reader, key, &value, err);
+    enum err_code code = get_optional_bool(reader, key, &value, err);
     if (code == ERR_OK)
         *ret_value = value == NULL ? fallback : json_is_true(value);
     return code;
@@ -157,13 +157,13 @@ enum err_code json_opt_bool(struct json_reader reader, const char *key, bool fal
 enum err_code json_opt_object(struct json_reader reader, const char *key, const json_t **ret_object,
                               struct err *err)
 {
-    return find(reader, key, JSON_OBJECT, "not an object", ret_object, err);
+    return get_optional(reader, key, JSON_OBJECT, "not an object", ret_object, err);
 }
 
 enum err_code json_opt_array(struct json_reader reader, const char *key, const json_t **ret_array,
                              struct err *err)
 {
-    return find(reader, key, JSON_ARRAY, "not an array", ret_array, err);
+    return get_optional(reader, key, JSON_ARRAY, "not an array", ret_array, err);
 }
 
 enum err_code json_copy_string(struct json_reader reader, const char *key, char *ret_string,

@@ -1,12 +1,12 @@
-/* Not json_dumps: its reals are %.17g (0.1 becomes 0.10000000000000001), which tools that compare
- * with Python's output would see. */
+/* json_dumps is not used because it prints reals with %.17g (0.1 becomes 0.10000000000000001),
+ * which differs from Python's output. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "json/json.h"
 
-struct style {
+struct separators {
     const char *comma;
     const char *colon;
 };
@@ -22,7 +22,7 @@ static size_t decode_utf8(const char *from, uint32_t *ret_character)
     size_t len = byte[0] >= 0xf0 ? 4 : byte[0] >= 0xe0 ? 3 : 2;
     uint32_t character = byte[0] & (0xffU >> (len + 1));
     for (size_t i = 1; i < len; i++) {
-        if ((byte[i] & 0xc0) != 0x80) { /* not from jansson: show the byte, do not run on */
+        if ((byte[i] & 0xc0) != 0x80) { /* invalid UTF-8: return the first byte alone */
             *ret_character = byte[0];
             return 1;
         }
@@ -67,9 +67,9 @@ static void write_escaped(struct text *to, uint32_t character)
     }
 }
 
-static bool is_plain(signed char c)
+static bool needs_no_escape(signed char c)
 {
-    return c >= 0x20 && c < 0x7f && c != '"' && c != '\\'; /* beyond ASCII char is negative */
+    return c >= 0x20 && c < 0x7f && c != '"' && c != '\\'; /* non-ASCII bytes are negative */
 }
 
 void json_write_string(struct text *to, const char *string)
@@ -77,7 +77,7 @@ void json_write_string(struct text *to, const char *string)
     text_add_bytes(to, "\"", 1);
     while (*string != '\0') {
         size_t plain = 0;
-        while (is_plain((signed char)string[plain]))
+        while (needs_no_escape((signed char)string[plain]))
             plain++;
         text_add_bytes(to, string, plain);
         string += plain;
@@ -90,8 +90,8 @@ void json_write_string(struct text *to, const char *string)
     text_add_bytes(to, "\"", 1);
 }
 
-/* Python's repr: the shortest digits that read back as the same number, an exponent only below 1e-4
- * and from 1e16 on, and a ".0" where it would look like an integer. */
+/* Writes a real as Python's repr does: the fewest digits that round-trip, an exponent only below
+ * 1e-4 and from 1e16 on, and ".0" after a whole number. */
 static void write_real(struct text *to, double value)
 {
     char digits[40];
@@ -103,8 +103,8 @@ static void write_real(struct text *to, double value)
     const char *exponent = strchr(digits, 'e');
     long power = exponent == NULL ? 0 : strtol(exponent + 1, NULL, 10);
     long shown = exponent == NULL ? 0 : (long)(exponent - digits);
-    long decimals =
-        shown - (digits[0] == '-' ? 1 : 0) - 1; /* after the first digit, with the dot */
+    /* Characters after the first digit, including the dot. */
+    long decimals = shown - (digits[0] == '-' ? 1 : 0) - 1;
     decimals = decimals > 0 ? decimals - 1 : 0;
     if (power < -4 || power >= 16) {
         text_addf(to, "%.*se%+03ld", (int)shown, digits, power);
@@ -114,24 +114,24 @@ static void write_real(struct text *to, double value)
     text_addf(to, "%.*f", (int)(after > 1 ? after : 1), value);
 }
 
-static void write_value(struct text *to, const json_t *json, const struct style *style);
+static void write_value(struct text *to, const json_t *json, const struct separators *separators);
 
-static void write_array(struct text *to, const json_t *json, const struct style *style)
+static void write_array(struct text *to, const json_t *json, const struct separators *separators)
 {
     text_add(to, "[");
     for (size_t i = 0; i < json_array_size(json); i++) {
         if (i > 0)
-            text_add(to, style->comma);
-        write_value(to, json_array_get(json, i), style);
+            text_add(to, separators->comma);
+        write_value(to, json_array_get(json, i), separators);
     }
     text_add(to, "]");
 }
 
-static void write_object(struct text *to, const json_t *json, const struct style *style)
+static void write_object(struct text *to, const json_t *json, const struct separators *separators)
 {
     text_add(to, "{");
     bool first = true;
-    /* jansson's iteration wants a mutable object although it changes nothing. */
+    /* jansson's iterators take a non-const object, although they do not modify it. */
     union {
         const json_t *in;
         json_t *out;
@@ -139,23 +139,23 @@ static void write_object(struct text *to, const json_t *json, const struct style
     for (void *at = json_object_iter(object.out); at != NULL;
          at = json_object_iter_next(object.out, at)) {
         if (!first)
-            text_add(to, style->comma);
+            text_add(to, separators->comma);
         first = false;
         json_write_string(to, json_object_iter_key(at));
-        text_add(to, style->colon);
-        write_value(to, json_object_iter_value(at), style);
+        text_add(to, separators->colon);
+        write_value(to, json_object_iter_value(at), separators);
     }
     text_add(to, "}");
 }
 
-static void write_value(struct text *to, const json_t *json, const struct style *style)
+static void write_value(struct text *to, const json_t *json, const struct separators *separators)
 {
     switch (json_typeof(json)) {
     case JSON_OBJECT:
-        write_object(to, json, style);
+        write_object(to, json, separators);
         break;
     case JSON_ARRAY:
-        write_array(to, json, style);
+        write_array(to, json, separators);
         break;
     case JSON_STRING:
         json_write_string(to, json_string_value(json));
@@ -180,10 +180,10 @@ static void write_value(struct text *to, const json_t *json, const struct style 
 
 void json_write(struct text *to, const json_t *json)
 {
-    write_value(to, json, &(struct style){ .comma = ",", .colon = ":" });
+    write_value(to, json, &(struct separators){ .comma = ",", .colon = ":" });
 }
 
 void json_write_python(struct text *to, const json_t *json)
 {
-    write_value(to, json, &(struct style){ .comma = ", ", .colon = ": " });
+    write_value(to, json, &(struct separators){ .comma = ", ", .colon = ": " });
 }

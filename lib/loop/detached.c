@@ -33,7 +33,7 @@ static void job_free(struct job *job)
     free(job);
 }
 
-static void *run(void *arg)
+static void *run_job(void *arg)
 {
     struct job *job = arg;
     job->work(job->value);
@@ -46,7 +46,8 @@ static void on_readable(void *arg, int events)
 {
     (void)events;
     struct detached *detached = arg;
-    (void)recv(detached->fd, detached->value, detached->size, 0); /* all of it, or nothing */
+    /* SOCK_SEQPACKET: all or nothing. */
+    (void)recv(detached->fd, detached->value, detached->size, 0);
     detached->done(detached->arg, detached->value);
 }
 
@@ -58,7 +59,7 @@ struct detached *detached_start(struct loop *loop, detached_work_fn *work, const
         return NULL;
     struct job *job = mem_struct(struct job);
     *job = (struct job){ fds[1], work, memcpy(mem_new(size), value, size), size };
-    if (!thread_start_detached(run, job)) {
+    if (!thread_start_detached(run_job, job)) {
         job_free(job);
         close(fds[0]);
         return NULL;

@@ -1,10 +1,12 @@
-/* libuv behind the verbs of loop.h.
+/* Implements loop.h on libuv.
  *
- * Timers are ours, not libuv's: libuv's clock is CLOCK_MONOTONIC, which stands still while the node
- * sleeps, and deadlines are CLOCK_BOOTTIME (design part 3). One timerfd carries the time by which one
- * of them must run; whatever wakes the loop before runs all that may.
- * One iteration is: prepare (arm the timerfd, forget the time), poll (descriptors), check (timers,
- * then deferred calls). loop_now is read at most once between two prepares. */
+ * libuv's timers are not used, because its CLOCK_MONOTONIC stops while the node is suspended, and
+ * deadlines use CLOCK_BOOTTIME. One timerfd is armed for the earliest time by which a timer must
+ * run. Any earlier wake-up also runs the timers that are already due.
+ *
+ * An iteration has three phases: prepare (arm the timerfd, discard the cached time), poll
+ * (descriptors) and check (timers, then deferred calls). loop_now reads the clock at most once per
+ * iteration. */
 #include "loop/loop.h"
 
 #include <assert.h>
@@ -19,7 +21,7 @@
 
 enum source_kind { SOURCE_TIMER, SOURCE_FD, SOURCE_SIGNAL, SOURCE_DEFER, SOURCE_WORK };
 
-/* A link in one of the loop's rings; a free link points to itself. */
+/* A node of a circular doubly linked list. An unlinked node points to itself. */
 struct ring {
     struct ring *next;
     struct ring *prev;
@@ -34,22 +36,22 @@ struct loop {
     uv_loop_t uv;
     uv_prepare_t prepare;
     uv_check_t check;
-    uv_idle_t busy; /* active while something is due: the poll does not wait then */
+    uv_idle_t busy; /* active while a callback is due, so that polling does not block */
     uv_poll_t timer_poll;
     int timer_fd;
-    struct mono timer_set; /* what the timerfd is armed for */
-    struct ring timers;    /* sorted by the time from which they may run */
+    struct mono timer_set; /* expiry time that the timerfd is armed for */
+    struct ring timers;    /* sorted by earliest run time */
     struct ring deferred;
     struct ring all;
-    int works;   /* in the thread pool */
-    int closing; /* handles between uv_close and its callback */
+    int running_jobs; /* jobs in the thread pool */
+    int closing;      /* handles between uv_close and its callback */
     bool running;
     struct iteration *iteration; /* behind a pointer: loop_now takes a const loop */
 };
 
 struct source {
     struct ring in_all;
-    struct ring in_queue; /* timers or deferred */
+    struct ring in_queue; /* link in the list of timers or of deferred calls */
     struct loop *loop;
     enum source_kind kind;
     void *arg;
@@ -147,8 +149,8 @@ static struct source *source_new(struct loop *loop, enum source_kind kind, void 
 
 /* --- the phases of an iteration --- */
 
-/* When the loop must be awake for a timer. */
-static struct mono next_latest(const struct loop *loop)
+/* Returns the latest time at which the loop can wake up without running a timer too late. */
+static struct mono next_wakeup(const struct loop *loop)
 {
     struct mono next = MONO_NEVER;
     struct ring *link = loop->timers.next;
@@ -179,14 +181,14 @@ static void set_timer_fd(struct loop *loop, struct mono at)
 
 static void on_busy(uv_idle_t *handle)
 {
-    (void)handle; /* being active is its whole purpose */
+    (void)handle; /* an active idle handle keeps the poll from blocking */
 }
 
 static void on_prepare(uv_prepare_t *handle)
 {
     struct loop *loop = handle->data;
-    struct mono next = next_latest(loop);
-    /* Armed to run at once, which needs no timerfd. */
+    struct mono next = next_wakeup(loop);
+    /* A timer that is already due needs no timerfd. */
     if (loop->iteration->known && !mono_before(loop->iteration->now, next))
         uv_idle_start(&loop->busy, on_busy);
     else
@@ -201,10 +203,11 @@ static void on_timer_fd(uv_poll_t *handle, int status, int events)
     struct loop *loop = handle->data;
     uint64_t expirations;
     (void)!read(loop->timer_fd, &expirations, sizeof(expirations));
-    loop->timer_set = MONO_NEVER; /* it has fired: the next prepare arms it anew */
+    loop->timer_set = MONO_NEVER; /* it has fired, so on_prepare must rearm it */
 }
 
-/* Due timers are taken out first, so that one that arms itself again waits for the next iteration. */
+/* Due timers are unlinked first, so that a timer that rearms itself waits for the next
+ * iteration. */
 static void run_timers(struct loop *loop)
 {
     struct ring due;
@@ -288,7 +291,7 @@ struct loop *loop_free(struct loop *loop)
         return NULL;
     while (!ring_empty(&loop->all))
         source_free(RING_ENTRY(loop->all.next, in_all));
-    while (loop->works > 0)
+    while (loop->running_jobs > 0)
         uv_run(&loop->uv, UV_RUN_ONCE);
     close_own_handle(loop, (uv_handle_t *)&loop->prepare);
     close_own_handle(loop, (uv_handle_t *)&loop->check);
@@ -297,7 +300,7 @@ struct loop *loop_free(struct loop *loop)
     close(loop->timer_fd);
     while (loop->closing > 0)
         uv_run(&loop->uv, UV_RUN_NOWAIT);
-    /* A library that joined by loop_uv closes its handles before; else this asserts in tests. */
+    /* Libraries that use loop_uv must have closed their handles by now, or the assertion fails. */
     int rc = uv_loop_close(&loop->uv);
     assert(rc == 0);
     (void)rc;
@@ -334,7 +337,7 @@ struct source *loop_timer(struct loop *loop, loop_fn *fn, void *arg)
 }
 
 /* A program has a few dozen timers: a sorted list is enough. Equal times fire in arming order. */
-static void arm(struct source *timer, struct mono at, struct mono latest)
+static void arm_timer(struct source *timer, struct mono at, struct mono latest)
 {
     assert(timer->kind == SOURCE_TIMER);
     ring_remove(&timer->in_queue);
@@ -351,7 +354,7 @@ static void arm(struct source *timer, struct mono at, struct mono latest)
 
 void source_arm_at(struct source *timer, struct mono at)
 {
-    arm(timer, at, at);
+    arm_timer(timer, at, at);
 }
 
 void source_arm_in(struct source *timer, int64_t ms)
@@ -362,7 +365,7 @@ void source_arm_in(struct source *timer, int64_t ms)
 void source_arm_loosely(struct source *timer, int64_t ms, int64_t slack_ms)
 {
     struct mono at = mono_add(loop_now(timer->loop), ms);
-    arm(timer, at, mono_add(at, slack_ms));
+    arm_timer(timer, at, mono_add(at, slack_ms));
 }
 
 void source_disarm(struct source *timer)
@@ -380,8 +383,9 @@ bool source_armed(const struct source *timer)
 
 static void start_poll(struct source *source);
 
-/* libuv stops polling when it sees POLLERR and says EBADF; the owner learns what happened from its
- * own read or write, so it is told that both are possible, and the poll goes on. */
+/* On POLLERR, libuv stops polling and reports EBADF. Polling is restarted and the descriptor is
+ * reported as readable and writable, so that the owner gets the real error from its read or
+ * write. */
 static void on_fd(uv_poll_t *handle, int status, int events)
 {
     struct source *source = handle->data;
@@ -476,7 +480,7 @@ void source_trigger(struct source *defer)
     uv_idle_start(&defer->loop->busy, on_busy);
 }
 
-/* --- work --- */
+/* --- thread pool jobs --- */
 
 static void on_work(uv_work_t *request)
 {
@@ -484,12 +488,12 @@ static void on_work(uv_work_t *request)
     source->work.work(source->arg);
 }
 
-static void on_worked(uv_work_t *request, int status)
+static void on_work_done(uv_work_t *request, int status)
 {
     (void)status;
     struct source *source = request->data;
     source->work.in_pool = false;
-    source->loop->works--;
+    source->loop->running_jobs--;
     if (!source->work.dropped) {
         source->work.done(source->arg);
         return;
@@ -507,14 +511,14 @@ struct source *loop_work(struct loop *loop, loop_fn *work, loop_fn *done, loop_f
     source->work.drop = drop;
     source->work.in_pool = true;
     source->work.request.data = source;
-    loop->works++;
-    int rc = uv_queue_work(&loop->uv, &source->work.request, on_work, on_worked);
+    loop->running_jobs++;
+    int rc = uv_queue_work(&loop->uv, &source->work.request, on_work, on_work_done);
     assert(rc == 0);
     (void)rc;
     return source;
 }
 
-/* --- the end --- */
+/* --- freeing sources --- */
 
 static void on_source_closed(uv_handle_t *handle)
 {

@@ -17,8 +17,8 @@
 #include "base/mem.h"
 #include "loop_internal.h"
 
-/* The child ends when its pidfd says so; output is then read until the pipe is empty, not until it
- * is closed: what the child left behind in the background may hold it open for ever. */
+/* A pidfd reports the child's exit. Its output is then read until the pipe is empty, not until EOF,
+ * because a background process left by the child may keep the pipe open forever. */
 struct process {
     pid_t pid;
     int pid_fd;
@@ -31,7 +31,7 @@ struct process {
     process_line_fn *line;
     process_done_fn *done;
     void *arg;
-    size_t line_start; /* where the line that is not yet complete begins in `output` */
+    size_t line_start; /* offset of the incomplete last line in `output` */
     struct text output;
 };
 
@@ -39,8 +39,8 @@ enum { OUTPUT_MAX = LIMIT_PROCESS_OUTPUT };
 
 /* --- output --- */
 
-/* Keeps the last part: a tool says what went wrong at its end. */
-static void drop_oldest(struct process *process, size_t room)
+/* Keeps the end of the output, where tools report their errors. */
+static void drop_oldest_output(struct process *process, size_t room)
 {
     struct text *output = &process->output;
     if (output->max - output->len >= room)
@@ -70,17 +70,17 @@ static void report_lines(struct process *process)
     }
 }
 
-/* Reads what is there, at most a bounded amount a turn; false when nothing more will come. */
-static bool read_output(struct process *process, int turns)
+/* Reads available output, at most `max_reads` chunks. Returns false on EOF or an error. */
+static bool read_output(struct process *process, int max_reads)
 {
     char chunk[4096];
-    while (turns-- > 0) {
+    while (max_reads-- > 0) {
         ssize_t got = read(process->output_fd, chunk, sizeof(chunk));
         if (got < 0 && errno == EINTR)
             continue;
         if (got <= 0)
             return got < 0 && errno == EAGAIN;
-        drop_oldest(process, (size_t)got);
+        drop_oldest_output(process, (size_t)got);
         text_add_bytes(&process->output, chunk, (size_t)got);
         report_lines(process);
     }
@@ -95,7 +95,7 @@ static void on_output(void *arg, int events)
         process->output_source = source_free(process->output_source);
 }
 
-/* --- the end --- */
+/* --- process exit --- */
 
 static void reap(int pid_fd, siginfo_t *ret_info)
 {
@@ -117,7 +117,7 @@ static void process_discard(struct process *process)
     free(process);
 }
 
-static void on_gone(void *arg, int events)
+static void on_child_exit(void *arg, int events)
 {
     (void)events;
     struct process *process = arg;
@@ -165,7 +165,7 @@ void process_signal(struct process *process, int signum)
         kill(-process->pid, signum);
 }
 
-static void on_orphan(struct source *source, int pid_fd)
+static void on_abandoned_child_exit(struct source *source, int pid_fd)
 {
     siginfo_t info;
     reap(pid_fd, &info);
@@ -179,15 +179,15 @@ struct process *process_free(struct process *process)
     if (process->pid != 0) {
         kill(-process->pid, SIGKILL);
         process->exit_source = source_free(process->exit_source);
-        loop_owned_fd(process->loop, take_fd(&process->pid_fd), on_orphan);
+        loop_owned_fd(process->loop, take_fd(&process->pid_fd), on_abandoned_child_exit);
     }
     process_discard(process);
     return NULL;
 }
 
-/* --- the start --- */
+/* --- process start --- */
 
-/* A file in memory instead of a pipe: nobody has to write it bit by bit. */
+/* Uses a memfd instead of a pipe, so that the loop need not write the input incrementally. */
 static enum err_code open_input(const char *input, int *ret_fd, struct err *err)
 {
     if (input == NULL) {
@@ -205,7 +205,8 @@ static enum err_code open_input(const char *input, int *ret_fd, struct err *err)
     return ERR_OK;
 }
 
-/* A session of its own, so that the deadline reaches what it forks; no signal blocked or ignored. */
+/* The child gets its own session, so that its descendants are also killed at the deadline. It
+ * starts with no signal blocked or ignored. */
 static int set_attributes(posix_spawnattr_t *attributes)
 {
     sigset_t all;
@@ -233,7 +234,7 @@ static int spawn(const struct process_spec *spec, int input, int output, pid_t *
         failed = posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
     if (failed == 0)
         failed = posix_spawn_file_actions_adddup2(&actions, output, STDERR_FILENO);
-    if (failed == 0) /* libraries do not always say O_CLOEXEC */
+    if (failed == 0) /* libraries do not always set O_CLOEXEC */
         failed = posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
     /* posix_spawn does not write through these; its prototype only lacks the const. */
     union {
@@ -261,8 +262,8 @@ static struct process *process_new(struct loop *loop, const struct process_spec 
     return process;
 }
 
-/* Without a pidfd nobody could wait for it: the child goes again. */
-static enum err_code give_up_child(pid_t pid, int errnum, struct err *err)
+/* Kills and reaps a child that cannot be monitored because pidfd_open failed. */
+static enum err_code kill_unmonitored_child(pid_t pid, int errnum, struct err *err)
 {
     kill(-pid, SIGKILL);
     while (waitpid(pid, NULL, 0) < 0 && errno == EINTR)
@@ -277,24 +278,24 @@ enum err_code process_start(struct loop *loop, const struct process_spec *spec,
     enum err_code code = open_input(spec->input, &input, err);
     if (code != ERR_OK)
         return code;
-    int ends[2];
-    if (pipe2(ends, O_CLOEXEC) < 0)
+    int pipe_fds[2];
+    if (pipe2(pipe_fds, O_CLOEXEC) < 0)
         return err_errno(err, errno, "pipe");
-    auto_close int read_end = ends[0];
-    auto_close int write_end = ends[1];
+    auto_close int read_end = pipe_fds[0];
+    auto_close int write_end = pipe_fds[1];
     pid_t pid = 0;
     int failed = spawn(spec, input, write_end, &pid);
     if (failed != 0)
         return err_errno(err, failed, "could not start %s", spec->argv[0]);
     int pid_fd = pidfd_open(pid, 0);
     if (pid_fd < 0)
-        return give_up_child(pid, errno, err);
+        return kill_unmonitored_child(pid, errno, err);
     (void)fcntl(pid_fd, F_SETFD, FD_CLOEXEC);
     struct process *process = process_new(loop, spec);
     process->pid = pid;
     process->pid_fd = pid_fd;
     process->output_fd = take_fd(&read_end);
-    process->exit_source = loop_fd(loop, pid_fd, LOOP_READ, on_gone, process);
+    process->exit_source = loop_fd(loop, pid_fd, LOOP_READ, on_child_exit, process);
     process->output_source = loop_fd(loop, process->output_fd, LOOP_READ, on_output, process);
     process->deadline = loop_timer(loop, on_deadline, process);
     source_arm_at(process->deadline, spec->deadline);

@@ -13,14 +13,14 @@
 
 enum {
     BACKLOG = 16,
-    CONNECTIONS = 32, /* more are closed at once */
+    CONNECTIONS_MAX = 32, /* further connections are closed at once */
     HEAD_MAX = 8192,
-    PATIENCE_MS = 5000, /* for a request and its answer */
+    REQUEST_TIMEOUT_MS = 5000, /* limit for a request and its response */
 };
 
-struct asking {
+struct connection {
     struct status_server *server;
-    struct asking *next;
+    struct connection *next;
     int fd;
     struct source *source;
     struct source *timer;
@@ -33,90 +33,91 @@ struct status_server {
     struct status_server_spec spec;
     int fd;
     struct source *source;
-    struct asking *first;
+    struct connection *first;
     int n;
 };
 
-static void asking_free(struct asking *asking)
+static void connection_free(struct connection *connection)
 {
-    struct status_server *server = asking->server;
-    struct asking **link = &server->first;
-    while (*link != asking)
+    struct status_server *server = connection->server;
+    struct connection **link = &server->first;
+    while (*link != connection)
         link = &(*link)->next;
-    *link = asking->next;
+    *link = connection->next;
     server->n--;
-    source_free(asking->source);
-    source_free(asking->timer);
-    close(asking->fd);
-    text_done(&asking->in);
-    text_done(&asking->out);
-    free(asking);
+    source_free(connection->source);
+    source_free(connection->timer);
+    close(connection->fd);
+    text_done(&connection->in);
+    text_done(&connection->out);
+    free(connection);
 }
 
-static void on_late(void *arg)
+static void on_timeout(void *arg)
 {
-    asking_free(arg);
+    connection_free(arg);
 }
 
 /* ---- one request ------------------------------------------------------------------------------ */
 
-static const char *word_of(int status)
+static const char *reason_phrase(int status)
 {
     return status == 200 ? "OK" : status == 404 ? "Not Found" : "Service Unavailable";
 }
 
-static void answer(struct asking *asking)
+static void build_response(struct connection *connection)
 {
-    const struct status_server_spec *spec = &asking->server->spec;
+    const struct status_server_spec *spec = &connection->server->spec;
     char method[16] = "", path[256] = "";
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
-    int fields = sscanf(text_str(&asking->in), "%15s %255[^? \r\n]", method, path);
+    int fields = sscanf(text_str(&connection->in), "%15s %255[^? \r\n]", method, path);
     bool head = strcmp(method, "HEAD") == 0;
     bool good = fields == 2 && (head || strcmp(method, "GET") == 0);
     int status = good ? spec->fn(spec->arg, path, &body) : 404;
-    text_addf(&asking->out,
+    text_addf(&connection->out,
               "HTTP/1.1 %d %s\r\nContent-Type: text/plain; version=0.0.4\r\nContent-Length: %zu\r\n"
               "Connection: close\r\n\r\n%s",
-              status, word_of(status), body.len, head ? "" : text_str(&body));
+              status, reason_phrase(status), body.len, head ? "" : text_str(&body));
 }
 
-/* True: all of it has gone out, or nobody takes it. */
-static bool send_some(struct asking *asking)
+/* Returns true once the whole response is sent, or sending has failed. */
+static bool send_some(struct connection *connection)
 {
-    while (asking->sent < asking->out.len) {
-        ssize_t n = send(asking->fd, asking->out.data + asking->sent,
-                         asking->out.len - asking->sent, MSG_NOSIGNAL | MSG_DONTWAIT);
+    while (connection->sent < connection->out.len) {
+        ssize_t n = send(connection->fd, connection->out.data + connection->sent,
+                         connection->out.len - connection->sent, MSG_NOSIGNAL | MSG_DONTWAIT);
         if (n < 0)
             return errno != EAGAIN && errno != EINTR;
-        asking->sent += (size_t)n;
+        connection->sent += (size_t)n;
     }
     return true;
 }
 
-/* True: the request is whole, or there will be none. */
-static bool read_some(struct asking *asking)
+/* Returns true once the request header is complete or too long, or the connection is closed. */
+static bool read_some(struct connection *connection)
 {
     char bytes[2048];
-    ssize_t n = recv(asking->fd, bytes, sizeof(bytes), MSG_DONTWAIT);
+    ssize_t n = recv(connection->fd, bytes, sizeof(bytes), MSG_DONTWAIT);
     if (n < 0 && (errno == EAGAIN || errno == EINTR))
         return false;
     if (n > 0)
-        text_add_bytes(&asking->in, bytes, (size_t)n);
-    return n <= 0 || asking->in.overflow || strstr(text_str(&asking->in), "\r\n\r\n") != NULL;
+        text_add_bytes(&connection->in, bytes, (size_t)n);
+    return n <= 0 || connection->in.overflow ||
+           strstr(text_str(&connection->in), "\r\n\r\n") != NULL;
 }
 
 static void on_ready(void *arg, int events)
 {
-    struct asking *asking = arg;
+    struct connection *connection = arg;
     (void)events;
-    if (asking->out.len == 0) {
-        if (!read_some(asking))
+    if (connection->out.len == 0) {
+        if (!read_some(connection))
             return;
-        answer(asking);
-        source_interest(asking->source, LOOP_WRITE);
+        build_response(connection);
+        source_interest(connection->source, LOOP_WRITE);
     }
-    if (send_some(asking))
-        asking_free(asking);
+    if (send_some(connection))
+        connection_free(connection);
 }
 
 static void on_connection(void *arg, int events)
@@ -124,18 +125,19 @@ static void on_connection(void *arg, int events)
     struct status_server *server = arg;
     (void)events;
     auto_close int fd = accept4(server->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
-    if (fd < 0 || server->n == CONNECTIONS)
+    if (fd < 0 || server->n == CONNECTIONS_MAX)
         return;
-    struct asking *asking = mem_struct(struct asking);
-    asking->server = server;
-    asking->fd = take_fd(&fd);
-    asking->in = text_new(HEAD_MAX);
-    asking->out = text_new(LIMIT_HTTP_BODY + LIMIT_HTTP_HEADER);
-    asking->source = loop_fd(server->spec.loop, asking->fd, LOOP_READ, on_ready, asking);
-    asking->timer = loop_timer(server->spec.loop, on_late, asking);
-    source_arm_in(asking->timer, PATIENCE_MS);
-    asking->next = server->first;
-    server->first = asking;
+    struct connection *connection = mem_struct(struct connection);
+    connection->server = server;
+    connection->fd = take_fd(&fd);
+    connection->in = text_new(HEAD_MAX);
+    connection->out = text_new(LIMIT_HTTP_BODY + LIMIT_HTTP_HEADER);
+    connection->source =
+        loop_fd(server->spec.loop, connection->fd, LOOP_READ, on_ready, connection);
+    connection->timer = loop_timer(server->spec.loop, on_timeout, connection);
+    source_arm_in(connection->timer, REQUEST_TIMEOUT_MS);
+    connection->next = server->first;
+    server->first = connection;
     server->n++;
 }
 
@@ -197,7 +199,7 @@ struct status_server *status_server_free(struct status_server *server)
     if (server == NULL)
         return NULL;
     while (server->first != NULL)
-        asking_free(server->first);
+        connection_free(server->first);
     source_free(server->source);
     close(server->fd);
     free(server);
