@@ -11,8 +11,8 @@ bool proc_is_ours(void);
  * children. This reaches a hundred backends in the time that a scan of /proc needs for a few. */
 void proc_kill_head_start(int child);
 
-/* SIGKILL to every descendant of this process. Returns how many were sent; -1 if /proc is of no use
- * here (then, as PID 1, everything that we may signal was). */
+/* Sends SIGKILL to every descendant of this process and returns their number. Returns -1 if /proc
+ * is unusable; PID 1 then falls back to kill(-1). */
 int proc_kill_descendants(void);
 
 /* Sends SIGKILL to all descendants of `root`, then to its process group and to `root` itself. */
