@@ -9,18 +9,18 @@
 #include "sidecar/postgres/declared/pass.h"
 
 enum {
-    START_MS = 250, /* leaves the first moments after a promotion to the clients */
+    START_MS = 250, /* lets clients reconnect first after a promotion */
     POLL_MS = 2000,
     POLL_SLACK_MS = 3000,
     RETRY_MS = 1000,
     RETRY_MAX_MS = 30000,
-    MISSING_ATTEMPTS = 4, /* before a missing file is reported; a volume may be filled late */
+    MISSING_ATTEMPTS = 4, /* before a missing file is reported; a volume may be populated late */
 };
 
 struct declared {
     struct postgres *postgres;
     bool active;
-    bool settled;
+    bool finished;
     bool forced;       /* the next load reads the files even if they are unchanged */
     unsigned attempts; /* passes begun since the last success or change */
     struct mono retry_at;
@@ -32,7 +32,7 @@ struct declared {
 };
 
 struct load {
-    struct declared *declared; /* only for the loop */
+    struct declared *declared; /* not to be used in the worker thread */
     struct declared_file *file;
 };
 
@@ -58,14 +58,14 @@ static void retry_later(struct declared *declared)
     source_arm_in(declared->timer, delay_ms < POLL_MS ? delay_ms : POLL_MS);
 }
 
-static void settle(struct declared *declared, const char *revision)
+static void finish_pass(struct declared *declared, const char *revision)
 {
-    declared->settled = true;
+    declared->finished = true;
     (void)text_copy(declared->revision, sizeof(declared->revision), revision);
     postgres_changed(declared->postgres);
 }
 
-static void on_passed(void *arg, size_t failures, const char *first)
+static void on_pass_done(void *arg, size_t failures, const char *first)
 {
     struct declared *declared = arg;
     struct alarms *alarms = &declared->postgres->alarms;
@@ -80,7 +80,7 @@ static void on_passed(void *arg, size_t failures, const char *first)
         retry_later(declared);
     }
     declared->pass = pass_free(declared->pass);
-    settle(declared, declared->file->spec->revision);
+    finish_pass(declared, declared->file->spec->revision);
 }
 
 static void report_unreadable(struct declared *declared)
@@ -93,7 +93,7 @@ static void report_unreadable(struct declared *declared)
                 "cannot use pgvigil.roles_file: %s. Roles and databases stay as they are until the "
                 "file is corrected",
                 err->text);
-    settle(declared, "");
+    finish_pass(declared, "");
 }
 
 static void begin_pass(struct declared *declared, struct declared_file *file)
@@ -117,7 +117,7 @@ static void begin_pass(struct declared *declared, struct declared_file *file)
         .declared = file->spec,
         .bootstrap = file->bootstrap,
         .log_failures = declared->attempts == 1,
-        .done = on_passed,
+        .done = on_pass_done,
         .arg = declared,
     });
 }
@@ -164,7 +164,7 @@ static void on_timer(void *arg)
 static void deactivate(struct declared *declared)
 {
     declared->active = false;
-    declared->settled = false;
+    declared->finished = false;
     declared->revision[0] = '\0';
     declared->work = source_free(declared->work);
     declared->pass = pass_free(declared->pass);
@@ -204,7 +204,7 @@ void declared_reload(struct declared *declared)
 
 bool declared_pending(const struct declared *declared)
 {
-    return is_configured(declared) && !declared->settled;
+    return is_configured(declared) && !declared->finished;
 }
 
 void declared_fill(const struct declared *declared, struct pg_facts *facts)

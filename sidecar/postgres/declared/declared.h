@@ -1,10 +1,10 @@
 #pragma once
-/* Keeps the roles and databases of pgvigil.roles_file in place while this member is the primary. A pass
- * runs when it becomes the primary, when a file changes, at a reload, and again after a failure. It uses
- * neither the plan runner nor the guard. A standby, or a member without the option, has no timer.
+/* Reconciles the roles and databases in pgvigil.roles_file while this member is the primary. A pass
+ * over the file runs when the member becomes the primary, when a file changes, at a reload, and
+ * again after a failure. It uses neither the plan runner nor the guard. On a standby, or without
+ * the option, no timer runs.
  *
- *   inactive -> waiting -> loading -> passing -> waiting ...
- */
+ * While active, it cycles through three states: waiting, loading the file, and running a pass. */
 #include "sidecar/core/view.h"
 #include "sidecar/postgres/probe/facts.h"
 
@@ -14,10 +14,11 @@ struct declared;
 struct declared *declared_new(struct postgres *postgres);
 struct declared *declared_free(struct declared *declared);
 
-/* In each cycle. Abandons the pass if this member is no longer the primary. */
+/* Call in each cycle. Abandons a running pass if this member is no longer the primary. */
 void declared_see(struct declared *declared, const struct view *view);
 void declared_reload(struct declared *declared);
-/* No pass has ended yet, with or without failures, since this member became the primary. */
+/* True if roles_file is set and no pass has ended, with or without failures, since this member
+ * became the primary. */
 bool declared_pending(const struct declared *declared);
 /* Sets roles_revision and roles_error. */
 void declared_fill(const struct declared *declared, struct pg_facts *facts);

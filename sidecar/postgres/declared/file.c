@@ -14,7 +14,7 @@
 
 enum { FINGERPRINT_ROUNDS = 4096 }; /* as costly to guess as a SCRAM verifier */
 
-struct declared_file *declared_file_new(const struct config *config, const char *mark,
+struct declared_file *declared_file_new(const struct config *config, const char *marker,
                                         const json_t *stamps)
 {
     const struct config_postgresql *pg = &config->postgresql;
@@ -22,7 +22,7 @@ struct declared_file *declared_file_new(const struct config *config, const char 
                                 pg->rewind.username };
     struct declared_file *file = mem_struct(struct declared_file);
     file->path = mem_strdup(config->roles_file);
-    file->mark = mem_strdup(mark);
+    file->mark = mem_strdup(marker);
     file->stamps = json_deep_copy(stamps);
     size_t n = 0;
     for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++)
@@ -55,8 +55,9 @@ static json_t *stamp_of(const char *path)
                         (intmax_t)status.st_ctim.tv_sec, status.st_ctim.tv_nsec);
 }
 
-/* Before the file is read, so that a write in between counts as a change. False: it is missing. */
-static bool note(struct declared_file *file, const char *path)
+/* Records the file's stamp. Call it before reading the file, so that a write in between is seen as
+ * a change. False if the file is missing. */
+static bool record_stamp(struct declared_file *file, const char *path)
 {
     json_t *stamp = stamp_of(path);
     bool exists = !json_is_null(stamp);
@@ -80,7 +81,7 @@ static enum err_code read_password(struct declared_file *file, struct task *task
 {
     const char *path = task_text(task, "password_file");
     if (path != NULL)
-        (void)note(file, path);
+        (void)record_stamp(file, path);
     enum err_code code = path != NULL
                              ? password_read_file(path, &task->password, err)
                              : password_clean(task_text(task, "password"), &task->password, err);
@@ -101,7 +102,8 @@ static enum err_code read_spec(struct declared_file *file, struct err *err)
     auto_text struct text text = text_new(LIMIT_FILE);
     auto_json json_t *tree = NULL;
     enum err_code code = file_read(file->path, &text, err);
-    /* JSON first: libyaml rejects its surrogate pairs. Its errors quote the input, so they are dropped. */
+    /* Try JSON first, because libyaml rejects JSON's surrogate pairs. JSON errors quote the input,
+     * so they are discarded. */
     if (code == ERR_OK && json_parse(text_str(&text), text.len, file->path, &tree, NULL) != ERR_OK)
         code = yaml_parse_written(text_str(&text), text.len, file->path, &tree, NULL, err);
     if (code != ERR_OK)
@@ -117,8 +119,8 @@ void declared_file_load(struct declared_file *file)
     json_decref(file->stamps);
     file->stamps = json_object();
     file->loaded = true;
-    file->bootstrap = note(file, file->mark);
-    (void)note(file, file->path);
+    file->bootstrap = record_stamp(file, file->mark);
+    (void)record_stamp(file, file->path);
     if (read_spec(file, &file->err) != ERR_OK)
         return;
     for (size_t i = 0; i < file->spec->n; i++) {

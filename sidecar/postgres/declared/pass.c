@@ -16,8 +16,8 @@ enum {
     SQL_MAX = 65000,    /* below the limit of session_query */
 };
 
-/* A short lock_timeout, because clients queue behind a statement that waits for a lock. The CONTEXT
- * of an error can quote statements. */
+/* lock_timeout is short because clients queue behind a statement that waits for a lock. Logging is
+ * terse because the CONTEXT of an error can quote statements. */
 static const char settings[] =
     "-c lock_timeout=2s -c statement_timeout=10min -c log_error_verbosity=terse";
 
@@ -26,21 +26,21 @@ struct pass {
     struct source *next;
     struct session *session;
     const char *database; /* of the session; NULL: postgresql.database */
-    size_t at;
+    size_t task_index;
     unsigned changes; /* of the current task */
-    size_t granted;   /* its recorded memberships when they were last observed */
-    bool present;     /* its object existed when it was last observed */
+    size_t granted;   /* number of recorded memberships at the last query */
+    bool present;     /* the task's object existed at the last query */
     bool no_ledger;
     bool *skipped; /* by task */
     size_t failures;
-    struct text first;
+    struct text first_failures;
 };
 
-static void observe(struct pass *pass);
+static void query_state(struct pass *pass);
 
-static const struct task *current(const struct pass *pass)
+static const struct task *current_task(const struct pass *pass)
 {
-    return &pass->spec.declared->tasks[pass->at];
+    return &pass->spec.declared->tasks[pass->task_index];
 }
 
 static bool is_about_role(const struct task *task)
@@ -51,23 +51,23 @@ static bool is_about_role(const struct task *task)
 /* The later tasks of a role or database that does not exist would only repeat its failure. */
 static void skip_dependents(struct pass *pass)
 {
-    const struct task *task = current(pass);
-    for (size_t i = pass->at + 1; i < pass->spec.declared->n; i++) {
+    const struct task *task = current_task(pass);
+    for (size_t i = pass->task_index + 1; i < pass->spec.declared->n; i++) {
         const struct task *other = &pass->spec.declared->tasks[i];
         if (is_about_role(other) == is_about_role(task) && strcmp(other->name, task->name) == 0)
             pass->skipped[i] = true;
     }
 }
 
-static void advance(struct pass *pass)
+static void next_task(struct pass *pass)
 {
-    pass->at++;
+    pass->task_index++;
     source_trigger(pass->next);
 }
 
-static void fail(struct pass *pass, const char *cause, const char *remedy)
+static void fail_task(struct pass *pass, const char *cause, const char *remedy)
 {
-    const struct task *task = current(pass);
+    const struct task *task = current_task(pass);
     auto_text struct text line = text_new(LIMIT_LOG_LINE);
     task_describe(task, &line);
     text_addf(&line, ": %s%s%s", cause, remedy != NULL ? "; " : "", remedy != NULL ? remedy : "");
@@ -75,47 +75,47 @@ static void fail(struct pass *pass, const char *cause, const char *remedy)
     if (pass->spec.log_failures)
         log_warn("roles: %s", text_str(&line));
     if (pass->failures++ == 0)
-        text_addf(&pass->first, "%.600s", text_str(&line));
-    else if (pass->first.len + 2 + line.len <= pass->first.max)
-        text_addf(&pass->first, ". %s", text_str(&line));
+        text_addf(&pass->first_failures, "%.600s", text_str(&line));
+    else if (pass->first_failures.len + 2 + line.len <= pass->first_failures.max)
+        text_addf(&pass->first_failures, ". %s", text_str(&line));
     pass->no_ledger |= task->kind == TASK_LEDGER;
     if ((task->kind == TASK_ROLE || task->kind == TASK_DATABASE) && task->problem == NULL &&
         !pass->present)
         skip_dependents(pass);
-    advance(pass);
+    next_task(pass);
 }
 
-static void fail_with(struct pass *pass, const struct session_answer *answer)
+static void fail_task_with_error(struct pass *pass, const struct session_answer *answer)
 {
     const char *cause = answer->err->text;
     if (text_starts_with(cause, "ERROR:  "))
         cause += strlen("ERROR:  ");
-    fail(pass, cause, declared_sql_remedy(current(pass), answer->sqlstate));
+    fail_task(pass, cause, declared_sql_remedy(current_task(pass), answer->sqlstate));
 }
 
 static void on_changed(void *arg, const struct session_answer *answer)
 {
     struct pass *pass = arg;
     if (answer->code == ERR_OK)
-        observe(pass);
+        query_state(pass);
     else
-        fail_with(pass, answer);
+        fail_task_with_error(pass, answer);
 }
 
-static void succeed(struct pass *pass)
+static void finish_task(struct pass *pass)
 {
     if (pass->changes > 0) {
-        auto_text struct text what = text_new(LIMIT_LOG_LINE);
-        task_describe(current(pass), &what);
-        text_make_printable(what.data);
-        log_info("roles: reconciled %s", text_str(&what));
+        auto_text struct text description = text_new(LIMIT_LOG_LINE);
+        task_describe(current_task(pass), &description);
+        text_make_printable(description.data);
+        log_info("roles: reconciled %s", text_str(&description));
     }
-    advance(pass);
+    next_task(pass);
 }
 
-static void change(struct pass *pass, const json_t *state)
+static void apply_change(struct pass *pass, const json_t *state)
 {
-    const struct task *task = current(pass);
+    const struct task *task = current_task(pass);
     auto_free char *verifier =
         task->password != NULL ? session_verifier(pass->session, task->name, task->password) : NULL;
     const struct task_facts facts = { state, pass->spec.bootstrap, verifier };
@@ -127,13 +127,13 @@ static void change(struct pass *pass, const json_t *state)
         pass->changes = 1; /* many revocations take several rounds */
     pass->granted = granted;
     if (declared_sql_change(task, &facts, &sql, &err) != ERR_OK)
-        fail(pass, err.text, NULL);
+        fail_task(pass, err.text, NULL);
     else if (sql.overflow)
-        fail(pass, "too many changes at once", "make them in smaller steps");
+        fail_task(pass, "too many changes at once", "make them in smaller steps");
     else if (sql.len == 0)
-        succeed(pass);
+        finish_task(pass);
     else if (pass->changes++ == MAX_CHANGES)
-        fail(pass, "the change had no effect", "look for another program that reverts it");
+        fail_task(pass, "the change had no effect", "look for another program that reverts it");
     else
         session_query(pass->session, &(struct session_query){
                                          .sql = text_str(&sql),
@@ -143,31 +143,31 @@ static void change(struct pass *pass, const json_t *state)
                                      });
 }
 
-static void on_observed(void *arg, const struct session_answer *answer)
+static void on_state(void *arg, const struct session_answer *answer)
 {
     struct pass *pass = arg;
     auto_json json_t *state = NULL;
     if (answer->code != ERR_OK) {
-        fail_with(pass, answer);
+        fail_task_with_error(pass, answer);
         return;
     }
     const char *value = PQgetvalue(answer->result, 0, 0);
     if (json_parse(value, strlen(value), "state", &state, NULL) == ERR_OK)
-        change(pass, state);
+        apply_change(pass, state);
     else
-        fail(pass, "the catalog has text that is not valid UTF-8", "correct it with SQL");
+        fail_task(pass, "the catalog has text that is not valid UTF-8", "correct it with SQL");
 }
 
-static void observe(struct pass *pass)
+static void query_state(struct pass *pass)
 {
     auto_text struct text sql = text_new(SQL_MAX);
-    declared_sql_observe(current(pass), &sql);
+    declared_sql_observe(current_task(pass), &sql);
     session_query(pass->session, &(struct session_query){
                                      .sql = text_str(&sql),
                                      .shape = SESSION_ROW,
                                      .columns = 1,
                                      .deadline = mono_add(loop_now(pass->spec.loop), OBSERVE_MS),
-                                     .done = on_observed,
+                                     .done = on_state,
                                      .arg = pass,
                                  });
 }
@@ -191,24 +191,24 @@ static void use_database(struct pass *pass, const char *database)
 static void on_next(void *arg)
 {
     struct pass *pass = arg;
-    if (pass->at == pass->spec.declared->n) {
-        pass->spec.done(pass->spec.arg, pass->failures, text_str(&pass->first));
+    if (pass->task_index == pass->spec.declared->n) {
+        pass->spec.done(pass->spec.arg, pass->failures, text_str(&pass->first_failures));
         return;
     }
-    const struct task *task = current(pass);
+    const struct task *task = current_task(pass);
     bool needs_ledger = is_about_role(task) && task->kind != TASK_ROLE;
     pass->changes = 0;
     pass->present = false;
     if (task->problem != NULL) {
-        fail(pass, task->problem, NULL);
+        fail_task(pass, task->problem, NULL);
     } else if (pass->spec.bootstrap && task_flag(task, "after_bootstrap", false)) {
         skip_dependents(pass);
-        advance(pass);
-    } else if (pass->skipped[pass->at] || (needs_ledger && pass->no_ledger)) {
-        advance(pass);
+        next_task(pass);
+    } else if (pass->skipped[pass->task_index] || (needs_ledger && pass->no_ledger)) {
+        next_task(pass);
     } else {
         use_database(pass, task->kind == TASK_EXTENSION ? task->name : NULL);
-        observe(pass);
+        query_state(pass);
     }
 }
 
@@ -217,7 +217,7 @@ struct pass *pass_new(const struct pass_spec *spec)
     struct pass *pass = mem_struct(struct pass);
     pass->spec = *spec;
     pass->skipped = mem_array(spec->declared->n + 1, sizeof(bool));
-    pass->first = text_new(ALARM_TEXT_MAX - 128);
+    pass->first_failures = text_new(ALARM_TEXT_MAX - 128);
     pass->next = loop_defer(spec->loop, on_next, pass);
     source_trigger(pass->next);
     return pass;
@@ -229,7 +229,7 @@ struct pass *pass_free(struct pass *pass)
         return NULL;
     session_free(pass->session);
     source_free(pass->next);
-    text_done(&pass->first);
+    text_done(&pass->first_failures);
     free(pass->skipped);
     free(pass);
     return NULL;

@@ -1,6 +1,7 @@
 #pragma once
-/* One pass over the tasks of a spec, on connections of its own. Each task's object is observed and changed
- * until it is as declared, so a pass can be abandoned at any point and repeated on any primary. */
+/* One reconciliation pass over the tasks of a spec, on its own connections. Each task's object is
+ * queried and changed until it matches the declaration, so a pass can be abandoned at any point and
+ * repeated on any primary. */
 #include "sidecar/postgres/declared/spec.h"
 #include "sidecar/postgres/probe/session.h"
 

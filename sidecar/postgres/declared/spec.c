@@ -87,8 +87,9 @@ static bool is_name(const json_t *value)
 
 _Static_assert(LIMIT_DECLARED == 4096, "the message below names it");
 
-/* What the value should have been; NULL: it is valid. */
-static const char *expectation(const json_t *value, enum value_type type)
+/* Returns a description of the expected value for an error message, or NULL if the value is
+ * valid. */
+static const char *expected_value(const json_t *value, enum value_type type)
 {
     static const char *const policies[] = { "always", "on-change", NULL };
     static const char *const providers[] = { "libc", "icu", "builtin", NULL };
@@ -128,8 +129,9 @@ static enum err_code check_keys(json_t *entry, const struct key *keys, struct er
             key++;
         if (key->name == NULL)
             return err_set(err, ERR_INVALID, "unknown key \"%.40s\"; see docs/roles.md", name);
-        if (!json_is_null(value) && expectation(value, key->type) != NULL)
-            return err_set(err, ERR_INVALID, "%s must be %s", name, expectation(value, key->type));
+        if (!json_is_null(value) && expected_value(value, key->type) != NULL)
+            return err_set(err, ERR_INVALID, "%s must be %s", name,
+                           expected_value(value, key->type));
     }
     return ERR_OK;
 }
@@ -187,8 +189,8 @@ static enum err_code check_database(const json_t *entry, struct err *err)
 
 /* ---- tasks ---- */
 
-static struct task *add(struct declared_spec *spec, enum task_kind kind, const char *name,
-                        const json_t *entry)
+static struct task *add_task(struct declared_spec *spec, enum task_kind kind, const char *name,
+                             const json_t *entry)
 {
     if ((spec->n & (spec->n + 1)) == 0) /* 0, 1, 3, 7, ...: the array is full */
         spec->tasks = mem_grow(spec->tasks, (2 * spec->n + 1) * sizeof(*spec->tasks));
@@ -204,30 +206,30 @@ static void add_memberships(struct declared_spec *spec, enum task_kind kind, str
     if (role.kind != TASK_ROLE || role.problem != NULL || task_flag(&role, "password_only", false))
         return;
     if (kind == TASK_REVOKE) {
-        add(spec, kind, role.name, role.entry);
+        add_task(spec, kind, role.name, role.entry);
         return;
     }
     json_array_foreach (json_object_get(role.entry, "in_roles"), at, group)
-        add(spec, kind, role.name, role.entry)->item = json_string_value(group);
+        add_task(spec, kind, role.name, role.entry)->item = json_string_value(group);
 }
 
-/* All roles precede the memberships, so that the order of entries does not matter. Revocations precede
- * grants, so that a membership can be reversed. */
+/* All roles precede the memberships, so that the order of entries does not matter. Revocations
+ * precede grants, so that a membership can be reversed. */
 static void add_roles(struct declared_spec *spec, const json_t *roles, const char *const *reserved)
 {
     size_t at;
     const json_t *entry;
     struct err err;
     if (json_array_size(roles) > 0)
-        add(spec, TASK_LEDGER, NULL, NULL);
+        add_task(spec, TASK_LEDGER, NULL, NULL);
     json_array_foreach (roles, at, entry) {
         const char *name = text_of(entry, "name");
-        struct task *role = add(spec, TASK_ROLE, name, entry);
+        struct task *role = add_task(spec, TASK_ROLE, name, entry);
         if (check_entry(roles, at, role_keys, &err) != ERR_OK ||
             check_role(entry, reserved, &err) != ERR_OK)
             role->problem = mem_strdup(err.text);
         else if (task_has_password(role))
-            add(spec, TASK_PASSWORD, name, entry)->problem =
+            add_task(spec, TASK_PASSWORD, name, entry)->problem =
                 mem_strdup(text_of(entry, "password_error"));
     }
     size_t n = spec->n;
@@ -246,7 +248,7 @@ static void add_extensions(struct declared_spec *spec, const char *database, jso
             entry = json_pack("{s:O}", "name", entry);
             json_array_set_new(extensions, at, entry);
         }
-        struct task *task = add(spec, TASK_EXTENSION, database, entry);
+        struct task *task = add_task(spec, TASK_EXTENSION, database, entry);
         task->item = text_of(entry, "name") != NULL ? text_of(entry, "name") : "";
         if (check_entry(extensions, at, extension_keys, &err) != ERR_OK)
             task->problem = mem_strdup(err.text);
@@ -260,7 +262,7 @@ static void add_databases(struct declared_spec *spec, const json_t *databases)
     const json_t *entry;
     struct err err;
     json_array_foreach (databases, at, entry) {
-        struct task *task = add(spec, TASK_DATABASE, text_of(entry, "name"), entry);
+        struct task *task = add_task(spec, TASK_DATABASE, text_of(entry, "name"), entry);
         if (check_entry(databases, at, database_keys, &err) != ERR_OK ||
             check_database(entry, &err) != ERR_OK)
             task->problem = mem_strdup(err.text);

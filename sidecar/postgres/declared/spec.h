@@ -1,6 +1,6 @@
 #pragma once
-/* The content of pgvigil.roles_file (docs/roles.md) as an ordered list of tasks. Each task succeeds or
- * fails alone, and an invalid entry becomes a task that only carries its problem. No I/O. */
+/* The content of pgvigil.roles_file (docs/roles.md) as an ordered list of tasks. Each task succeeds
+ * or fails independently. An invalid entry becomes a task that only reports its error. No I/O. */
 #include "json/json.h"
 
 enum task_kind {
@@ -17,10 +17,10 @@ enum { TASK_FINGERPRINT_SIZE = 65 };
 
 struct task {
     enum task_kind kind;
-    const char *name;    /* of the role or database; borrowed from the tree, like the next two */
+    const char *name;    /* of the role or database; borrowed from `tree`, as are the next two */
     const char *item;    /* GRANT: the granted role. EXTENSION: its name. Otherwise NULL */
     const json_t *entry; /* of the role, database or extension */
-    char *problem;       /* why it cannot run; NULL: it can */
+    char *problem;       /* why the task cannot run; NULL if it can */
     char *password;      /* PASSWORD: set by declared_file_load, like the fingerprint */
     char fingerprint[TASK_FINGERPRINT_SIZE];
 };
@@ -32,13 +32,13 @@ struct declared_spec {
     struct task *tasks;
 };
 
-/* `reserved`: pgvigil's own roles, NULL-terminated. Errors: ERR_INVALID, for the file as a
- * whole. */
+/* `reserved` lists pgvigil's own roles, NULL-terminated. Returns ERR_INVALID only if the top level
+ * of the file is invalid. */
 enum err_code declared_spec_new(json_t *tree, const char *const *reserved,
                                 struct declared_spec **ret_spec, struct err *err);
 struct declared_spec *declared_spec_free(struct declared_spec *spec);
 
-/* A key of the task's entry. The text is NULL if the key is absent. */
+/* Look up a key in the task's entry. If it is absent, they return NULL or `fallback`. */
 const char *task_text(const struct task *task, const char *key);
 bool task_flag(const struct task *task, const char *key, bool fallback);
 bool task_has_password(const struct task *task);

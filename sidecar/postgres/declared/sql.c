@@ -7,26 +7,26 @@
 #include "sidecar/postgres/passwords/role_password.h"
 #include "sidecar/postgres/probe/session.h"
 
-/* Appends `pattern`, in which each %I and %L stands for a string argument, quoted as an identifier or
- * a literal. */
-static void add(struct text *sql, const char *pattern, ...)
+/* Appends `pattern`, in which each %I and %L stands for a string argument, quoted as an identifier
+ * or a literal. */
+static void add_sql(struct text *sql, const char *pattern, ...)
 {
     va_list args;
     va_start(args, pattern);
-    const char *mark;
-    while ((mark = strchr(pattern, '%')) != NULL) {
+    const char *specifier;
+    while ((specifier = strchr(pattern, '%')) != NULL) {
         const char *value = va_arg(args, const char *);
         auto_free char *quoted =
-            mark[1] == 'I' ? session_quote_identifier(value) : session_quote_literal(value);
-        text_add_bytes(sql, pattern, (size_t)(mark - pattern));
+            specifier[1] == 'I' ? session_quote_identifier(value) : session_quote_literal(value);
+        text_add_bytes(sql, pattern, (size_t)(specifier - pattern));
         text_add(sql, quoted);
-        pattern = mark + 2;
+        pattern = specifier + 2;
     }
     text_add(sql, pattern);
     va_end(args);
 }
 
-static bool holds(const json_t *state, const char *key)
+static bool state_flag(const json_t *state, const char *key)
 {
     return json_is_true(json_object_get(state, key));
 }
@@ -38,24 +38,25 @@ static const char *state_text(const json_t *state, const char *key)
 
 /* ---- state ---- */
 
-static void observe_extension(const struct task *task, struct text *sql)
+static void add_extension_query(const struct task *task, struct text *sql)
 {
     const char *schema = task_text(task, "schema");
-    add(sql,
-        "SELECT e.oid IS NOT NULL AS present, e.extversion AS version,"
-        " (SELECT nspname FROM pg_namespace WHERE oid = e.extnamespace) AS schema, w.target,"
-        " EXISTS (SELECT FROM pg_namespace WHERE nspname = w.target) AS target_exists,"
-        " w.available FROM (SELECT count(*) > 0 AS available,"
-        " coalesce(nullif(%L, ''), max(schema::text), 'public') AS target"
-        " FROM pg_available_extension_versions WHERE name = %L) w"
-        " LEFT JOIN pg_extension e ON e.extname = %L",
-        schema != NULL ? schema : "", task->item, task->item);
+    add_sql(sql,
+            "SELECT e.oid IS NOT NULL AS present, e.extversion AS version,"
+            " (SELECT nspname FROM pg_namespace WHERE oid = e.extnamespace) AS schema, w.target,"
+            " EXISTS (SELECT FROM pg_namespace WHERE nspname = w.target) AS target_exists,"
+            " w.available FROM (SELECT count(*) > 0 AS available,"
+            " coalesce(nullif(%L, ''), max(schema::text), 'public') AS target"
+            " FROM pg_available_extension_versions WHERE name = %L) w"
+            " LEFT JOIN pg_extension e ON e.extname = %L",
+            schema != NULL ? schema : "", task->item, task->item);
 }
 
 /* Since PostgreSQL 16 each grantor has a row of its own, and every superuser grants as OID 10. */
-static void observe_grant(const struct task *task, struct text *sql)
+static void add_grant_query(const struct task *task, struct text *sql)
 {
-    add(sql,
+    add_sql(
+        sql,
         "SELECT v.options, (SELECT to_json(m) FROM pg_auth_members m"
         " JOIN pg_roles r ON r.oid = m.member JOIN pg_roles g ON g.oid = m.roleid"
         " WHERE r.rolname = %L AND g.rolname = %L AND (m.grantor = 10 OR NOT v.options)) AS membership,"
@@ -69,40 +70,42 @@ void declared_sql_observe(const struct task *task, struct text *sql)
     text_add(sql, "SELECT coalesce((SELECT to_json(s) FROM (");
     switch (task->kind) {
     case TASK_LEDGER:
-        add(sql,
+        add_sql(
+            sql,
             "SELECT true AS present, r.rolsuper AS trusted, (SELECT count(*) = 2 FROM pg_class"
             " WHERE relnamespace = n.oid AND relname IN ('passwords', 'memberships')) AS complete"
             " FROM pg_namespace n JOIN pg_roles r ON r.oid = n.nspowner"
             " WHERE n.nspname = 'pgvigil'");
         break;
     case TASK_ROLE:
-        add(sql, "SELECT true AS present, * FROM pg_roles WHERE rolname = %L", task->name);
+        add_sql(sql, "SELECT true AS present, * FROM pg_roles WHERE rolname = %L", task->name);
         break;
     case TASK_PASSWORD:
-        add(sql,
-            "SELECT true AS present, p.role IS NOT NULL AS recorded, p.fingerprint,"
-            " a.rolpassword, p.verifier = a.rolpassword AS intact FROM pg_authid a"
-            " LEFT JOIN pgvigil.passwords p ON p.role = a.rolname WHERE a.rolname = %L",
-            task->name);
+        add_sql(sql,
+                "SELECT true AS present, p.role IS NOT NULL AS recorded, p.fingerprint,"
+                " a.rolpassword, p.verifier = a.rolpassword AS intact FROM pg_authid a"
+                " LEFT JOIN pgvigil.passwords p ON p.role = a.rolname WHERE a.rolname = %L",
+                task->name);
         break;
     case TASK_REVOKE:
-        add(sql,
+        add_sql(
+            sql,
             "SELECT json_agg(json_build_object('role', m.role, 'present', g.oid IS NOT NULL)) AS granted"
             " FROM pgvigil.memberships m LEFT JOIN pg_roles g ON g.rolname = m.role"
             " WHERE m.member = %L",
             task->name);
         break;
     case TASK_GRANT:
-        observe_grant(task, sql);
+        add_grant_query(task, sql);
         break;
     case TASK_DATABASE:
-        add(sql,
-            "SELECT true AS present, pg_get_userbyid(datdba) AS owner FROM pg_database"
-            " WHERE datname = %L",
-            task->name);
+        add_sql(sql,
+                "SELECT true AS present, pg_get_userbyid(datdba) AS owner FROM pg_database"
+                " WHERE datname = %L",
+                task->name);
         break;
     case TASK_EXTENSION:
-        observe_extension(task, sql);
+        add_extension_query(task, sql);
         break;
     }
     text_add(sql, ") s), '{}')");
@@ -111,20 +114,21 @@ void declared_sql_observe(const struct task *task, struct text *sql)
 /* ---- roles ---- */
 
 /* The owner of the schema could attach triggers, which would run as superuser. */
-static enum err_code change_ledger(const json_t *state, struct text *sql, struct err *err)
+static enum err_code create_record_tables(const json_t *state, struct text *sql, struct err *err)
 {
-    if (holds(state, "present") && !holds(state, "trusted"))
+    if (state_flag(state, "present") && !state_flag(state, "trusted"))
         return err_set(err, ERR_INVALID,
                        "its owner is not a superuser, so passwords and memberships are not "
                        "applied; rename the schema");
-    if (!holds(state, "present"))
-        add(sql, "CREATE SCHEMA pgvigil; REVOKE ALL ON SCHEMA pgvigil FROM PUBLIC;"
-                 " COMMENT ON SCHEMA pgvigil IS 'Passwords and memberships that pgvigil has set';");
-    if (!holds(state, "complete"))
-        add(sql, "CREATE TABLE IF NOT EXISTS pgvigil.passwords"
-                 " (role name PRIMARY KEY, fingerprint text NOT NULL, verifier text);"
-                 " CREATE TABLE IF NOT EXISTS pgvigil.memberships"
-                 " (member name, role name, PRIMARY KEY (member, role));");
+    if (!state_flag(state, "present"))
+        add_sql(sql,
+                "CREATE SCHEMA pgvigil; REVOKE ALL ON SCHEMA pgvigil FROM PUBLIC;"
+                " COMMENT ON SCHEMA pgvigil IS 'Passwords and memberships that pgvigil has set';");
+    if (!state_flag(state, "complete"))
+        add_sql(sql, "CREATE TABLE IF NOT EXISTS pgvigil.passwords"
+                     " (role name PRIMARY KEY, fingerprint text NOT NULL, verifier text);"
+                     " CREATE TABLE IF NOT EXISTS pgvigil.memberships"
+                     " (member name, role name, PRIMARY KEY (member, role));");
     return ERR_OK;
 }
 
@@ -142,14 +146,14 @@ static void change_role(const struct task *task, const struct task_facts *facts,
         { "bypassrls", "rolbypassrls", "BYPASSRLS", false },
         { "inherit", "rolinherit", "INHERIT", true },
     };
-    bool present = holds(facts->state, "present");
-    bool keeps = task_flag(task, "keep_existing", false) && !facts->bootstrap;
-    if (task_flag(task, "password_only", false) && (present || keeps))
+    bool present = state_flag(facts->state, "present");
+    bool keep_existing = task_flag(task, "keep_existing", false) && !facts->bootstrap;
+    if (task_flag(task, "password_only", false) && (present || keep_existing))
         return;
     auto_text struct text options = text_new(LIMIT_REASON);
     for (size_t i = 0; i < sizeof(attributes) / sizeof(attributes[0]); i++) {
         bool wanted = task_flag(task, attributes[i].key, attributes[i].fallback);
-        if (!present || wanted != holds(facts->state, attributes[i].column))
+        if (!present || wanted != state_flag(facts->state, attributes[i].column))
             text_addf(&options, " %s%s", wanted ? "" : "NO", attributes[i].keyword);
     }
     const json_t *declared = json_object_get(task->entry, "connection_limit");
@@ -158,12 +162,12 @@ static void change_role(const struct task *task, const struct task_facts *facts,
         text_addf(&options, " CONNECTION LIMIT %d", (int)limit);
     if (options.len == 0)
         return;
-    add(sql, present ? "ALTER ROLE %I" : "CREATE ROLE %I", task->name);
+    add_sql(sql, present ? "ALTER ROLE %I" : "CREATE ROLE %I", task->name);
     text_add(sql, text_str(&options));
 }
 
-/* A password that the role already has is only recorded, since a new salt would invalidate the SCRAM keys
- * that a pooler holds. The password and its record change in one transaction. */
+/* A password that the role already has is only recorded, since a new salt would invalidate the
+ * SCRAM keys that a pooler holds. The password and its record change in one transaction. */
 static enum err_code change_password(const struct task *task, const struct task_facts *facts,
                                      struct text *sql, struct err *err)
 {
@@ -173,22 +177,22 @@ static enum err_code change_password(const struct task *task, const struct task_
         text_equal(task_text(task, "password_policy"), "on-change") &&
         (state_text(state, "rolpassword") != NULL || task_flag(task, "password_only", false));
     bool same = text_equal(state_text(state, "fingerprint"), task->fingerprint);
-    if (!holds(state, "present") || (same && (on_change || holds(state, "intact"))))
+    if (!state_flag(state, "present") || (same && (on_change || state_flag(state, "intact"))))
         return ERR_OK;
-    bool keeps = on_change && task_flag(task, "keep_existing", false) && !facts->bootstrap &&
-                 !holds(state, "recorded");
-    if (!keeps && password_matches(task->name, task->password, state_text(state, "rolpassword")) !=
-                      PASSWORD_SAME) {
+    bool keep_existing = on_change && task_flag(task, "keep_existing", false) &&
+                         !facts->bootstrap && !state_flag(state, "recorded");
+    if (!keep_existing && password_matches(task->name, task->password,
+                                           state_text(state, "rolpassword")) != PASSWORD_SAME) {
         if (facts->verifier == NULL)
             return err_set(err, ERR_INVALID, "libpq could not compute the SCRAM verifier");
-        add(sql, "ALTER ROLE %I PASSWORD %L;", task->name, facts->verifier);
+        add_sql(sql, "ALTER ROLE %I PASSWORD %L;", task->name, facts->verifier);
     }
-    add(sql, "INSERT INTO pgvigil.passwords SELECT rolname, %L, ", task->fingerprint);
-    text_add(sql, keeps ? "NULL" : "rolpassword");
-    add(sql,
-        " FROM pg_authid WHERE rolname = %L ON CONFLICT (role)"
-        " DO UPDATE SET fingerprint = excluded.fingerprint, verifier = excluded.verifier",
-        task->name);
+    add_sql(sql, "INSERT INTO pgvigil.passwords SELECT rolname, %L, ", task->fingerprint);
+    text_add(sql, keep_existing ? "NULL" : "rolpassword");
+    add_sql(sql,
+            " FROM pg_authid WHERE rolname = %L ON CONFLICT (role)"
+            " DO UPDATE SET fingerprint = excluded.fingerprint, verifier = excluded.verifier",
+            task->name);
     return ERR_OK;
 }
 
@@ -202,8 +206,8 @@ static bool is_declared_member(const struct task *task, const char *group)
     return false;
 }
 
-/* As many as fit into `sql`. */
-static void change_revoked(const struct task *task, const json_t *state, struct text *sql)
+/* Revokes as many of the memberships that are no longer declared as fit into `sql`. */
+static void revoke_memberships(const struct task *task, const json_t *state, struct text *sql)
 {
     enum { ONE_MAX = 1024 }; /* bytes for one membership */
     size_t at;
@@ -214,10 +218,10 @@ static void change_revoked(const struct task *task, const json_t *state, struct 
             continue;
         if (sql->len > 0 && sql->max - sql->len < ONE_MAX)
             return;
-        if (holds(granted, "present"))
-            add(sql, "REVOKE %I FROM %I; ", group, task->name);
-        add(sql, "DELETE FROM pgvigil.memberships WHERE member = %L AND role = %L;", task->name,
-            group);
+        if (state_flag(granted, "present"))
+            add_sql(sql, "REVOKE %I FROM %I; ", group, task->name);
+        add_sql(sql, "DELETE FROM pgvigil.memberships WHERE member = %L AND role = %L;", task->name,
+                group);
     }
 }
 
@@ -226,15 +230,16 @@ static void change_grant(const struct task *task, const json_t *state, struct te
 {
     const json_t *membership = json_object_get(state, "membership");
     bool inherit = task_flag(task, "inherit", true);
-    if (!holds(state, "options")) {
+    if (!state_flag(state, "options")) {
         if (!json_is_object(membership))
-            add(sql, "GRANT %I TO %I;", task->item, task->name);
-    } else if (!holds(membership, "set_option") || holds(membership, "inherit_option") != inherit) {
-        add(sql, "GRANT %I TO %I WITH SET TRUE, INHERIT ", task->item, task->name);
+            add_sql(sql, "GRANT %I TO %I;", task->item, task->name);
+    } else if (!state_flag(membership, "set_option") ||
+               state_flag(membership, "inherit_option") != inherit) {
+        add_sql(sql, "GRANT %I TO %I WITH SET TRUE, INHERIT ", task->item, task->name);
         text_add(sql, inherit ? "TRUE;" : "FALSE;");
     }
-    if (!holds(state, "recorded"))
-        add(sql, "INSERT INTO pgvigil.memberships VALUES (%L, %L);", task->name, task->item);
+    if (!state_flag(state, "recorded"))
+        add_sql(sql, "INSERT INTO pgvigil.memberships VALUES (%L, %L);", task->name, task->item);
 }
 
 /* ---- databases ---- */
@@ -242,32 +247,32 @@ static void change_grant(const struct task *task, const json_t *state, struct te
 static void add_locale(struct text *sql, const char *provider, const char *locale)
 {
     if (text_equal(provider, "icu"))
-        add(sql, " LOCALE_PROVIDER icu ICU_LOCALE %L", locale);
+        add_sql(sql, " LOCALE_PROVIDER icu ICU_LOCALE %L", locale);
     else if (text_equal(provider, "builtin"))
-        add(sql, " LOCALE_PROVIDER builtin BUILTIN_LOCALE %L", locale);
+        add_sql(sql, " LOCALE_PROVIDER builtin BUILTIN_LOCALE %L", locale);
     else
-        add(sql, " LOCALE_PROVIDER libc LOCALE %L", locale);
+        add_sql(sql, " LOCALE_PROVIDER libc LOCALE %L", locale);
 }
 
 static void change_database(const struct task *task, const json_t *state, struct text *sql)
 {
     const char *owner = task_text(task, "owner"), *template = task_text(task, "template");
     const char *encoding = task_text(task, "encoding"), *locale = task_text(task, "locale");
-    if (holds(state, "present")) {
+    if (state_flag(state, "present")) {
         if (owner != NULL && !text_equal(owner, state_text(state, "owner")))
-            add(sql, "ALTER DATABASE %I OWNER TO %I", task->name, owner);
+            add_sql(sql, "ALTER DATABASE %I OWNER TO %I", task->name, owner);
         return;
     }
     /* Only template0 can be copied with another encoding or locale. */
     if (template == NULL && (encoding != NULL || locale != NULL))
         template = "template0";
-    add(sql, "CREATE DATABASE %I", task->name);
+    add_sql(sql, "CREATE DATABASE %I", task->name);
     if (owner != NULL)
-        add(sql, " OWNER %I", owner);
+        add_sql(sql, " OWNER %I", owner);
     if (template != NULL)
-        add(sql, " TEMPLATE %I", template);
+        add_sql(sql, " TEMPLATE %I", template);
     if (encoding != NULL)
-        add(sql, " ENCODING %L", encoding);
+        add_sql(sql, " ENCODING %L", encoding);
     if (locale != NULL)
         add_locale(sql, task_text(task, "locale_provider"), locale);
 }
@@ -277,25 +282,25 @@ static enum err_code change_extension(const struct task *task, const json_t *sta
                                       struct text *sql, struct err *err)
 {
     const char *version = task_text(task, "version"), *target = state_text(state, "target");
-    bool present = holds(state, "present");
-    if (target == NULL || (!present && !holds(state, "available")))
+    bool present = state_flag(state, "present");
+    if (target == NULL || (!present && !state_flag(state, "available")))
         return err_set(err, ERR_INVALID,
                        "PostgreSQL does not have its files; correct the name, or install them on "
                        "every member (Helm: postgres.image)");
     bool moves = present && task_text(task, "schema") != NULL &&
                  !text_equal(target, state_text(state, "schema"));
-    if ((!present || moves) && !holds(state, "target_exists"))
-        add(sql, "CREATE SCHEMA %I; GRANT USAGE ON SCHEMA %I TO PUBLIC;", target, target);
+    if ((!present || moves) && !state_flag(state, "target_exists"))
+        add_sql(sql, "CREATE SCHEMA %I; GRANT USAGE ON SCHEMA %I TO PUBLIC;", target, target);
     if (!present) {
-        add(sql, "CREATE EXTENSION %I SCHEMA %I CASCADE", task->item, target);
+        add_sql(sql, "CREATE EXTENSION %I SCHEMA %I CASCADE", task->item, target);
         if (version != NULL)
-            add(sql, " VERSION %L", version);
+            add_sql(sql, " VERSION %L", version);
         return ERR_OK;
     }
     if (version != NULL && !text_equal(version, state_text(state, "version")))
-        add(sql, "ALTER EXTENSION %I UPDATE TO %L;", task->item, version);
+        add_sql(sql, "ALTER EXTENSION %I UPDATE TO %L;", task->item, version);
     if (moves)
-        add(sql, "ALTER EXTENSION %I SET SCHEMA %I;", task->item, target);
+        add_sql(sql, "ALTER EXTENSION %I SET SCHEMA %I;", task->item, target);
     return ERR_OK;
 }
 
@@ -304,14 +309,14 @@ enum err_code declared_sql_change(const struct task *task, const struct task_fac
 {
     switch (task->kind) {
     case TASK_LEDGER:
-        return change_ledger(facts->state, sql, err);
+        return create_record_tables(facts->state, sql, err);
     case TASK_ROLE:
         change_role(task, facts, sql);
         break;
     case TASK_PASSWORD:
         return change_password(task, facts, sql, err);
     case TASK_REVOKE:
-        change_revoked(task, facts->state, sql);
+        revoke_memberships(task, facts->state, sql);
         break;
     case TASK_GRANT:
         change_grant(task, facts->state, sql);

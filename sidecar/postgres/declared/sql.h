@@ -1,9 +1,10 @@
 #pragma once
-/* The SQL of a task: a query for the object's state, and the statements that bring that state closer to
- * the declared one. Every name is quoted. Written for sessions with search_path=pg_catalog. No I/O. */
+/* The SQL of a task: a query for the object's state, and the statements that bring that state
+ * closer to the declared one. Every name is quoted. Written for sessions with
+ * search_path=pg_catalog. No I/O. */
 #include "sidecar/postgres/declared/spec.h"
 
-/* A query whose one value is the state, as a JSON object. */
+/* Appends a query that returns the current state of the task's object as one JSON value. */
 void declared_sql_observe(const struct task *task, struct text *sql);
 
 struct task_facts {
@@ -12,8 +13,9 @@ struct task_facts {
     const char *verifier; /* of the task's password */
 };
 
-/* Adds nothing if the object is as declared. Errors: ERR_INVALID, with the remedy. */
+/* Appends the statements that change the object; nothing if it already matches the declaration.
+ * Errors: ERR_INVALID, with the remedy. */
 enum err_code declared_sql_change(const struct task *task, const struct task_facts *facts,
                                   struct text *sql, struct err *err);
-/* What an administrator can do about an error of the server. */
+/* Returns advice for the administrator about a server error. */
 const char *declared_sql_remedy(const struct task *task, const char *sqlstate);

@@ -19,11 +19,11 @@ struct accepted {
     struct source *due;
     struct source *work;
     bool dirty;
-    bool complained;
+    bool error_logged;
 };
 
 struct job {
-    struct accepted *accepted; /* only for the loop */
+    struct accepted *accepted; /* not to be used in the worker thread */
     char path[LIMIT_PATH];
     char *content;
     size_t len;
@@ -50,9 +50,9 @@ static void on_written(void *arg)
     struct accepted *accepted = job->accepted;
     bool failed = job->code != ERR_OK;
     accepted->work = source_free(accepted->work);
-    if (failed && !accepted->complained)
+    if (failed && !accepted->error_logged)
         log_warn("passwords: %s; will retry", job->err.text);
-    accepted->complained = failed;
+    accepted->error_logged = failed;
     if (failed || accepted->dirty)
         source_arm_in(accepted->due, failed ? RETRY_MS : 0);
     free_job(job);

@@ -1,7 +1,7 @@
 #pragma once
-/* <state_dir>/passwords.json, mode 0600: for each of pgvigil's roles, the password that this member last
- * saw in force, and the verifier that the server had for it. It lets a restarted sidecar tell a rotation
- * from a password that somebody else has set, and keep using the previous password meanwhile. */
+/* <state_dir>/passwords.json, mode 0600: for each of pgvigil's roles, the password that this member
+ * last saw in effect, and the server's verifier for it. It lets a restarted sidecar distinguish a
+ * rotation from a password that was set by hand, and keep using the previous password meanwhile. */
 #include "loop/loop.h"
 
 struct accepted;
@@ -14,7 +14,8 @@ struct accepted *accepted_free(struct accepted *accepted);
 const char *accepted_password(const struct accepted *accepted, const char *role);
 const char *accepted_verifier(const struct accepted *accepted, const char *role);
 
-/* Changes are written in the thread pool. `verifier` NULL: the password was used but never compared. */
+/* Changes are written in the thread pool. `verifier` is NULL if the password was used but never
+ * compared with the server's. */
 void accepted_put(struct accepted *accepted, const char *role, const char *password,
                   const char *verifier);
 void accepted_clear(struct accepted *accepted);

@@ -1,4 +1,5 @@
-/* Which password of each role this member offers to the others. */
+/* Chooses the password, previous or new, that this member uses for each role when it connects to
+ * other members. */
 #include "sidecar/postgres/context.h"
 #include "sidecar/postgres/passwords/accepted.h"
 #include "sidecar/postgres/passwords/passwords.h"

@@ -5,7 +5,7 @@
 #include "base/clean.h"
 #include "sidecar/postgres/probe/session.h"
 
-/* What pg_rewind needs of its source without being superuser. */
+/* The privileges that pg_rewind needs on the source server if it is not a superuser. */
 static void add_rewind_grants(struct text *sql, const char *name)
 {
     static const char *const functions[] = {

@@ -18,7 +18,7 @@ enum {
     SOON_MS = 1000,     /* a rotation is in progress */
     RETRY_MS = 5000,    /* after an error */
     RECHECK_MS = 60000, /* for a password that was changed by hand */
-    SWITCH_MS = 2000,   /* a standby that cannot stream tries each password for so long */
+    SWITCH_MS = 2000,   /* a standby that cannot stream tries each password for this long */
     SQL_MAX = 1 << 14,
 };
 
@@ -27,9 +27,9 @@ static struct mono now_of(const struct passwords *passwords)
     return loop_now(passwords->pg->parts.loop);
 }
 
-/* ---- the password that is offered to other members ---- */
+/* ---- the password used to connect to other members ---- */
 
-static bool names_role(const char *output, const struct config_login *login)
+static bool mentions_role(const char *output, const struct config_login *login)
 {
     auto_text struct text quoted = text_new(LIMIT_PATH);
     if (login == NULL)
@@ -38,15 +38,17 @@ static bool names_role(const char *output, const struct config_login *login)
     return strstr(output, text_str(&quoted)) != NULL;
 }
 
-/* Of the roles that `output` names, or of all if it names none (the server's message may be translated). */
+/* Switches between the previous and the new password for the roles that `output` mentions, or for
+ * all if it mentions none (the server's message may be translated). */
 static void switch_passwords(struct passwords *passwords, const char *output)
 {
     bool named = false, switched = false;
     for (size_t at = 0; at < ROLES; at++)
-        named |= names_role(output, passwords_login(passwords, at));
+        named |= mentions_role(output, passwords_login(passwords, at));
     for (size_t at = 0; at < ROLES; at++) {
         const struct config_login *login = passwords_login(passwords, at);
-        if (passwords_previous(passwords, login) == NULL || (named && !names_role(output, login)))
+        if (passwords_previous(passwords, login) == NULL ||
+            (named && !mentions_role(output, login)))
             continue;
         passwords->roles[at].try_new = !passwords->roles[at].try_new;
         switched = true;
@@ -57,14 +59,15 @@ static void switch_passwords(struct passwords *passwords, const char *output)
 
 void passwords_tool_ended(struct passwords *passwords, const char *output)
 {
-    /* libpq adds this to SQLSTATE 28P01. A running standby switches by follow_stream instead. */
+    /* libpq appends this text to SQLSTATE 28P01. A running standby switches in
+     * switch_if_not_streaming() instead. */
     if (passwords->pg->state == PG_DOWN && output != NULL &&
         strstr(output, "password retrieved from file") != NULL)
         switch_passwords(passwords, output);
 }
 
 /* A standby that is disconnected cannot learn from the WAL which password the primary has. */
-static void follow_stream(struct passwords *passwords, const struct view *view)
+static void switch_if_not_streaming(struct passwords *passwords, const struct view *view)
 {
     bool stalled = view->pg.state != PG_DOWN && view->pg.in_recovery && !view->pg.streaming &&
                    view->pg.upstream[0] != '\0';
@@ -77,7 +80,7 @@ static void follow_stream(struct passwords *passwords, const struct view *view)
 
 /* ---- comparing and setting ---- */
 
-static void look_within(struct passwords *passwords, int64_t ms)
+static void schedule_check(struct passwords *passwords, int64_t ms)
 {
     struct mono at = mono_add(now_of(passwords), ms);
     if (mono_before(at, passwords->due))
@@ -113,32 +116,34 @@ static void add_read_sql(const struct passwords *passwords, struct text *sql)
         ") r(n, name, rewinds) LEFT JOIN pg_authid a ON a.rolname = r.name::name ORDER BY r.n");
 }
 
-static bool is_in_force(const struct passwords *passwords, const struct config_login *login,
-                        const char *stored)
+static bool is_in_effect(const struct passwords *passwords, const struct config_login *login,
+                         const char *stored)
 {
     const char *role = login->username, *previous = passwords_previous(passwords, login);
     if (text_equal(stored, accepted_verifier(passwords->accepted, role)))
         return previous == NULL;
     enum password_match match = password_matches(role, login->password, stored);
-    /* A standby takes a new verifier that it cannot check for that of its own new password. */
+    /* If a standby cannot check a new verifier, it assumes that it belongs to the newly configured
+     * password. */
     if (match == PASSWORD_UNKNOWN && !passwords->leads && previous != NULL)
         return password_matches(role, previous, stored) != PASSWORD_SAME;
     return match == PASSWORD_SAME;
 }
 
-static enum password_move decide(struct passwords *passwords, size_t at, const char *stored)
+static enum password_move decide_password_action(struct passwords *passwords, size_t at,
+                                                 const char *stored)
 {
     const struct config_login *login = passwords_login(passwords, at);
     struct role_state *state = &passwords->roles[at];
     const char *role = login->username;
-    /* Members work without the superuser's password, so an administrator may have replaced it long ago.
-     * The first configured one is only recorded, as the one that a change is measured against. */
+    /* Members work without the superuser's password, so an administrator may have replaced it long
+     * ago. The first configured password is therefore only recorded, to detect later changes. */
     bool foreign = at == SUPERUSER && !passwords->new_data &&
                    accepted_verifier(passwords->accepted, role) == NULL;
     if (foreign && accepted_password(passwords->accepted, role) == NULL)
         accepted_put(passwords->accepted, role, login->password, NULL);
     const char *previous = passwords_previous(passwords, login);
-    bool in_force = state->set || is_in_force(passwords, login, stored);
+    bool in_force = state->set || is_in_effect(passwords, login, stored);
     if (in_force || !passwords->leads)
         state->differs_since = (struct mono){ 0 };
     else if (state->differs_since.ms == 0)
@@ -170,13 +175,13 @@ static void accept_password(struct passwords *passwords, size_t at, const char *
         conf_compare(passwords->pg);
 }
 
-static void report_mismatch(struct passwords *passwords, size_t at, enum password_move move)
+static void report_mismatch(struct passwords *passwords, size_t at, enum password_move action)
 {
     const struct config_login *login = passwords_login(passwords, at);
     if (passwords->roles[at].reported)
         return;
     passwords->roles[at].reported = true;
-    if (move == PASSWORD_WAIT)
+    if (action == PASSWORD_WAIT)
         log_warn(
             "passwords: the password of role %s was changed elsewhere and differs from %s; it will be "
             "set from that file when the file changes, or in %d s",
@@ -193,7 +198,7 @@ static void report_mismatch(struct passwords *passwords, size_t at, enum passwor
             login->username, login->password_file);
 }
 
-/* Appends to `sql` what the role needs. */
+/* Appends to `sql` the statements that the role needs. */
 static void handle_role(struct passwords *passwords, size_t at, const PGresult *rows,
                         struct text *sql)
 {
@@ -202,12 +207,12 @@ static void handle_role(struct passwords *passwords, size_t at, const PGresult *
     bool usable = PQgetvalue(rows, (int)at, 1)[0] == 't';
     bool recent = mono_diff(now_of(passwords), passwords->pending_from) < PASSWORD_PATIENCE_MS;
     if (passwords->leads && login->password_file != NULL) {
-        look_within(passwords, RECHECK_MS);
+        schedule_check(passwords, RECHECK_MS);
         if (!usable && !passwords->roles[at].set)
             own_role_add_sql(sql, &passwords->pg->parts.config->postgresql, login->username);
     }
-    enum password_move move = decide(passwords, at, stored);
-    switch (move) {
+    enum password_move action = decide_password_action(passwords, at, stored);
+    switch (action) {
     case PASSWORD_ACCEPT:
         accept_password(passwords, at, stored);
         break;
@@ -217,17 +222,17 @@ static void handle_role(struct passwords *passwords, size_t at, const PGresult *
         break;
     case PASSWORD_FOLLOW:
         if (passwords_previous(passwords, login) != NULL || login->password_file != NULL)
-            look_within(passwords, recent ? SOON_MS : RECHECK_MS);
+            schedule_check(passwords, recent ? SOON_MS : RECHECK_MS);
         break;
     case PASSWORD_WAIT:
     case PASSWORD_LEAVE:
-        report_mismatch(passwords, at, move);
+        report_mismatch(passwords, at, action);
         break;
     }
 }
 
-/* Whether a statement in progress took effect is found out by the next comparison. */
-static void start_over(struct passwords *passwords, int64_t in_ms)
+/* The next comparison shows whether an interrupted statement took effect. */
+static void restart_check(struct passwords *passwords, int64_t in_ms)
 {
     session_close(passwords->session);
     for (size_t at = 0; at < ROLES; at++)
@@ -242,10 +247,10 @@ static void report_failure(struct passwords *passwords, const struct session_ans
             "passwords: could not check or set the passwords of pgvigil's roles: %s; will retry",
             answer->err->text);
     (void)text_copy(passwords->complaint, sizeof(passwords->complaint), answer->err->text);
-    start_over(passwords, RETRY_MS);
+    restart_check(passwords, RETRY_MS);
 }
 
-/* A single failure may be a lock or a shutdown. */
+/* A single failure may be caused by a lock or a shutdown, so only the second raises the alarm. */
 static void count_failed_write(struct passwords *passwords, const char *cause)
 {
     if (++passwords->failed_writes >= 2)
@@ -264,8 +269,8 @@ static void forget_failures(struct passwords *passwords)
 }
 
 /* `after_write` is NULL for the rows that follow a write, so that one round writes at most once. */
-static void take_rows(struct passwords *passwords, const struct session_answer *answer,
-                      session_done_fn *after_write)
+static void handle_rows(struct passwords *passwords, const struct session_answer *answer,
+                        session_done_fn *after_write)
 {
     auto_text struct text sql = text_new(SQL_MAX);
     if (answer->code != ERR_OK) {
@@ -277,9 +282,10 @@ static void take_rows(struct passwords *passwords, const struct session_answer *
         if (passwords_login(passwords, at) != NULL)
             handle_role(passwords, at, answer->result, &sql);
     if (sql.len > 0 && after_write == NULL) {
-        start_over(passwords, RETRY_MS);
+        restart_check(passwords, RETRY_MS);
     } else if (sql.len > 0) {
-        add_read_sql(passwords, &sql); /* in the same transaction: the verifiers are ours */
+        /* Same transaction, so it returns the verifiers that we set. */
+        add_read_sql(passwords, &sql);
         query(passwords, text_str(&sql), after_write);
     } else {
         forget_failures(passwords);
@@ -292,12 +298,12 @@ static void on_written(void *arg, const struct session_answer *answer)
 {
     if (answer->code != ERR_OK)
         count_failed_write(arg, answer->err->text);
-    take_rows(arg, answer, NULL);
+    handle_rows(arg, answer, NULL);
 }
 
 static void on_rows(void *arg, const struct session_answer *answer)
 {
-    take_rows(arg, answer, on_written);
+    handle_rows(arg, answer, on_written);
 }
 
 void passwords_observe(struct passwords *passwords, const struct view *view)
@@ -305,11 +311,11 @@ void passwords_observe(struct passwords *passwords, const struct view *view)
     /* The bootstrap creates the roles itself. */
     bool leads = view_is_primary(view) && view_self_leads(view) && view->store.config_exists &&
                  view->store.initialize != 0;
-    follow_stream(passwords, view);
+    switch_if_not_streaming(passwords, view);
     if (leads != passwords->leads || view->pg.state != PG_UP) {
         passwords->leads = leads;
         forget_failures(passwords);
-        start_over(passwords, SOON_MS);
+        restart_check(passwords, SOON_MS);
     }
     if (session_busy(passwords->session) || mono_before(view->now, passwords->due))
         return;
@@ -318,7 +324,7 @@ void passwords_observe(struct passwords *passwords, const struct view *view)
     query(passwords, text_str(&sql), on_rows);
 }
 
-/* ---- life ---- */
+/* ---- setup and cleanup ---- */
 
 void passwords_take_config(struct postgres *postgres, struct config *config)
 {
@@ -338,21 +344,22 @@ void passwords_take_config(struct postgres *postgres, struct config *config)
         logins[at]->previous_password = mem_strdup(passwords_previous(passwords, logins[at]));
     }
     passwords->pending_from = now_of(passwords);
-    start_over(passwords, 0);
+    restart_check(passwords, 0);
 }
 
 void passwords_forget(struct passwords *passwords)
 {
     accepted_clear(passwords->accepted);
     passwords->new_data = true;
-    start_over(passwords, 0);
+    restart_check(passwords, 0);
 }
 
 struct passwords *passwords_new(struct postgres *postgres)
 {
     struct passwords *passwords = mem_struct(struct passwords);
     passwords->pg = postgres;
-    /* Its commits do not wait for a standby (session_settings.c): the standby may need the password first. */
+    /* Its commits do not wait for a standby (session_settings.c), which may need the new password
+     * to connect. */
     passwords->session = upkeep_session(postgres, "-c statement_timeout=4000");
     passwords->accepted = accepted_new(postgres->parts.loop, postgres->place.state_dir);
     return passwords;

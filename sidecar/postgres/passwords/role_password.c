@@ -22,7 +22,7 @@ static bool is_ascii(const char *text)
     return true;
 }
 
-/* The number of bytes; negative: invalid. */
+/* Returns the number of bytes, or a negative number if the text is invalid. */
 static int decode_salt(const char *text, size_t len, unsigned char ret_salt[SALT_BASE64_MAX])
 {
     if (len == 0 || len % 4 != 0 || len > SALT_BASE64_MAX)

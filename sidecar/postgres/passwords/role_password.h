@@ -10,15 +10,15 @@ struct session;
 enum password_match {
     PASSWORD_SAME,
     PASSWORD_OTHER,
-    /* The password is not ASCII, so SASLprep (which libpq does not export) may have changed it before
-     * it was hashed; or the verifier has too many iterations to check on the loop. */
+    /* The password is not ASCII, so SASLprep (which libpq does not export) may have changed it
+     * before it was hashed; or the verifier has too many iterations to check on the loop. */
     PASSWORD_UNKNOWN,
 };
 
 /* `stored` is a SCRAM or MD5 verifier; NULL or "": the role has no password. */
 enum password_match password_matches(const char *role, const char *password, const char *stored);
 
-/* Appends "ALTER ROLE ... PASSWORD '<SCRAM verifier>';" unless the password is PASSWORD_SAME. Returns
- * whether it did. The session must be connected. */
+/* Appends "ALTER ROLE ... PASSWORD '<SCRAM verifier>';" unless the password is PASSWORD_SAME.
+ * Returns whether it did. The session must be connected. */
 bool role_password_add_sql(struct text *sql, const struct session *session, const char *role,
                            const char *password, const char *stored);
