@@ -1,5 +1,5 @@
 #pragma once
-/* struct postgres as its own sources and the steps see it. Nobody else includes this. */
+/* The definition of struct postgres. Private to the sources under sidecar/postgres. */
 #include "settings/parameters.h"
 #include "sidecar/core/follower.h"
 #include "sidecar/postgres/conf/conf.h"
@@ -27,17 +27,17 @@
 #include "sidecar/postgres/tools.h"
 #include "sidecar/postgres/unmanaged.h"
 
-/* What is known of the postmasters that the guard has started. */
+/* The start history of the postmasters that the guard has started. */
 struct lives {
     struct mono guard_since;
     uint64_t child;
-    bool running;      /* as last told */
-    bool answered;     /* this one has answered a query */
-    bool told_to_stop; /* by us */
-    unsigned failures; /* in a row */
+    bool running;      /* as last reported by the guard */
+    bool answered;     /* the current postmaster has answered a query */
+    bool told_to_stop; /* the sidecar has asked it to stop */
+    unsigned failures; /* consecutive failed starts */
 };
 
-/* What of an answer is news to a decision: all but positions. */
+/* The parts of a probe result whose change triggers a new decision. LSNs are left out. */
 struct gist {
     unsigned flags;
     uint32_t timeline;
@@ -50,14 +50,14 @@ struct gist {
 struct postgres {
     struct postgres_parts parts;
     struct place place;
-    bool usable; /* the place makes sense */
+    bool usable; /* the configured paths and listen address are valid */
     struct listen_name listen_name;
     struct tools *tools;
     struct probe *probe;
     struct slots *slots;
     struct slot_upkeep *slot_upkeep;
-    bool slot_feedback, slot_sync; /* of conf_input */
-    struct source *stale;          /* tells the owner, from the loop */
+    bool slot_feedback, slot_sync; /* inputs to the generated configuration (conf_input) */
+    struct source *stale;          /* deferred call of the owner's `stale` callback */
     struct look look;
     struct lives lives;
     struct upstream upstream;
@@ -71,25 +71,25 @@ struct postgres {
     struct retention *retention;
     struct wal_pins pins;
     struct declared *declared;
-    struct mono no_room_until; /* pg_view.no_room */
+    struct mono no_room_until; /* until then, the view reports no disk space for a clone */
     bool clear_orphans; /* reinit: the next clone may clear the directories of a lost PGDATA */
 
-    struct text *warned; /* what was said of the parameters */
-    int binary_version;  /* of the programs that the guard runs; 0: not asked yet */
-    bool checked;        /* the server's binary has seen these settings */
+    struct text *warned; /* the warnings about parameters that were already logged */
+    int binary_version;  /* version of the programs that the guard runs; 0: not known */
+    bool checked;        /* `postgres -C` has accepted the current settings */
     struct conf_rejects rejects;
     struct conf_watch watch;
     struct fallback fallback;
     struct hba_check hba;
     struct passwords *passwords;
     struct conf_role role;
-    bool role_known;          /* read from the disk, or written by us */
-    struct conf_files wanted; /* as the files should be now */
-    struct source *compare;   /* wanted against the disk */
+    bool role_known;          /* `role` was read from the disk, or written by this process */
+    struct conf_files wanted; /* the desired contents of the configuration files */
+    struct source *compare;   /* pending comparison of `wanted` with the disk */
     bool compare_again;
     bool files_differ;
     bool reload_due; /* a change may not have reached the server */
-    bool writing;    /* a step writes: do not compare */
+    bool writing;    /* a step is writing the files, so they are not compared */
 
     enum ssn_kind ssn_disk;
     struct names ssn_disk_names;
@@ -97,24 +97,26 @@ struct postgres {
 
     enum pg_state state;
     struct mono state_since;
-    bool wal_read; /* while it is down: of pg_view */
+    /* The results of WAL checks on a stopped server, which are copied to pg_view. */
+    bool wal_read;
     lsn_t wal_whole;
     bool end_sought;
     lsn_t ends_by, continues_at;
-    lsn_t shutdown_at;          /* while it stops: of pg_view */
-    struct mono began;          /* when we were made */
-    enum member_state activity; /* of a step that works without a postmaster; else UNKNOWN */
-    struct gist gist;           /* of the last answer */
+    lsn_t shutdown_at; /* LSN of the finished shutdown checkpoint; see pg_view */
+    struct mono began; /* when this struct was created */
+    /* The member state to publish while a step works without a postmaster, else UNKNOWN. */
+    enum member_state activity;
+    struct gist gist; /* computed from the last probe result */
     bool busy;
-    lsn_t paused_at; /* where replay was last seen paused; LSN_NONE: it is not */
+    lsn_t paused_at; /* where replay was last seen paused; LSN_NONE: not paused */
     struct follower followers[LIMIT_MEMBERS];
-    struct mono followed_at; /* the probe's view that they were last judged by */
+    struct mono followed_at; /* time of the probe result that last updated `followers` */
     struct pg_facts facts;
     size_t n_pending, pending_room; /* parameters that wait for a restart */
     struct pg_pending *pending;
-    unsigned pending_for; /* the answer of the probe that they were made from */
+    unsigned pending_for; /* the probe's settings_round from which `pending` was built */
     const struct settings *pending_settings;
-    char trouble[512]; /* of the last step that failed, until something works again */
+    char trouble[512]; /* error of the last failed step or start; cleared on success */
     char progress[LIMIT_REASON];
     int clone_percent;
     struct alarms alarms;
@@ -122,18 +124,18 @@ struct postgres {
 
 /* ---- for the steps ---- */
 
-/* Of the server that runs, else of its programs; 0: neither is known yet. */
+/* Returns the version of the running server, else that of its programs; 0 if neither is known. */
 int postgres_version(const struct postgres *postgres);
-/* Parameters of this node in the given role; the caller frees them. */
+/* Computes this member's parameters as a primary or a standby. The caller frees them. */
 void postgres_parameters(const struct postgres *postgres, bool primary,
                          struct parameters *ret_parameters);
-/* The files for postgres->role; the caller frees them. */
+/* Generates the configuration files for postgres->role. The caller frees them. */
 void postgres_render(const struct postgres *postgres, struct conf_files *ret_files);
-/* The role has changed, or the files were written: compare again. */
+/* Call after changing postgres->role. Compares the configuration files with the disk again. */
 void postgres_role_changed(struct postgres *postgres);
-/* What the disk has now as SSN. */
+/* Records that the synchronous_standby_names of postgres->role is now on disk. */
 void postgres_note_ssn(struct postgres *postgres);
-void postgres_changed(struct postgres *postgres); /* the view is stale */
+void postgres_changed(struct postgres *postgres); /* tells the owner that the view is stale */
 void postgres_set_activity(struct postgres *postgres, enum member_state activity);
 void postgres_set_progress(struct postgres *postgres, const char *line, int percent);
 void postgres_set_trouble(struct postgres *postgres, const char *text);
@@ -141,17 +143,20 @@ void postgres_told_to_stop(struct postgres *postgres);
 /* conf_conninfo for a connection to member `peer`, or to the remote of a standby cluster. */
 void postgres_conninfo(const struct postgres *postgres, const char *peer,
                        const struct conf_target *target, struct text *ret_conninfo);
-/* A standby that does not stream: has it a restore_command? */
+/* Returns whether this standby has a restore_command for the times when it does not stream. */
 bool postgres_reads_archive(const struct postgres *postgres);
 
-/* ---- between the sources of struct postgres ---- */
+/* ---- internal to this module ---- */
 
 /* postgres_conf.c */
 void conf_compare(struct postgres *postgres);
 void conf_compare_users(struct postgres *postgres); /* only postgresql.conf and the user's files */
-void conf_adopt_disk(struct postgres *postgres);    /* the look has read postgresql.conf */
-void conf_follow_role(struct postgres *postgres);   /* the probe has seen whether it is a standby */
-/* context.c: sessions for work beside the plans. `database` as in session_options. */
+/* Takes the role from the postgresql.conf that the data directory scan has read. */
+void conf_adopt_disk(struct postgres *postgres);
+/* Updates the role after the probe has seen whether the server is a standby. */
+void conf_follow_role(struct postgres *postgres);
+/* context.c: creates sessions for background work outside plans. `database` is as in
+ * session_options. */
 struct session *upkeep_session(struct postgres *postgres, const char *settings);
 struct session *upkeep_session_to(struct postgres *postgres, const char *database, bool replication,
                                   const char *settings);

@@ -25,7 +25,7 @@ static void on_address(void *arg, const char *address, const struct err *err)
     }
     listen->warned = false;
     text_copy(listen->address, sizeof(listen->address), address);
-    /* A server that has been running stays where it is, whatever DNS says by now. */
+    /* A running server keeps its address, even if the name now resolves to another one. */
     bool unknown = strcmp(postgres->place.local_host, listen->name) == 0;
     bool moved = listen->starting && !probe_state(postgres->probe)->queryable &&
                  strcmp(postgres->place.local_host, address) != 0;

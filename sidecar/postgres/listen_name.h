@@ -1,8 +1,8 @@
 #pragma once
-/* postgresql.listen with nothing but host names. The first name is resolved beside the loop, at each start
- * of the server, and its address becomes place.local_host. postgresql.conf records it, so neither a
- * connection nor a restarted sidecar needs DNS. Until it is known, local_host is the name, and sessions
- * fail without a look-up. */
+/* Handles a postgresql.listen that has only host names. The first name is resolved outside the loop
+ * at each start of the server, and its address becomes local_host. postgresql.conf records it, so
+ * neither a connection nor a restarted sidecar needs DNS. Until the address is known, local_host is
+ * the name, and sessions fail without a DNS lookup. */
 #include <stdbool.h>
 
 #include "base/limits.h"
@@ -11,13 +11,14 @@ struct postgres;
 
 struct listen_name {
     char name[LIMIT_URL];    /* "": the configuration has an address */
-    char address[LIMIT_URL]; /* of the last look-up of `name`; "": none yet */
+    char address[LIMIT_URL]; /* result of the last lookup of `name`; "": none yet */
     struct own_address *lookup;
-    bool starting; /* the look-up is for a server that this process starts */
+    bool starting; /* the lookup is for a server that this process starts */
     bool warned;
 };
 
-/* After place_take_address. `starting`: a server is about to start, and resolves the name itself. */
+/* Call after place_take_address. `starting` means that a server is about to start, and will resolve
+ * the name itself. */
 void listen_name_resolve(struct postgres *postgres, bool starting);
 /* The host for a program that connects to the local server, and may check its certificate. */
 const char *listen_name_host(const struct postgres *postgres);

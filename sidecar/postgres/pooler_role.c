@@ -8,8 +8,9 @@
 
 enum { QUERY_MS = 5000, RETRY_MS = 5000 };
 
-/* One transaction. The function hides the verifiers of roles that can read the server's files or take
- * over the cluster: superusers, replication roles, the role for pg_rewind, and their members. */
+/* One transaction. The function hides the verifiers of roles that can read the server's files or
+ * take over the cluster: superusers, replication roles, the role for pg_rewind, and their
+ * members. */
 static const char setup_sql[] =
     "DO $$ BEGIN"
     " IF to_regrole('" POOLER_ROLE "') IS NULL THEN CREATE ROLE " POOLER_ROLE "; END IF;"
@@ -37,7 +38,7 @@ static const char setup_sql[] =
 struct pooler_role {
     struct postgres *postgres;
     struct session *session;
-    char *password; /* that is being set, or was; NULL: this member has nothing to do */
+    char *password; /* being set or already set; NULL: this member has nothing to do */
     bool ready;
     bool warned;
     struct mono retry_at;
@@ -54,7 +55,7 @@ static void query(struct pooler_role *role, const char *sql, session_done_fn *do
     session_query(role->session, &query);
 }
 
-static void finish(struct pooler_role *role, const char *failure)
+static void finish_setup(struct pooler_role *role, const char *failure)
 {
     role->ready = failure == NULL;
     role->retry_at = mono_add(loop_now(role->postgres->parts.loop), RETRY_MS);
@@ -69,27 +70,27 @@ static void finish(struct pooler_role *role, const char *failure)
     postgres_changed(role->postgres);
 }
 
-static void on_set_up(void *arg, const struct session_answer *answer)
+static void on_setup_done(void *arg, const struct session_answer *answer)
 {
-    finish(arg, answer->code == ERR_OK ? NULL : answer->err->text);
+    finish_setup(arg, answer->code == ERR_OK ? NULL : answer->err->text);
 }
 
 static void on_connected(void *arg, const struct session_answer *answer)
 {
     struct pooler_role *role = arg;
     if (answer->code != ERR_OK) {
-        finish(role, answer->err->text);
+        finish_setup(role, answer->err->text);
         return;
     }
     auto_free char *verifier = session_verifier(role->session, POOLER_ROLE, role->password);
     if (verifier == NULL) {
-        finish(role, "could not compute the SCRAM verifier");
+        finish_setup(role, "could not compute the SCRAM verifier");
         return;
     }
     auto_free char *literal = session_quote_literal(verifier);
     auto_text struct text sql = text_new(LIMIT_FILE);
     text_addf(&sql, "%s%s", setup_sql, literal);
-    query(role, text_str(&sql), on_set_up);
+    query(role, text_str(&sql), on_setup_done);
 }
 
 void pooler_role_update(struct pooler_role *role, const struct view *view)

@@ -1,6 +1,7 @@
 #pragma once
-/* The role and the function through which PgBouncer looks up its clients' passwords. Each primary sets
- * them up once, and again when pooler.password changes. Without that option nothing happens. */
+/* The role and the function through which PgBouncer looks up its clients' passwords. Each primary
+ * sets them up once, and again when pooler.password changes. Without that option nothing
+ * happens. */
 #include <stdbool.h>
 
 #include "sidecar/core/view.h"
@@ -11,6 +12,6 @@ struct pooler_role;
 struct pooler_role *pooler_role_new(struct postgres *postgres);
 void pooler_role_free(struct pooler_role *role);
 
-/* In each cycle. */
+/* Call once per cycle. */
 void pooler_role_update(struct pooler_role *role, const struct view *view);
 bool pooler_role_ready(const struct pooler_role *role);

@@ -13,11 +13,11 @@
 #include "sidecar/postgres/context.h"
 
 enum {
-    FOLLOW_STUCK_MS = 5000, /* a standby that does not stream may have diverged (design part 6) */
-    READ_ROLE_MS = 2000,    /* until then the files of a server that we take over are read */
+    FOLLOW_STUCK_MS = 5000, /* a standby that has not streamed for this long may have diverged */
+    READ_ROLE_MS = 2000,    /* time allowed to read the role of an already running server */
 };
 
-static void on_stale(void *arg)
+static void notify_view_stale(void *arg)
 {
     struct postgres *postgres = arg;
     postgres->parts.stale(postgres->parts.arg);
@@ -34,13 +34,13 @@ struct postgres *postgres_new(const struct postgres_parts *parts)
     *postgres->warned = text_new(LIMIT_FILE);
     postgres->activity = MEMBER_STATE_UNKNOWN;
     postgres->clone_percent = -1;
-    postgres->state = PG_STARTING; /* until the guard has said that nothing runs */
+    postgres->state = PG_STARTING; /* until the guard reports that no server is running */
     postgres->state_since = loop_now(parts->loop);
     postgres->began = postgres->state_since;
     postgres->usable = place_init(parts->config, &postgres->place, &err) == ERR_OK;
     if (!postgres->usable)
         log_error("configuration: %s", err.text);
-    postgres->stale = loop_defer(parts->loop, on_stale, postgres);
+    postgres->stale = loop_defer(parts->loop, notify_view_stale, postgres);
     postgres->tools = tools_new(parts->loop, parts->guard, parts->config->postgresql.bin_dir);
     tools_set_names(postgres->tools, &parts->config->postgresql);
     listen_name_resolve(postgres, false);
@@ -98,7 +98,7 @@ struct postgres *postgres_free(struct postgres *postgres)
     return NULL;
 }
 
-/* ---- what others tell ---- */
+/* ---- changes of the settings, the guard and the probe ---- */
 
 static void reconfigure(struct postgres *postgres)
 {
@@ -123,23 +123,24 @@ void postgres_config_changed(struct postgres *postgres, const struct config *con
     postgres->parts.config = config;
     declared_reload(postgres->declared);
     reject_forget(postgres, true);
-    /* A file that was edited by hand may be what lets us connect again. */
+    /* The administrator may have edited a file so that the sidecar can connect again. */
     if (postgres->state == PG_STARTING)
         postgres->reload_due = true;
     reconfigure(postgres);
 }
 
-/* A postmaster that was started and has gone. */
-static void count_end(struct postgres *postgres, const struct guard_status *guard)
+/* Records that a postmaster has exited. That is a failed start if it never answered a query and no
+ * stop was intended. */
+static void record_postmaster_exit(struct postgres *postgres, const struct guard_status *guard)
 {
-    struct lives *lives = &postgres->lives;
-    bool wanted = lives->told_to_stop || guard->killed_by_deadline || guard->stop_requested;
-    lives->told_to_stop = false;
-    if (lives->answered && wanted)
+    struct lives *starts = &postgres->lives;
+    bool wanted = starts->told_to_stop || guard->killed_by_deadline || guard->stop_requested;
+    starts->told_to_stop = false;
+    if (starts->answered && wanted)
         fallback_stopped(postgres);
-    if (lives->answered || wanted)
+    if (starts->answered || wanted)
         return;
-    lives->failures++;
+    starts->failures++;
     fallback_start_failed(postgres);
     snprintf(postgres->trouble, sizeof(postgres->trouble),
              "PostgreSQL exited during startup (%s %d), %u times in a row; see the "
@@ -147,52 +148,53 @@ static void count_end(struct postgres *postgres, const struct guard_status *guar
              WIFSIGNALED(guard->exit_status) ? "signal" : "exit status",
              WIFSIGNALED(guard->exit_status) ? WTERMSIG(guard->exit_status)
                                              : WEXITSTATUS(guard->exit_status),
-             lives->failures);
+             starts->failures);
     log_warn("%s", postgres->trouble);
 }
 
-/* Another child than the one that we knew, or another guard. */
-static void begin_life(struct postgres *postgres, const struct guard_status *guard)
+/* Resets the per-postmaster state when the guard has started a new child, or is itself new. */
+static void track_new_postmaster(struct postgres *postgres, const struct guard_status *guard)
 {
-    struct lives *lives = &postgres->lives;
-    bool same_guard = lives->guard_since.ms == guard->guard_since.ms;
+    struct lives *starts = &postgres->lives;
+    bool same_guard = starts->guard_since.ms == guard->guard_since.ms;
     bool running = guard->child == GUARD_CHILD_RUNNING;
-    if (lives->running)
-        count_end(postgres, guard);
-    lives->answered = false;
+    if (starts->running)
+        record_postmaster_exit(postgres, guard);
+    starts->answered = false;
     postgres->shutdown_at = LSN_NONE;
-    lives->told_to_stop = false;
-    upstream_forget(postgres); /* perhaps of other data, and another upstream */
+    starts->told_to_stop = false;
+    upstream_forget(postgres); /* the data and the upstream may have changed */
     postgres->pending_for = 0;
     if (!same_guard)
-        postgres->binary_version = 0; /* perhaps of another image */
+        postgres->binary_version = 0; /* the image may have changed */
     if (!same_guard && postgres->usable && postgres->state == PG_DOWN)
         look_again(postgres);
     if (!running && same_guard)
-        count_end(postgres, guard); /* it came and went between two words of the guard */
-    /* Taken over from a former sidecar: a change of the files may not have reached it. */
+        record_postmaster_exit(postgres,
+                               guard); /* it started and exited between two status reports */
+    /* The server was started by a previous sidecar, and may have missed a change of the files. */
     if (running && !same_guard)
         postgres->reload_due = true;
 }
 
-static void follow_guard(struct postgres *postgres, const struct guard_status *guard)
+static void apply_guard_status(struct postgres *postgres, const struct guard_status *guard)
 {
-    struct lives *lives = &postgres->lives;
+    struct lives *starts = &postgres->lives;
     bool running = guard->child == GUARD_CHILD_RUNNING;
-    if (lives->child != guard->children || lives->guard_since.ms != guard->guard_since.ms)
-        begin_life(postgres, guard);
-    else if (lives->running && guard->child == GUARD_CHILD_NONE)
-        count_end(postgres, guard);
-    /* DYING still counts as running here, until the word that nothing is left (G1). */
+    if (starts->child != guard->children || starts->guard_since.ms != guard->guard_since.ms)
+        track_new_postmaster(postgres, guard);
+    else if (starts->running && guard->child == GUARD_CHILD_NONE)
+        record_postmaster_exit(postgres, guard);
+    /* A DYING child counts as running until the guard reports that no process is left (G1). */
     if (running || guard->child == GUARD_CHILD_NONE)
-        lives->running = running;
-    lives->child = guard->children;
-    lives->guard_since = guard->guard_since;
+        starts->running = running;
+    starts->child = guard->children;
+    starts->guard_since = guard->guard_since;
     probe_set_running(postgres->probe, running || postgres->unmanaged.running, guard->children);
     fallback_guard_changed(postgres);
 }
 
-static enum pg_state state_now(const struct postgres *postgres)
+static enum pg_state current_pg_state(const struct postgres *postgres)
 {
     const struct guard_status *guard = guard_client_status(postgres->parts.guard);
     const struct probe_state *probe = probe_state(postgres->probe);
@@ -203,7 +205,8 @@ static enum pg_state state_now(const struct postgres *postgres)
         return PG_STOPPING;
     if (!probe->queryable)
         return PG_STARTING;
-    /* Taken over: who its upstream and its names are is read from the disk, in a moment. */
+    /* For a server that was already running, wait briefly until its upstream and
+     * synchronous_standby_names have been read from the disk. */
     int64_t for_ms = mono_diff(loop_now(postgres->parts.loop), postgres->began);
     return postgres->role_known || for_ms > READ_ROLE_MS ? PG_UP : PG_STARTING;
 }
@@ -228,10 +231,10 @@ static void update_probe_alarm(struct postgres *postgres)
         alarm_clear(&postgres->alarms, ALARM_PROBE_FAILING);
 }
 
-static void follow_state(struct postgres *postgres)
+static void update_pg_state(struct postgres *postgres)
 {
     update_probe_alarm(postgres);
-    enum pg_state state = state_now(postgres);
+    enum pg_state state = current_pg_state(postgres);
     if (state == postgres->state)
         return;
     postgres->state = state;
@@ -245,17 +248,17 @@ static void follow_state(struct postgres *postgres)
     postgres_changed(postgres);
 }
 
-static void follow(struct postgres *postgres)
+static void refresh_state(struct postgres *postgres)
 {
     const struct guard_status *guard = guard_client_status(postgres->parts.guard);
     if (guard->connected || guard->guard_since.ms != 0)
-        follow_guard(postgres, guard);
-    follow_state(postgres);
+        apply_guard_status(postgres, guard);
+    update_pg_state(postgres);
 }
 
 void postgres_guard_changed(struct postgres *postgres)
 {
-    follow(postgres);
+    refresh_state(postgres);
     postgres_changed(postgres);
 }
 
@@ -264,11 +267,11 @@ void postgres_told_to_stop(struct postgres *postgres)
     if (!postgres->lives.running)
         return;
     postgres->lives.told_to_stop = true;
-    follow_state(postgres);
+    update_pg_state(postgres);
 }
 
-/* A round that has failed brings nothing new of them. */
-static void follow_members(struct postgres *postgres, const struct probe_state *probe)
+/* Updates the followers only after a successful probe round, which advances viewed_at. */
+static void update_followers(struct postgres *postgres, const struct probe_state *probe)
 {
     if (postgres->followed_at.ms == probe->viewed_at.ms)
         return;
@@ -276,28 +279,28 @@ static void follow_members(struct postgres *postgres, const struct probe_state *
     followers_see(postgres->followers, &probe->view, probe->viewed_at);
 }
 
-/* Positions move all the time; the cycle that comes anyway sees them soon enough. */
-static struct gist gist_of(const struct probe_state *probe)
+/* LSNs are left out: they change constantly, and the next regular cycle sees them soon enough. */
+static struct gist compute_fingerprint(const struct probe_state *probe)
 {
     const struct pg_view *view = &probe->view;
-    struct gist gist = { .n_senders = (unsigned)view->n_walsenders };
-    gist.flags = (probe->queryable ? 1u : 0) | (view->in_recovery ? 2u : 0) |
-                 (view->streaming ? 4u : 0) | (view->waiters > 0 ? 8u : 0) |
-                 (view->checkpointed ? 16u : 0) | (view->final_position != LSN_NONE ? 32u : 0) |
-                 (unsigned)view->ssn << 8;
-    gist.timeline = view->timeline.tli;
-    gist.n_slots = (unsigned)probe->facts.n_slots;
-    gist.settings_round = probe->settings_round;
+    struct gist fingerprint = { .n_senders = (unsigned)view->n_walsenders };
+    fingerprint.flags = (probe->queryable ? 1u : 0) | (view->in_recovery ? 2u : 0) |
+                        (view->streaming ? 4u : 0) | (view->waiters > 0 ? 8u : 0) |
+                        (view->checkpointed ? 16u : 0) |
+                        (view->final_position != LSN_NONE ? 32u : 0) | (unsigned)view->ssn << 8;
+    fingerprint.timeline = view->timeline.tli;
+    fingerprint.n_slots = (unsigned)probe->facts.n_slots;
+    fingerprint.settings_round = probe->settings_round;
     for (size_t i = 0; i < view->n_walsenders; i++) {
         const struct walsender *sender = &view->walsenders[i];
-        gist.senders[i] = (sender->streaming ? 1u : 0) | (sender->only_one ? 2u : 0) |
-                          (sender->holds_slot ? 4u : 0) | (sender->sync ? 8u : 0) |
-                          (unsigned)sender->sync_priority << 8;
+        fingerprint.senders[i] = (sender->streaming ? 1u : 0) | (sender->only_one ? 2u : 0) |
+                                 (sender->holds_slot ? 4u : 0) | (sender->sync ? 8u : 0) |
+                                 (unsigned)sender->sync_priority << 8;
     }
-    return gist;
+    return fingerprint;
 }
 
-static bool is_stuck(const struct postgres *postgres)
+static bool is_replication_stuck(const struct postgres *postgres)
 {
     const struct probe_state *probe = probe_state(postgres->probe);
     struct mono now = loop_now(postgres->parts.loop);
@@ -306,23 +309,25 @@ static bool is_stuck(const struct postgres *postgres)
 }
 
 /* I2: a standby that is still replaying its own WAL has not asked for a stream yet. */
-static bool is_starved(const struct postgres *postgres)
+static bool is_starved_of_wal(const struct postgres *postgres)
 {
-    return is_stuck(postgres) && probe_state(postgres->probe)->view.wal_exhausted;
+    return is_replication_stuck(postgres) && probe_state(postgres->probe)->view.wal_exhausted;
 }
 
-/* It reads WAL, or waits for some that does not come: its server does not tell which. */
-static bool starts_for_long(const struct postgres *postgres)
+/* A standby that is still starting may be replaying WAL, or waiting for WAL that never comes. The
+ * server does not report which. */
+static bool is_standby_start_slow(const struct postgres *postgres)
 {
     struct mono now = loop_now(postgres->parts.loop);
     return postgres->state == PG_STARTING && postgres->role.standby &&
            mono_diff(now, postgres->state_since) > FOLLOW_STUCK_MS;
 }
 
-/* The server pauses it for good at WAL of a primary with higher settings than its own, which may be lower
- * again by now. The control file has them: a look makes them the floors of our parameters, and what is below
- * waits for a restart (postgres_replay_held). */
-static void look_at_pause(struct postgres *postgres, const struct pg_facts *facts)
+/* PostgreSQL pauses replay indefinitely at WAL from a primary with higher settings (such as
+ * max_connections), even if they have since been lowered. The control file has those values. A
+ * rescan makes them the minimums of this member's parameters, so lower ones become pending a
+ * restart (postgres_replay_held). */
+static void rescan_if_replay_paused(struct postgres *postgres, const struct pg_facts *facts)
 {
     lsn_t paused_at = facts->paused ? facts->replayed : LSN_NONE;
     if (paused_at != LSN_NONE && paused_at != postgres->paused_at)
@@ -334,25 +339,25 @@ static void on_probed(void *arg)
 {
     struct postgres *postgres = arg;
     const struct probe_state *probe = probe_state(postgres->probe);
-    struct gist gist = gist_of(probe);
-    bool news = memcmp(&gist, &postgres->gist, sizeof(gist)) != 0;
-    postgres->gist = gist;
+    struct gist fingerprint = compute_fingerprint(probe);
+    bool changed = memcmp(&fingerprint, &postgres->gist, sizeof(fingerprint)) != 0;
+    postgres->gist = fingerprint;
     if (probe->answered && !postgres->lives.answered) {
         postgres->lives.answered = true;
         postgres->lives.failures = 0;
     }
     if (probe->queryable)
-        follow_members(postgres, probe);
-    follow_state(postgres);
+        update_followers(postgres, probe);
+    update_pg_state(postgres);
     conf_follow_role(postgres);
     fallback_probed(postgres);
     hba_probed(postgres);
     stall_watch_probed(postgres->stall);
     if (upstream_address_probed(postgres))
         conf_compare(postgres);
-    look_at_pause(postgres, &probe->facts);
-    upstream_look(postgres, is_starved(postgres) || starts_for_long(postgres));
-    if (news || postgres->busy || (gist.flags & 8u) != 0)
+    rescan_if_replay_paused(postgres, &probe->facts);
+    upstream_look(postgres, is_starved_of_wal(postgres) || is_standby_start_slow(postgres));
+    if (changed || postgres->busy || (fingerprint.flags & 8u) != 0)
         postgres_changed(postgres);
 }
 
@@ -364,59 +369,59 @@ void postgres_set_busy(struct postgres *postgres, bool busy)
 
 /* ---- the view ---- */
 
-static void fill_down(const struct postgres *postgres, struct pg_view *pg)
+static void fill_stopped_view(const struct postgres *postgres, struct pg_view *pg)
 {
-    const struct look *look = &postgres->look;
-    pg->dir = look->dir_known ? look->found.dir.dir : DATA_DIR_UNKNOWN;
+    const struct look *scan = &postgres->look;
+    pg->dir = scan->dir_known ? scan->found.dir.dir : DATA_DIR_UNKNOWN;
     if (!postgres->usable)
         pg->dir = DATA_DIR_BROKEN;
-    pg->wrong_version = look->dir_known && look->found.wrong_version;
-    pg->in_recovery = look->found.dir.standby_signal;
-    if (!look->dir_known || !look->found.control_known)
+    pg->wrong_version = scan->dir_known && scan->found.wrong_version;
+    pg->in_recovery = scan->found.dir.standby_signal;
+    if (!scan->dir_known || !scan->found.control_known)
         return;
-    pg->system_id = look->found.control.system_id;
-    pg->timeline = look->found.timeline;
-    pg->position = controldata_position(&look->found.control);
-    pg->clean_stop = controldata_clean(&look->found.control);
-    pg->was_primary = findings_was_primary(&look->found);
-    pg->rewinding = look->found.dir.rewinding;
-    pg->restoring = look->found.dir.restoring;
+    pg->system_id = scan->found.control.system_id;
+    pg->timeline = scan->found.timeline;
+    pg->position = controldata_position(&scan->found.control);
+    pg->clean_stop = controldata_clean(&scan->found.control);
+    pg->was_primary = findings_was_primary(&scan->found);
+    pg->rewinding = scan->found.dir.rewinding;
+    pg->restoring = scan->found.dir.restoring;
     pg->wal_read = postgres->wal_read;
     pg->wal_whole = postgres->wal_read ? postgres->wal_whole : LSN_NONE;
     pg->end_sought = postgres->end_sought;
     pg->ends_by = postgres->end_sought ? postgres->ends_by : LSN_NONE;
     pg->continues_at = postgres->end_sought ? postgres->continues_at : LSN_NONE;
-    pg->in_backup = findings_in_backup(&look->found);
+    pg->in_backup = findings_in_backup(&scan->found);
 }
 
 /* A standby that does not answer yet has at least the WAL that its control file names. */
-static void fill_unanswered(const struct postgres *postgres, struct pg_view *pg)
+static void fill_starting_view(const struct postgres *postgres, struct pg_view *pg)
 {
-    const struct look *look = &postgres->look;
+    const struct look *scan = &postgres->look;
     pg->in_recovery = postgres->role.standby;
-    if (!pg->in_recovery || !look->dir_known || !look->found.control_known)
+    if (!pg->in_recovery || !scan->dir_known || !scan->found.control_known)
         return;
-    pg->timeline = look->found.timeline;
-    pg->position = controldata_position(&look->found.control);
-    pg->in_backup = findings_in_backup(&look->found);
+    pg->timeline = scan->found.timeline;
+    pg->position = controldata_position(&scan->found.control);
+    pg->in_backup = findings_in_backup(&scan->found);
 }
 
-static void fill_running(const struct postgres *postgres, struct pg_view *pg)
+static void fill_running_view(const struct postgres *postgres, struct pg_view *pg)
 {
     const struct probe_state *probe = probe_state(postgres->probe);
-    const struct look *look = &postgres->look;
+    const struct look *scan = &postgres->look;
     if (probe->answered)
         *pg = probe->view;
     else
-        fill_unanswered(postgres, pg);
+        fill_starting_view(postgres, pg);
     pg->dir = DATA_DIR_VALID;
     pg->system_id = probe->system_id != 0       ? probe->system_id
-                    : look->found.control_known ? look->found.control.system_id
+                    : scan->found.control_known ? scan->found.control.system_id
                                                 : 0;
     pg->shutdown_at = postgres->shutdown_at;
     pg->replay_held = postgres_replay_held(postgres);
-    pg->follow_stuck = is_stuck(postgres) && !pg->streaming;
-    pg->starved = is_starved(postgres);
+    pg->follow_stuck = is_replication_stuck(postgres) && !pg->streaming;
+    pg->starved = is_starved_of_wal(postgres);
     pg->upstream_check = postgres->upstream.check;
     text_copy(pg->upstream_fault, sizeof(pg->upstream_fault), postgres->upstream.fault);
     pg->wal_missing = postgres->upstream.wal_missing;
@@ -447,7 +452,8 @@ bool postgres_drop_slot(struct postgres *postgres, const char *member)
     return slots_drop_soon(postgres->slots, slot);
 }
 
-/* A reload needs no session. Any reply shows that the postmaster has installed its SIGHUP handler. */
+/* A reload needs no session. Any reply shows that the postmaster has installed its SIGHUP
+ * handler. */
 static bool can_reload(const struct postgres *postgres)
 {
     bool replied = probe_state(postgres->probe)->answered_at.ms != MONO_NEVER.ms;
@@ -457,14 +463,14 @@ static bool can_reload(const struct postgres *postgres)
 
 void postgres_fill(struct postgres *postgres, struct view *view)
 {
-    /* The view has the guard's newest word, which may not have been told here yet. */
-    follow(postgres);
+    /* The view may have a newer guard status than postgres_guard_changed has delivered. */
+    refresh_state(postgres);
     struct pg_view pg = { .state = postgres->state };
     enum pg_state state = postgres->state;
     if (state == PG_DOWN) {
-        fill_down(postgres, &pg);
+        fill_stopped_view(postgres, &pg);
     } else {
-        fill_running(postgres, &pg);
+        fill_running_view(postgres, &pg);
         pg.state = state;
     }
     pg.state_since = postgres->state_since;
@@ -497,7 +503,7 @@ void postgres_fill(struct postgres *postgres, struct view *view)
 
 const struct pg_facts *postgres_facts(const struct postgres *postgres)
 {
-    /* Made when asked for; what it is made of does not change within a turn of the loop. */
+    /* Built on demand. The inputs do not change within one iteration of the loop. */
     facts_fill((struct postgres *)(uintptr_t)postgres);
     return &postgres->facts;
 }

@@ -1,10 +1,10 @@
 #pragma once
-/* Everything about the local Postgres behind one entry: what is known of it (probe,
- * controldata, datadir), its files (conf) and its tools. It asks and remembers, decides nothing, and
- * changes nothing: that is done by the steps (steps_postgres.h), which are built on it.
+/* The interface to the local PostgreSQL server: its observed state (probe, pg_controldata, data
+ * directory), its configuration files and its programs. This module observes and caches. It makes
+ * no decisions, and changes are left to the steps (steps_postgres.h), which are built on it.
  *
- * Nothing here waits: queries run on the loop, files are touched in the thread pool, tools run
- * through the guard (the image of the sidecar has no PostgreSQL). */
+ * Nothing here blocks: queries run on the event loop, files are accessed in the thread pool, and
+ * programs run through the guard, because the sidecar's image has no PostgreSQL. */
 #include <stdbool.h>
 
 #include "base/instant.h"
@@ -22,36 +22,37 @@
 struct http;
 struct postgres;
 
-/* Something about Postgres is new: the view is stale. */
+/* Called when the state of PostgreSQL has changed, so that the view is stale. */
 typedef void postgres_stale_fn(void *arg);
 
 struct postgres_parts {
     struct loop *loop;
-    struct guard_client *guard;      /* borrowed; outlives us */
+    struct guard_client *guard;      /* borrowed; must outlive struct postgres */
     struct http *http;               /* likewise; resolves names */
     const struct config *config;     /* borrowed until postgres_config_changed */
     const struct settings *settings; /* borrowed until postgres_settings_changed */
-    postgres_stale_fn *stale;        /* called from the loop, never from inside a call of ours */
+    postgres_stale_fn *stale;        /* called from the loop, never from inside a postgres_* call */
     void *arg;
 };
 
 struct postgres *postgres_new(const struct postgres_parts *parts);
-/* NULL is fine; returns NULL. Postgres itself goes on. */
+/* Accepts NULL and returns NULL. The PostgreSQL server keeps running. */
 struct postgres *postgres_free(struct postgres *postgres);
 
-/* The former ones may be freed afterwards. Files are not touched: the difference shows as
- * pending_reload, and the plan of a reload writes them. */
+/* The previous settings or config may be freed afterwards. No file is written here: a difference
+ * shows as pending_reload, and the reload plan writes the files. */
 void postgres_settings_changed(struct postgres *postgres, const struct settings *settings);
 void postgres_config_changed(struct postgres *postgres, const struct config *config);
 
-/* The guard said something new; call it from guard_client's `changed`. */
+/* Call from guard_client's `changed` callback, when the guard's status has changed. */
 void postgres_guard_changed(struct postgres *postgres);
 
-/* Fills view->pg. Reads view->now, self and store (who should have a slot), which must be filled. */
+/* Fills view->pg. The time, this member and the etcd state (the members that need a slot) must
+ * already be in the view. */
 void postgres_fill(struct postgres *postgres, struct view *view);
 
-/* What REST, metrics and the member key need beside the view. Borrowed, valid until the next turn of
- * the loop. */
+/* Returns the facts that the REST API, metrics and the member key need besides the view. The result
+ * is borrowed until the next iteration of the loop. */
 const struct pg_facts *postgres_facts(const struct postgres *postgres);
 
 const struct alarms *postgres_alarms(const struct postgres *postgres);
@@ -59,16 +60,17 @@ struct archiver *postgres_archiver(const struct postgres *postgres);
 struct slot_upkeep *postgres_slot_upkeep(const struct postgres *postgres);
 void postgres_storage(const struct postgres *postgres, struct storage_usage *ret_usage);
 
-/* The store's `config` as the data directory keeps it (patroni-compat 1.1); NULL: it does not. Borrowed until the
- * next turn of the loop. */
+/* Returns the copy of etcd's /config in patroni.dynamic.json, or NULL if there is none. The result
+ * is borrowed until the next iteration of the loop. */
 const char *postgres_kept_config(const struct postgres *postgres);
 
-/* Look again soon; `busy`: something is going on (a plan runs, somebody waits), look often. */
+/* postgres_look probes the server as soon as possible. While `busy` is set (a plan is running or a
+ * client is waiting), the server is probed at a shorter interval. */
 void postgres_look(struct postgres *postgres);
 void postgres_set_busy(struct postgres *postgres, bool busy);
 
-/* slots_drop_soon, for the slot of this member. */
+/* Calls slots_drop_soon for the replication slot of `member`. */
 bool postgres_drop_slot(struct postgres *postgres, const char *member);
 
-/* The data directory (PG_DOWN) was changed by somebody: look at it and at pg_control again. */
+/* Rescans the data directory and pg_control, after they were changed while the server is down. */
 void postgres_data_changed(struct postgres *postgres);

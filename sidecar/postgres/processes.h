@@ -1,6 +1,7 @@
 #pragma once
-/* Shell scripts that act on the server's processes when SQL is not available: during shutdown and early
- * in recovery. The guard runs them, because the sidecar may be in another PID namespace. $0 is PGDATA. */
+/* Shell scripts that act on the server's processes when SQL is not available: during shutdown and
+ * early in recovery. The guard runs them, because the sidecar may be in another PID namespace. $0
+ * is PGDATA. */
 
 /* Runs `body` with $pid set, for each process of this server whose title contains `title`. */
 #define EACH_SERVER_PROCESS(title, body)                                                                   \
@@ -8,7 +9,8 @@
     "for p in $(grep -lE '^postgres: (.*: )?" title "' /dev/null \"$@\"); do"                              \
     " p=${p%/*}; pid=${p##*/}; " body "; done; exit 0"
 
-/* Terminates the WAL senders, except those whose PIDs are in $SPARE (" 12 34 "), which it prints. */
+/* Terminates the WAL senders, except those whose PIDs are in $SPARE (" 12 34 "), which it
+ * prints. */
 #define TERMINATE_WALSENDERS                                                                       \
     EACH_SERVER_PROCESS("walsender ",                                                              \
                         "case $SPARE in *\" $pid \"*) echo $pid;; *) kill $pid;; esac")
@@ -17,19 +19,21 @@
 #define FIND_RESTORE_COMMAND                                                                       \
     EACH_SERVER_PROCESS("startup", "grep -lx \"PPid:.$pid\" /proc/[0-9]*/status")
 
-/* Defines `servers`, which sets $pids to the server processes on this data directory and is true if there are
- * any. postmaster.pid would not show backends that have outlived their postmaster. */
+/* Defines the shell function `servers`, which sets $pids to the server processes on this data
+ * directory and succeeds if there are any. postmaster.pid would not show backends that have
+ * outlived their postmaster. */
 #define DEFINE_SERVERS                                                                             \
     "exec 2>/dev/null; servers() { pids=; for p in /proc/[0-9]*; do"                               \
     " [ $p/cwd -ef \"$0\" ] && read -r name <$p/comm &&"                                           \
     " case $name in *postgres | postmaster) pids=\"$pids ${p#/proc/} \";; esac;"                   \
     " done; [ -n \"$pids\" ]; }; [ -e /proc/self/cwd ] || exit 1; servers || exit 0;"
 
-/* Prints their process IDs, or nothing. */
+/* Prints the process IDs of the server processes, or nothing. */
 #define FIND_POSTMASTER DEFINE_SERVERS " echo $pids"
 
-/* The same, and stops them: a fast shutdown, and an immediate one after 20 s or without a postmaster.
- * postmaster.pid holds a negative number in single-user mode. */
+/* Prints the process IDs of the server processes and stops them: a fast shutdown, and an immediate
+ * one after 20 s or without a postmaster. postmaster.pid holds a negative PID in single-user
+ * mode. */
 #define STOP_POSTMASTER                                                                            \
     DEFINE_SERVERS                                                                                 \
     " read -r first <\"$0/postmaster.pid\"; pid=${first#-}; n=199;"                                \

@@ -6,8 +6,8 @@
 #include "sidecar/postgres/context.h"
 #include "sidecar/postgres/version.h"
 
-/* Prints the listing of version_choose. The directories are those of Debian, RHEL, Alpine, SUSE, a source
- * build and Bitnami; the chart's pgvigil.findPrograms has the same list. */
+/* Prints the listing that version_choose parses. The directories are those of Debian, RHEL, Alpine,
+ * SUSE, a source build and Bitnami; the chart's pgvigil.findPrograms has the same list. */
 static const char list_installations[] =
     "show() { [ -x \"$2/postgres\" ] && [ -x \"$2/pg_controldata\" ] &&"
     " v=$(\"$2/postgres\" --version 2>/dev/null) && printf '%s\\t%s\\t%s\\n' \"$1\" \"$2\" \"$v\"; };"

@@ -9,10 +9,11 @@
 #include "sidecar/postgres/processes.h"
 #include "sidecar/postgres/steps/op.h"
 
-enum { PROMOTING_MS = 200, CALM_MS = 2000, ASK_MS = 2000, BYPASS_MS = 30000 };
+enum { PROMOTING_MS = 200, IDLE_MS = 2000, CHECK_TIMEOUT_MS = 2000, BYPASS_MS = 30000 };
 
-/* A promotion runs the command several times, so there the time adds up until replay advances. */
-static void on_found(void *arg, const struct tool_result *result)
+/* A promotion runs restore_command several times, so during one the stall time accumulates across
+ * those runs until replay advances. */
+static void on_restore_command_checked(void *arg, const struct tool_result *result)
 {
     struct postgres *postgres = arg;
     struct restore_watch *watch = &postgres->restore;
@@ -25,7 +26,7 @@ static void on_found(void *arg, const struct tool_result *result)
     watch->stalled_ms = mono_diff(now, watch->since);
 }
 
-static void end_bypass(struct postgres *postgres, struct view *view, bool healthy)
+static void end_bypass_if_due(struct postgres *postgres, struct view *view, bool healthy)
 {
     struct restore_watch *watch = &postgres->restore;
     if (!healthy && !view->pg.wal_missing && mono_before(view->now, watch->useless_at) &&
@@ -40,9 +41,9 @@ static void end_bypass(struct postgres *postgres, struct view *view, bool health
     conf_compare(postgres);
 }
 
-/* Recovery reads the backup repository only while the upstream lacks the WAL that comes next, or if this
- * member may be promoted without WAL that the last leader has reported (I2). */
-static void use_repository(struct postgres *postgres, struct view *view, bool healthy)
+/* Recovery reads the backup repository only while the upstream lacks the WAL that comes next, or if
+ * this member may be promoted without WAL that the last leader has reported (I2). */
+static void update_repository_use(struct postgres *postgres, struct view *view, bool healthy)
 {
     struct restore_watch *watch = &postgres->restore;
     /* A backup that was restored without a leader has no other way to become consistent. */
@@ -64,8 +65,9 @@ static void use_repository(struct postgres *postgres, struct view *view, bool he
     conf_compare(postgres);
 }
 
-/* Until the leader has archived its history file, the latest one in the archive may be a foreign one. */
-static void follow_ledger(struct postgres *postgres)
+/* Tracks the newest timeline in the archive ledger. Until the leader has archived its history file,
+ * the latest one in the archive may belong to another cluster. */
+static void update_newest_timeline(struct postgres *postgres)
 {
     struct restore_watch *watch = &postgres->restore;
     const struct archive_ledger *ledger = archiver_known_ledger(postgres->archiver);
@@ -78,7 +80,8 @@ static void follow_ledger(struct postgres *postgres)
         conf_compare(postgres);
 }
 
-/* The first start can come before the ledger is read, and PostgreSQL keeps a history file that it got. */
+/* The first start can come before the ledger is read, and PostgreSQL keeps any history file that it
+ * has fetched. */
 void restore_watch_update(struct postgres *postgres, struct view *view)
 {
     struct restore_watch *watch = &postgres->restore;
@@ -89,22 +92,22 @@ void restore_watch_update(struct postgres *postgres, struct view *view)
     bool healthy = pg->state == PG_UP && (!pg->in_recovery || streams);
     bool recovers = (pg->state == PG_UP || pg->state == PG_STARTING) && pg->in_recovery && !healthy;
     bool promoting = view->lease.owns_key && !view->policy.standby_cluster;
-    int64_t pace_ms = promoting ? PROMOTING_MS : CALM_MS;
+    int64_t interval_ms = promoting ? PROMOTING_MS : IDLE_MS;
     if (!recovers || replayed != watch->replayed) {
         watch->tool = tool_call_free(watch->tool);
         watch->pid = watch->stalled_ms = 0;
-        watch->ask_at = mono_add(view->now, pace_ms);
+        watch->ask_at = mono_add(view->now, interval_ms);
         watch->useless_at = mono_add(view->now, BYPASS_MS);
     }
     watch->replayed = replayed;
     watch->promoting = promoting;
     watch->needed &= !healthy;
-    watch->ask_at = mono_min(watch->ask_at, mono_add(view->now, pace_ms));
+    watch->ask_at = mono_min(watch->ask_at, mono_add(view->now, interval_ms));
     watch->returning &= postgres->compare != NULL || postgres->writing || pg->pending_reload;
-    follow_ledger(postgres);
-    use_repository(postgres, view, healthy);
+    update_newest_timeline(postgres);
+    update_repository_use(postgres, view, healthy);
     if (watch->bypassed)
-        end_bypass(postgres, view, healthy);
+        end_bypass_if_due(postgres, view, healthy);
     view->pg.archive_skipped = watch->bypassed || watch->returning;
     bool only_source = remote_is_source(view) && !view->policy.remote_streams;
     if ((watch->needed && !watch->promoting) || only_source)
@@ -112,16 +115,16 @@ void restore_watch_update(struct postgres *postgres, struct view *view)
     view->pg.restore_stalled_ms = watch->stalled_ms;
     if (mono_before(view->now, watch->ask_at) || tools_busy(postgres->tools))
         return;
-    watch->ask_at = mono_add(view->now, pace_ms);
+    watch->ask_at = mono_add(view->now, interval_ms);
     if (!postgres_reads_archive(postgres))
         return;
     const char *const args[] = { "-c", FIND_RESTORE_COMMAND, postgres->place.data, NULL };
-    watch->tool =
-        tools_run(postgres->tools, &(struct tool_spec){ .program = "/bin/sh",
-                                                        .args = args,
-                                                        .deadline = mono_add(view->now, ASK_MS),
-                                                        .done = on_found,
-                                                        .arg = postgres });
+    watch->tool = tools_run(postgres->tools,
+                            &(struct tool_spec){ .program = "/bin/sh",
+                                                 .args = args,
+                                                 .deadline = mono_add(view->now, CHECK_TIMEOUT_MS),
+                                                 .done = on_restore_command_checked,
+                                                 .arg = postgres });
 }
 
 void pg_bypass_archive(struct pg_op *op)

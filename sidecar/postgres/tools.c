@@ -31,10 +31,10 @@ struct tool_call {
     void *arg;
 };
 
-/* What the guard runs for us. It outlives the call that wanted it, until the guard has answered. */
+/* The program that the guard is running. It outlives a cancelled call until the guard responds. */
 struct tool_run {
-    struct tools *tools;    /* NULL: the tools are gone */
-    struct tool_call *call; /* NULL: nobody wants it any more */
+    struct tools *tools;    /* NULL: struct tools was freed */
+    struct tool_call *call; /* NULL: the call was cancelled */
     struct text output;
     size_t line_start;
 };
@@ -43,15 +43,15 @@ struct tools {
     struct loop *loop;
     struct guard_client *guard;
     char *bin_dir;
-    bool configured; /* bin_dir is the user's */
-    json_t *names;   /* postgresql.bin_name: standard name -> the one to run */
+    bool configured; /* bin_dir or bin_name was set in the configuration */
+    json_t *names;   /* postgresql.bin_name: maps standard names to configured ones */
     char *path;
     struct tool_call *first;
     struct tool_run *run;
-    struct source *next; /* time to look at the queue */
+    struct source *next; /* timer that starts the next queued call */
 };
 
-static void on_next(void *arg);
+static void start_next_call(void *arg);
 static void check_environment(const struct tools *tools);
 
 void tools_set_bin_dir(struct tools *tools, const char *bin_dir)
@@ -74,7 +74,8 @@ void tools_set_names(struct tools *tools, const struct config_postgresql *pg)
         json_pack("{ss* ss* ss* ss* ss*}", "postgres", pg->bin_name.postgres, "initdb",
                   pg->bin_name.initdb, "pg_controldata", pg->bin_name.pg_controldata,
                   "pg_basebackup", pg->bin_name.pg_basebackup, "pg_rewind", pg->bin_name.pg_rewind);
-    /* The search for an installation goes by these two names, so it would find another one. */
+    /* The search for an installation uses the standard names of these two programs, so it would
+     * find the wrong one. */
     tools->configured |= pg->bin_name.postgres != NULL || pg->bin_name.pg_controldata != NULL;
 }
 
@@ -95,7 +96,7 @@ struct tools *tools_new(struct loop *loop, struct guard_client *guard, const cha
     tools->guard = guard;
     tools->configured = bin_dir != NULL;
     tools_set_bin_dir(tools, bin_dir);
-    tools->next = loop_timer(loop, on_next, tools);
+    tools->next = loop_timer(loop, start_next_call, tools);
     check_environment(tools);
     return tools;
 }
@@ -159,7 +160,8 @@ static char **copy_argv(const struct tools *tools, const struct tool_spec *spec)
     return argv;
 }
 
-/* This process's variables, as far as they fit into a frame. The guard adds its own. */
+/* Collects as many of this process's variables as fit into a guard frame. The guard adds its
+ * own. */
 static size_t default_env(const struct tools *tools, bool tool, const char *ret_env[TOOLS_ENV_MAX])
 {
     size_t n = 0;
@@ -209,7 +211,7 @@ static char **copy_env(const struct tools *tools, const struct tool_spec *spec)
     bool server = spec->inherits && strcmp(spec->program, "initdb") != 0;
     base[n_base++] = server ? ENV_INHERIT_SERVER : ENV_INHERIT_TOOL;
     if (!spec->inherits)
-        base[n_base++] = "LC_ALL=C"; /* we read its output */
+        base[n_base++] = "LC_ALL=C"; /* its output is parsed */
     char **env = mem_array(n_base + MAX_ENV + 1, sizeof(char *));
     size_t n = 0;
     for (size_t i = 0; i < n_base; i++)
@@ -222,11 +224,11 @@ static char **copy_env(const struct tools *tools, const struct tool_spec *spec)
     return env;
 }
 
-static void free_texts(char **texts)
+static void free_strings(char **strings)
 {
-    for (size_t i = 0; texts[i] != NULL; i++)
-        free(texts[i]);
-    free(texts);
+    for (size_t i = 0; strings[i] != NULL; i++)
+        free(strings[i]);
+    free(strings);
 }
 
 static void enqueue(struct tools *tools, struct tool_call *call)
@@ -273,16 +275,16 @@ struct tool_call *tool_call_free(struct tool_call *call)
         call->tools->run->call = NULL;
         guard_run_cancel(call->tools->guard);
     }
-    free_texts(call->argv);
-    free_texts(call->env);
+    free_strings(call->argv);
+    free_strings(call->env);
     free(call);
     return NULL;
 }
 
 /* ---- running ---- */
 
-static void report(struct tool_call *call, enum err_code code, const struct err *err, int status,
-                   const struct text *output)
+static void report_result(struct tool_call *call, enum err_code code, const struct err *err,
+                          int status, const struct text *output)
 {
     const struct tool_result result = {
         .code = code,
@@ -291,12 +293,12 @@ static void report(struct tool_call *call, enum err_code code, const struct err 
         .output = text_str(output),
         .cut = output->overflow,
     };
-    call->tools = NULL; /* nothing of ours holds it from here on */
+    call->tools = NULL; /* the call is no longer queued or running */
     call->done(call->arg, &result);
 }
 
-/* Keeps the last part: a tool says what went wrong at its end. */
-static void keep(struct tool_run *run, const char *bytes, size_t len)
+/* Keeps the end of the output when the buffer is full, because errors are printed last. */
+static void append_output(struct tool_run *run, const char *bytes, size_t len)
 {
     struct text *output = &run->output;
     if (len > output->max / 2) {
@@ -317,7 +319,7 @@ static void keep(struct tool_run *run, const char *bytes, size_t len)
 static void on_output(void *arg, const char *bytes, size_t len)
 {
     struct tool_run *run = arg;
-    keep(run, bytes, len);
+    append_output(run, bytes, len);
     for (;;) {
         const char *line = text_str(&run->output) + run->line_start;
         size_t length = strcspn(line, "\r\n");
@@ -332,12 +334,14 @@ static void on_output(void *arg, const char *bytes, size_t len)
     }
 }
 
-static bool try_again(struct tools *tools, struct tool_call *call, enum err_code code)
+static bool requeue_if_refused(struct tools *tools, struct tool_call *call, enum err_code code)
 {
-    /* The guard still kills what a former sidecar, or a cancelled call, had it run. */
+    /* The guard refuses while it is still killing the program of a cancelled call or a previous
+     * sidecar. */
     if (code != ERR_REFUSED || !mono_before(loop_now(tools->loop), call->deadline))
         return false;
-    /* G3: somebody else's Postgres does not end within that time. */
+    /* G3: do not retry if another server holds the data directory lock. It will not exit in
+     * time. */
     if (!guard_client_status(tools->guard)->lock_held)
         return false;
     call->next = tools->first;
@@ -356,7 +360,7 @@ static void on_run_done(void *arg, enum err_code code, int wait_status)
 
     if (tools != NULL) {
         tools->run = NULL;
-        again = call != NULL && try_again(tools, call, code);
+        again = call != NULL && requeue_if_refused(tools, call, code);
         source_arm_in(tools->next, again ? RETRY_MS : 0);
     }
     if (code == ERR_LIMIT)
@@ -369,12 +373,12 @@ static void on_run_done(void *arg, enum err_code code, int wait_status)
     else if (code != ERR_OK)
         err_set(&err, code, "the guard could not run it to the end (%s)", err_code_name(code));
     if (call != NULL && !again)
-        report(call, code, &err, wait_status, &run->output);
+        report_result(call, code, &err, wait_status, &run->output);
     text_done(&run->output);
     free(run);
 }
 
-static void start(struct tools *tools, struct tool_call *call)
+static void start_call(struct tools *tools, struct tool_call *call)
 {
     struct tool_run *run = mem_struct(struct tool_run);
     run->tools = tools;
@@ -393,7 +397,7 @@ static void start(struct tools *tools, struct tool_call *call)
     guard_run(tools->guard, &request);
 }
 
-static void on_next(void *arg)
+static void start_next_call(void *arg)
 {
     struct tools *tools = arg;
     struct tool_call *call = tools->first;
@@ -401,19 +405,19 @@ static void on_next(void *arg)
         return;
     dequeue(tools, call);
     if (mono_before(loop_now(tools->loop), call->deadline)) {
-        start(tools, call);
+        start_call(tools, call);
         return;
     }
     struct err err = { .code = ERR_OK };
     err_set(&err, ERR_TIMEOUT, "timed out waiting for another command to finish");
     source_arm_in(tools->next, 0);
-    report(call, ERR_TIMEOUT, &err, 0, &(struct text){ .len = 0 });
+    report_result(call, ERR_TIMEOUT, &err, 0, &(struct text){ .len = 0 });
 }
 
-/* ---- verdicts ---- */
+/* ---- results ---- */
 
-/* The last lines that say something, in one line. */
-static const char *last_words(const char *output, char *buffer, size_t size)
+/* Joins the last three lines of `output`, as far as they fit, into one line. */
+static const char *output_tail(const char *output, char *buffer, size_t size)
 {
     size_t end = strlen(output);
     while (end > 0 && (output[end - 1] == '\n' || output[end - 1] == '\r'))
@@ -435,15 +439,15 @@ static const char *last_words(const char *output, char *buffer, size_t size)
 
 enum err_code tool_verdict(const struct tool_result *result, const char *program, struct err *err)
 {
-    char words[384];
-    last_words(result->output, words, sizeof(words));
+    char tail[384];
+    output_tail(result->output, tail, sizeof(tail));
     if (result->code != ERR_OK)
         return err_set(err, result->code, "%s: %s%s%s", program, result->err->text,
-                       words[0] != '\0' ? ": " : "", words);
+                       tail[0] != '\0' ? ": " : "", tail);
     if (result->exit_code == 0)
         return ERR_OK;
     if (result->exit_code == 127)
         return err_set(err, ERR_INVALID, "%s: not found (postgresql.bin_dir)", program);
     return err_set(err, ERR_SYSTEM, "%s: %s (exit status %d)", program,
-                   words[0] != '\0' ? words : "no output", result->exit_code);
+                   tail[0] != '\0' ? tail : "no output", result->exit_code);
 }

@@ -1,6 +1,6 @@
 #pragma once
-/* One-shot tools of PostgreSQL (initdb, pg_controldata, pg_basebackup …), run through the guard in
- * the image of Postgres. The guard runs one at a time: the others wait for their turn here. */
+/* Runs PostgreSQL's programs (initdb, pg_controldata, pg_basebackup and others) through the guard,
+ * in the PostgreSQL image. The guard runs one at a time, so the other calls are queued here. */
 #include <stddef.h>
 
 #include "base/err.h"
@@ -13,9 +13,9 @@ struct tools;
 struct tool_call;
 
 struct tool_result {
-    enum err_code code; /* OK: it ran and ended (see exit_code); else the guard's word */
+    enum err_code code; /* ERR_OK: the program ran (see exit_code); else the guard's error */
     const struct err *err;
-    int exit_code;      /* -1: ended by a signal */
+    int exit_code;      /* -1: killed by a signal, or did not run */
     const char *output; /* stdout and stderr mixed, the last 64 kB; borrowed during the callback */
     bool cut;           /* the beginning of the output is missing */
 };
@@ -24,17 +24,18 @@ typedef void tool_line_fn(void *arg, const char *line);
 typedef void tool_done_fn(void *arg, const struct tool_result *result);
 
 struct tool_spec {
-    const char *program;     /* "pg_rewind": found in bin_dir; with a '/': as it is */
+    const char *program;     /* looked up in bin_dir, unless it contains a '/' */
     const char *const *args; /* NULL-terminated, without the program */
     const char *const *env;  /* "NAME=value" overrides; NULL-terminated, or NULL */
-    bool inherits;           /* the postmaster's environment; else a tool's (env_filter.h) */
-    struct mono deadline;    /* waiting for its turn included */
-    tool_line_fn *line;      /* each line as it comes; may be NULL; must not free the call */
-    tool_done_fn *done;      /* once, from the loop, not after tool_call_free */
+    bool inherits;           /* gets the postmaster's environment, not a tool's (env_filter.h) */
+    struct mono deadline;    /* includes the time in the queue */
+    tool_line_fn *line;      /* called for each output line; may be NULL; must not free the call */
+    tool_done_fn *done;      /* called once, from the loop, and never after tool_call_free */
     void *arg;
 };
 
-/* `guard` is borrowed; `bin_dir` is copied. NULL: programs are found in PATH until tools_set_bin_dir. */
+/* `guard` is borrowed; `bin_dir` is copied. NULL: programs are found in PATH until
+ * tools_set_bin_dir. */
 struct tools *tools_new(struct loop *loop, struct guard_client *guard, const char *bin_dir);
 struct tools *tools_free(struct tools *tools);
 
@@ -45,19 +46,21 @@ void tools_set_bin_dir(struct tools *tools, const char *bin_dir);
 const char *tools_bin_dir(const struct tools *tools); /* "": not known yet */
 bool tools_is_configured(const struct tools *tools);  /* tools_new was given a directory */
 
-/* Never NULL. The call is freed by its owner, also after `done`; before: it is cancelled. */
+/* Never returns NULL. The caller frees the call, even after `done`. Freeing it earlier cancels
+ * it. */
 struct tool_call *tools_run(struct tools *tools, const struct tool_spec *spec);
 struct tool_call *tool_call_free(struct tool_call *call);
-/* A tool runs or waits. */
+/* Returns whether a program is running or queued. */
 bool tools_busy(const struct tools *tools);
 
-/* ERR_OK when it exited with 0; else what it said last, in one line. */
+/* Returns ERR_OK if the program exited with 0. Otherwise `err` gets the end of its output as one
+ * line. */
 enum err_code tool_verdict(const struct tool_result *result, const char *program, struct err *err);
 
-/* The argument vector's head with which programs of PostgreSQL are found: used for the postmaster, too.
- * `ret_argv` gets 1 or 2 texts. */
+/* Stores the first one or two argv entries that run `program`, and returns their number. The
+ * postmaster is started in this way, too. */
 size_t tools_program(const struct tools *tools, const char *program, char *ret_argv[2]);
-/* What the postmaster and the user's own programs get of this process's environment and the guard's; returns
- * how many entries. The texts are borrowed. */
+/* Stores the environment for the postmaster and for user commands, and returns the number of
+ * entries. It has this process's variables and inherits the guard's. The strings are borrowed. */
 enum { TOOLS_ENV_MAX = 200 };
 size_t tools_environment(const struct tools *tools, const char *ret_env[TOOLS_ENV_MAX]);

@@ -5,9 +5,11 @@
 #include "sidecar/postgres/steps/op.h"
 
 enum {
-    ASK_EVERY_MS = 1000,
-    ASK_MS = 3000,
-    FIRST_ASK_MS = 200, /* a takeover needs the guard's one command first */
+    CHECK_INTERVAL_MS = 1000,
+    CHECK_TIMEOUT_MS = 3000,
+    /* Delay after the server stops. The guard runs one command at a time, and those of a takeover
+     * come first. */
+    FIRST_CHECK_MS = 200,
     VALID_MS = 5000,
 };
 
@@ -27,7 +29,7 @@ static void set_running(struct postgres *postgres, bool running)
     postgres_data_changed(postgres);
 }
 
-static void on_found(void *arg, const struct tool_result *result)
+static void on_postmaster_checked(void *arg, const struct tool_result *result)
 {
     struct postgres *postgres = arg;
     bool childless = guard_client_status(postgres->parts.guard)->child == GUARD_CHILD_NONE;
@@ -38,9 +40,9 @@ static void on_found(void *arg, const struct tool_result *result)
     postgres->unmanaged.tool = tool_call_free(postgres->unmanaged.tool);
 }
 
-/* A server that was found counts as running until a check finds none. A long command of a step holds up
- * the checks, and must not be interrupted for that. */
-static void fill(struct postgres *postgres, struct view *view)
+/* A server that was found counts as running until a check finds none. A step's long-running command
+ * delays the checks, so the last result does not expire while one is running. */
+static void fill_unmanaged_view(struct postgres *postgres, struct view *view)
 {
     struct unmanaged *unmanaged = &postgres->unmanaged;
     const struct probe_state *probe = probe_state(postgres->probe);
@@ -59,22 +61,22 @@ void unmanaged_update(struct postgres *postgres, struct view *view)
     struct unmanaged *unmanaged = &postgres->unmanaged;
     if (postgres->state != PG_DOWN) {
         tool_call_free(unmanaged->tool);
-        *unmanaged = (struct unmanaged){ .ask_at = mono_add(view->now, FIRST_ASK_MS) };
+        *unmanaged = (struct unmanaged){ .ask_at = mono_add(view->now, FIRST_CHECK_MS) };
         return;
     }
-    fill(postgres, view);
+    fill_unmanaged_view(postgres, view);
     /* A step's own tools, such as single-user recovery, are servers on the directory too. */
     if (!postgres->usable || mono_before(view->now, unmanaged->ask_at) || unmanaged->tool != NULL ||
         tools_busy(postgres->tools))
         return;
-    unmanaged->ask_at = mono_add(view->now, ASK_EVERY_MS);
+    unmanaged->ask_at = mono_add(view->now, CHECK_INTERVAL_MS);
     const char *const args[] = { "-c", FIND_POSTMASTER, postgres->place.data, NULL };
-    unmanaged->tool =
-        tools_run(postgres->tools, &(struct tool_spec){ .program = "/bin/sh",
-                                                        .args = args,
-                                                        .deadline = mono_add(view->now, ASK_MS),
-                                                        .done = on_found,
-                                                        .arg = postgres });
+    unmanaged->tool = tools_run(
+        postgres->tools, &(struct tool_spec){ .program = "/bin/sh",
+                                              .args = args,
+                                              .deadline = mono_add(view->now, CHECK_TIMEOUT_MS),
+                                              .done = on_postmaster_checked,
+                                              .arg = postgres });
 }
 
 static void after_stop(struct pg_op *op, const struct tool_result *result)

@@ -1,6 +1,7 @@
 #pragma once
-/* Finds a postmaster that runs on the data directory without being the guard's child (core/pause.h). It is
- * looked for every second while the guard has no child. The probe then queries it for its role. */
+/* Finds a postmaster that runs on the data directory without being the guard's child
+ * (core/pause.h). It is looked for every second while the guard has no child. The probe then
+ * queries it for its role. */
 #include "sidecar/core/view.h"
 
 struct postgres;

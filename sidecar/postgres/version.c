@@ -42,8 +42,8 @@ static bool parse_line(const char *line, size_t len, struct installation *ret)
     return true;
 }
 
-/* Higher is better. All of PATH ranks alike, so that its first entry stays. */
-static int rank(const struct installation *found, bool in_path, int major)
+/* Higher is better. All directories in PATH rank equally, so the first one wins. */
+static int installation_rank(const struct installation *found, bool in_path, int major)
 {
     enum { IN_PATH = 1000000, WANTED = 2 * IN_PATH }; /* above every version number */
     bool wanted = major != 0 && version_major(found->version) == major;
@@ -57,8 +57,8 @@ bool version_choose(const char *listing, int major, struct installation *ret)
         struct installation found;
         size_t len = strcspn(line, "\n");
         bool in_path = strncmp(line, "path\t", 5) == 0;
-        if (parse_line(line, len, &found) && rank(&found, in_path, major) > best) {
-            best = rank(&found, in_path, major);
+        if (parse_line(line, len, &found) && installation_rank(&found, in_path, major) > best) {
+            best = installation_rank(&found, in_path, major);
             *ret = found;
         }
         line += len + (line[len] == '\n');

@@ -1,15 +1,15 @@
 #pragma once
-/* Versions of PostgreSQL as server_version_num writes them: 170004 is 17.4. Pure. */
+/* PostgreSQL versions in the format of server_version_num: 170004 is 17.4. No I/O. */
 #include <stdbool.h>
 
 #include "base/limits.h"
 
-/* "postgres (PostgreSQL) 17.12 (Debian …)"; 0 when it is no such text. */
+/* Parses "postgres (PostgreSQL) 17.12 (Debian …)". Returns 0 for any other text. */
 int version_parse(const char *text);
 
-/* Does this release obey synchronous_standby_names from its first commit on? Fixed in May 2025; before,
- * backends might not wait for a short while after a start, and an acknowledged commit could be lost
- * (design part 5: such releases are refused in synchronous mode). */
+/* Returns whether this release obeys synchronous_standby_names from its first commit. Before the
+ * minor releases of May 2025, backends might not wait for a short time after a start, so an
+ * acknowledged commit could be lost. Those releases are refused in synchronous mode. */
 bool version_waits_from_the_start(int version);
 
 static inline int version_major(int version)
@@ -23,7 +23,7 @@ struct installation {
     int version; /* 0: not recognized */
 };
 
-/* Chooses from `listing`, which has a line "SOURCE<tab>DIRECTORY<tab>output of postgres --version" for each
- * installation; SOURCE is "path" for a directory of PATH. An installation of `major` (0: any) is preferred,
- * then the first in PATH, then the newest. False: the listing has none. */
+/* Chooses from `listing`, which has a line "SOURCE<tab>DIRECTORY<tab>output of postgres --version"
+ * for each installation; SOURCE is "path" for a directory of PATH. An installation of `major` (0:
+ * any) is preferred, then the first in PATH, then the newest. False: the listing has none. */
 bool version_choose(const char *listing, int major, struct installation *ret);
