@@ -13,7 +13,7 @@ enum {
     NO_STANZA_PATH = 1,
     NO_STANZA_DATA = 3,
     UNREADABLE = 99,
-    CLOCK_SKEW_MS = 900000, /* between a database server and S3, which refuses more */
+    CLOCK_SKEW_MS = 900000, /* the largest clock skew that S3 accepts */
 };
 
 static uint64_t hex_part(const char *name, size_t from, size_t digits)
@@ -86,8 +86,8 @@ static void read_stanza(const json_t *stanza, struct catalog *catalog)
     }
 }
 
-/* Later lines list HTTP headers and hints. */
-static enum err_code unreadable(const json_t *repo, struct err *err)
+/* Keeps one line of pgBackRest's message, because later lines list HTTP headers and hints. */
+static enum err_code report_unreadable(const json_t *repo, struct err *err)
 {
     const char *message = text_of(json_object_get(repo, "status"), "message");
     const char *cause = strstr(message, "CryptoError");
@@ -116,7 +116,7 @@ enum err_code catalog_parse(const char *json, struct catalog *ret_catalog, struc
     json_array_foreach (json_object_get(stanza, "repo"), i, repo) {
         json_int_t status = number_in(repo, "status", "code");
         if (status == UNREADABLE)
-            return unreadable(repo, err);
+            return report_unreadable(repo, err);
         catalog.exists |= status != NO_STANZA_PATH && status != NO_STANZA_DATA;
     }
     read_stanza(stanza, &catalog);
@@ -130,7 +130,7 @@ void catalog_done(struct catalog *catalog)
     *catalog = (struct catalog){ .exists = false };
 }
 
-static bool fits(const struct catalog *catalog, uint64_t size)
+static bool segment_size_fits(const struct catalog *catalog, uint64_t size)
 {
     struct wal_file file;
     for (size_t i = 0; i < catalog->n; i++) {
@@ -145,15 +145,16 @@ static bool fits(const struct catalog *catalog, uint64_t size)
 uint64_t catalog_segment_size(const struct catalog *catalog)
 {
     const uint64_t usual = 16 << 20;
-    for (uint64_t size = 1 << 20; !fits(catalog, usual) && size <= 1 << 30; size *= 2)
-        if (fits(catalog, size))
+    for (uint64_t size = 1 << 20; !segment_size_fits(catalog, usual) && size <= 1 << 30; size *= 2)
+        if (segment_size_fits(catalog, size))
             return size;
     return usual;
 }
 
 bool catalog_leads_to(const struct backup *backup, const struct timeline *timeline)
 {
-    /* Older than the entries at hand. PostgreSQL checks the whole file before it replays anything. */
+    /* The backup's timeline predates the history entries that were kept. PostgreSQL checks the
+     * whole history file before it replays anything. */
     if (timeline->n == LIMIT_TIMELINES && backup->tli < timeline->entries[0].tli)
         return backup->end <= timeline->entries[0].switch_at;
     for (uint32_t i = 0; i < timeline->n; i++)
@@ -171,7 +172,7 @@ void catalog_follow(struct catalog *catalog, const struct timeline *timeline)
     catalog->n = kept;
 }
 
-static bool precedes(const struct backup *backup, const struct target *target)
+static bool ends_before_target(const struct backup *backup, const struct target *target)
 {
     if (target->kind == TARGET_TIME)
         return backup->ended.ms <= target->time.ms;
@@ -184,7 +185,7 @@ static enum err_code find_label(const struct catalog *catalog, const struct targ
     for (size_t i = 0; i < catalog->n; i++) {
         if (strcmp(catalog->backups[i].label, target->backup) != 0)
             continue;
-        if (!precedes(&catalog->backups[i], target))
+        if (!ends_before_target(&catalog->backups[i], target))
             return err_set(err, ERR_INVALID, "backup %s ended after the target %s %s",
                            target->backup, target_noun(target), target->text);
         *ret_index = i;
@@ -205,7 +206,7 @@ enum err_code catalog_choose(const struct catalog *catalog, const struct target 
     if (target->backup != NULL)
         return find_label(catalog, target, ret_index, err);
     for (size_t i = catalog->n; i-- > 0;)
-        if (precedes(&catalog->backups[i], target)) {
+        if (ends_before_target(&catalog->backups[i], target)) {
             *ret_index = i;
             return ERR_OK;
         }

@@ -1,5 +1,5 @@
 #pragma once
-/* What a repository holds, and which backup leads to a target. Pure. */
+/* The backups in a repository, and the choice of one for a recovery target. Does no I/O. */
 #include <stddef.h>
 
 #include "base/text.h"
@@ -19,12 +19,14 @@ struct backup {
 
 /* After a major upgrade a stanza has several databases. This describes the newest. */
 struct catalog {
-    bool exists; /* the stanza does */
+    bool exists; /* the stanza exists */
     char version[16];
     char archive_id[32];
     char last_segment
-        [WAL_NAME_MAX];        /* of the timeline to follow, at first the highest; "": no WAL */
-    struct wall last_archived; /* when that was stored; 0: unknown */
+        /* The last archived WAL file of the timeline to follow, initially the highest timeline; ""
+         * if there is no WAL. */
+        [WAL_NAME_MAX];
+    struct wall last_archived; /* when last_segment was archived; 0 if unknown */
     size_t n;
     struct backup *backups; /* oldest first */
 };
@@ -34,25 +36,28 @@ struct catalog {
 enum err_code catalog_parse(const char *json, struct catalog *ret_catalog, struct err *err);
 void catalog_done(struct catalog *catalog);
 
-/* Of WAL files, as the backups' positions and file names imply. */
+/* Infers the WAL segment size from the backups' end LSNs and WAL file names. */
 uint64_t catalog_segment_size(const struct catalog *catalog);
 
 bool catalog_leads_to(const struct backup *backup, const struct timeline *timeline);
 /* Drops the backups from which recovery cannot reach `timeline`. */
 void catalog_follow(struct catalog *catalog, const struct timeline *timeline);
 
-/* The backup to start from; for a restore point, the first to try. The catalog must not be empty.
- * Errors: ERR_INVALID, which says where the target lies; the caller adds the window. */
+/* Chooses the backup to start from; for a restore point, the first one to try. The catalog must not
+ * be empty. Returns ERR_INVALID if no backup fits the target, and the caller then appends the
+ * recoverable window to the message. */
 enum err_code catalog_choose(const struct catalog *catalog, const struct target *target,
                              struct wall now, size_t *ret_index, struct err *err);
 
-/* No index says which backup precedes a restore point. After a miss, the search goes back in
- * doubling steps. `missed` must not be 0. */
+/* Returns the index of the next backup to try after backup `missed` did not reach a restore point.
+ * The repository does not record which backup precedes one, so the search goes back in doubling
+ * steps. `missed` must not be 0. */
 size_t catalog_earlier(const struct catalog *catalog, size_t missed);
 
-/* The recoverable window in words. `end`: what recovery found there, or NULL. */
+/* Describes the recoverable window. `end` is the end that recovery reached, or NULL. */
 void catalog_window(const struct catalog *catalog, const char *end, struct text *to);
 
-/* The parts of a WAL file name. Positions are ordered, whatever the segment size; 0: no such name. */
+/* Extract the parts of a WAL file name, or return 0 for an invalid name. Positions can be compared
+ * regardless of the segment size. */
 uint32_t segment_timeline(const char *name);
 uint64_t segment_position(const char *name);

@@ -34,7 +34,7 @@ void command_done(struct command_line *command)
     *command = (struct command_line){ .n = 0 };
 }
 
-static sigset_t caught(void)
+static sigset_t handled_signals(void)
 {
     sigset_t set;
     sigemptyset(&set);
@@ -46,7 +46,7 @@ static sigset_t caught(void)
 
 void restore_child_catch_signals(void)
 {
-    sigset_t set = caught();
+    sigset_t set = handled_signals();
     (void)signal(SIGCHLD, SIG_DFL);
     (void)sigprocmask(SIG_BLOCK, &set, NULL);
 }
@@ -83,7 +83,7 @@ static int stop_signal(const struct child_spec *spec)
     return spec->stop_signal != 0 ? spec->stop_signal : SIGTERM;
 }
 
-static _Noreturn void become(const struct child *child, pid_t parent)
+static _Noreturn void exec_child(const struct child *child, pid_t parent)
 {
     const struct child_spec *spec = child->spec;
     sigset_t none;
@@ -97,12 +97,12 @@ static _Noreturn void become(const struct child *child, pid_t parent)
     _exit(NOT_EXECUTED);
 }
 
-/* Input and output are files in memory, so only one pipe has to be served. */
-static bool start(struct child *child)
+/* Standard input and output are in-memory files, so only one pipe has to be polled. */
+static bool spawn_child(struct child *child)
 {
     const char *input = child->spec->input != NULL ? child->spec->input : "";
     pid_t parent = getpid();
-    sigset_t set = caught();
+    sigset_t set = handled_signals();
     child->input = memfd_create("input", MFD_CLOEXEC);
     child->output = memfd_create("output", MFD_CLOEXEC);
     child->signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
@@ -113,7 +113,7 @@ static bool start(struct child *child)
         return false;
     child->pid = fork();
     if (child->pid == 0)
-        become(child, parent);
+        exec_child(child, parent);
     return child->pid > 0;
 }
 
@@ -122,7 +122,7 @@ enum err_code restore_child_start(const struct child_spec *spec, struct child **
 {
     struct child *child = mem_struct(struct child);
     *child = (struct child){ spec, -1, -1, { -1, -1 }, -1, .line = text_new(LIMIT_LOG_LINE) };
-    if (start(child)) {
+    if (spawn_child(child)) {
         *ret_child = child;
         return ERR_OK;
     }
@@ -131,7 +131,7 @@ enum err_code restore_child_start(const struct child_spec *spec, struct child **
     return code;
 }
 
-static void end_line(struct child *child)
+static void deliver_line(struct child *child)
 {
     const struct child_spec *spec = child->spec;
     int signum = child->line.len > 0 ? spec->line(spec->arg, text_str(&child->line)) : 0;
@@ -146,7 +146,7 @@ static bool read_lines(struct child *child)
     ssize_t got = read(child->errors[0], bytes, sizeof(bytes));
     for (ssize_t i = 0; i < got; i++)
         if (bytes[i] == '\n')
-            end_line(child);
+            deliver_line(child);
         else
             text_add_bytes(&child->line, bytes + i, 1);
     return got > 0;
@@ -164,7 +164,7 @@ static void reap(struct child *child)
             }
 }
 
-static void serve(struct child *child)
+static void poll_child(struct child *child)
 {
     struct child *beside = child->spec->beside;
     struct signalfd_siginfo info;
@@ -203,14 +203,14 @@ enum err_code restore_child_await(struct child *child, const bool *until, int *r
     const struct child_spec *spec = child->spec;
     const char *program = spec->command->word[0];
     while (child->pid != 0 && (until == NULL || !*until || child->cancelled))
-        serve(child);
+        poll_child(child);
     if (child->pid != 0) {
         *ret_status = -1;
         return ERR_OK;
     }
     while (read_lines(child))
         ;
-    end_line(child);
+    deliver_line(child);
     if (child->cancelled)
         return err_set(err, ERR_CANCELLED, "interrupted by a signal while %s was running", program);
     if (child->status == NOT_EXECUTED)

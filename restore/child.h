@@ -23,23 +23,24 @@ typedef int restore_child_line_fn(void *arg, const char *line);
 
 struct child_spec {
     const struct command_line *command; /* the program is looked up in PATH */
-    const char *input;                  /* NULL: none */
-    struct text *output;                /* gets standard output; NULL: `line` does */
-    restore_child_line_fn *line;        /* gets standard error */
+    const char *input;                  /* standard input, or NULL */
+    struct text *output;                /* receives standard output; if NULL, `line` receives it */
+    restore_child_line_fn *line;        /* called for each line of standard error */
     void *arg;
-    int stop_signal;      /* makes it exit at once; 0: SIGTERM */
+    int stop_signal;      /* signal that stops the child at once; 0 for SIGTERM */
     struct child *beside; /* a running child whose output must be read meanwhile; may be NULL */
 };
 
-/* From now on SIGTERM and SIGINT stop the running child and make restore_child_run() return ERR_CANCELLED. */
+/* From now on SIGTERM and SIGINT stop the running child and make restore_child_run() return
+ * ERR_CANCELLED. */
 void restore_child_catch_signals(void);
 
 /* `ret_status` is the exit status, or 128 plus the signal.
  * Errors: ERR_SYSTEM, ERR_NOT_FOUND (no such program), ERR_CANCELLED, ERR_LIMIT (of `output`). */
 enum err_code restore_child_run(const struct child_spec *spec, int *ret_status, struct err *err);
 
-/* The same in parts. `spec` is borrowed. restore_child_await() also returns once `*until` is true, with a
- * status of -1; `until` may be NULL. */
+/* The steps of restore_child_run() as separate calls. `spec` is borrowed. restore_child_await()
+ * also returns once `*until` is true, with a status of -1; `until` may be NULL. */
 enum err_code restore_child_start(const struct child_spec *spec, struct child **ret_child,
                                   struct err *err);
 enum err_code restore_child_await(struct child *child, const bool *until, int *ret_status,

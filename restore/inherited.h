@@ -1,6 +1,6 @@
 #pragma once
-/* The source's configuration inside a backup. What ties it to the source's archive, peers or
- * machine must not reach the new cluster. */
+/* Cleans the source cluster's configuration in a restored backup. Settings that refer to the
+ * source's archive, peers or machine must not reach the new cluster. */
 #include "base/err.h"
 #include "base/text.h"
 #include "sidecar/postgres/conf/conf_inherited.h"

@@ -1,12 +1,12 @@
 #pragma once
-/* Which timeline of an archive is the cluster's own. Pure.
+/* Determines which timeline in a WAL archive belongs to the source cluster. Does no I/O.
  *
- * The highest number is not enough: a copy that was restored with archiving on pushes a new timeline
- * into the same archive. What tells it from a failover is that the timeline it left went on. All times
- * that are compared for this are the repository's. */
+ * The highest number is not enough: a copy that was restored with archiving on pushes a new
+ * timeline into the same archive. Unlike after a failover, the parent timeline then continues. All
+ * times that are compared for this come from the repository. */
 #include "restore/catalog.h"
 
-/* A timeline of which the archive has WAL. */
+/* A timeline that has WAL in the archive. */
 struct branch {
     struct timeline history;
     struct wall created; /* when its history file was stored; 0: there is none */
@@ -16,17 +16,18 @@ struct branch {
 
 struct lineage {
     size_t n;
-    struct branch *branches; /* by number */
+    struct branch *branches; /* sorted by timeline ID */
 };
 
-/* NULL if the archive has no WAL of it. */
+/* Returns NULL if the archive has no WAL of this timeline. */
 const struct branch *lineage_find(const struct lineage *lineage, uint32_t tli);
 
-/* The newest timeline that is not known to be a copy's. `catalog` has all backups, at least one.
- * Errors: ERR_CONFLICT, which names the choice, if the archive leaves that in doubt. */
+/* Chooses the newest timeline that is not known to belong to a copy. `catalog` must hold all
+ * backups, and at least one. Returns ERR_CONFLICT, with the alternatives in the message, if the
+ * archive is ambiguous. */
 enum err_code lineage_choose(const struct lineage *lineage, const struct catalog *catalog,
                              uint32_t *ret_tli, struct err *err);
 
-/* The same doubt about one timeline, such as that of the latest backup. */
+/* Returns ERR_CONFLICT if timeline `tli` may belong to a restored copy. */
 enum err_code lineage_check(const struct lineage *lineage, const struct catalog *catalog,
                             uint32_t tli, struct err *err);

@@ -1,5 +1,5 @@
-/* pgvigil-restore: restores and verifies pgBackRest backups. It is linked statically, because it runs
- * in PostgreSQL's image. */
+/* pgvigil-restore: restores and verifies pgBackRest backups. It is linked statically, because it
+ * runs in PostgreSQL's image. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,13 +10,13 @@
 #include "restore/say.h"
 #include "json/json.h"
 
-/* These would send the clients to another server. */
+/* Clears libpq variables that would redirect the client programs to another server. */
 static void prepare_environment(void)
 {
     static const char *const names[] = { "PGHOSTADDR", "PGSERVICE", "PGDATABASE", "PGDATA", NULL };
     for (const char *const *name = names; *name != NULL; name++)
         (void)unsetenv(*name);
-    (void)setenv("LC_ALL", "C", 1); /* their output is parsed */
+    (void)setenv("LC_ALL", "C", 1); /* the programs' output is parsed */
     (void)umask(077);
 }
 

@@ -34,12 +34,12 @@ const char options_usage[] =
 
 enum { RESTORE = 1 << COMMAND_RESTORE, VERIFY = 1 << COMMAND_VERIFY, BOTH = RESTORE | VERIFY };
 
-struct written {
+struct raw_options {
     struct options options;
     struct target_words target;
 };
 
-#define AT(member) offsetof(struct written, member)
+#define AT(member) offsetof(struct raw_options, member)
 static const struct row {
     const char *name;
     size_t offset;
@@ -69,13 +69,14 @@ static const struct row {
     { "backup", AT(target.backup), RESTORE },
 };
 
-static enum err_code take_option(const char *argument, struct written *written, struct err *err)
+static enum err_code parse_option(const char *argument, struct raw_options *raw_options,
+                                  struct err *err)
 {
     const char *name = text_starts_with(argument, "--") ? argument + 2 : "";
     size_t len = strcspn(name, "=");
     for (const struct row *row = rows; row < rows + sizeof(rows) / sizeof(rows[0]); row++) {
         if (strlen(row->name) != len || strncmp(row->name, name, len) != 0 ||
-            (row->commands & (1 << written->options.command)) == 0)
+            (row->commands & (1 << raw_options->options.command)) == 0)
             continue;
         bool flag = row->offset == AT(target.latest) || row->offset == AT(target.exclusive);
         const char *value = name[len] == '=' ? name + len + 1 : flag ? "true" : "";
@@ -85,7 +86,7 @@ static enum err_code take_option(const char *argument, struct written *written, 
         if (row->path && (value[0] != '/' || strlen(value) > LIMIT_PATH / 2))
             return err_set(err, ERR_INVALID, "--%s must be an absolute path of at most %d bytes",
                            row->name, LIMIT_PATH / 2);
-        *(const char **)((char *)written + row->offset) = value;
+        *(const char **)((char *)raw_options + row->offset) = value;
         return ERR_OK;
     }
     return err_set(err, ERR_INVALID, "unknown option %.*s; see pgvigil-restore --help",
@@ -97,9 +98,9 @@ static bool is_count(const char *text)
     return text[0] != '0' && strlen(text) <= 3 && text[strspn(text, "0123456789")] == '\0';
 }
 
-static enum err_code complete(struct written *written, struct err *err)
+static enum err_code validate_options(struct raw_options *raw_options, struct err *err)
 {
-    struct options *options = &written->options;
+    struct options *options = &raw_options->options;
     bool verify = options->command == COMMAND_VERIFY;
     options->own.program = options->source.program;
     if (options->source.stanza == NULL)
@@ -109,7 +110,7 @@ static enum err_code complete(struct written *written, struct err *err)
     if (!is_count(options->jobs) || !is_count(options->source.number))
         return err_set(err, ERR_INVALID, "--jobs and --repo must be numbers from 1 to 999");
     if (!verify)
-        return target_parse(&written->target, &options->target, err);
+        return target_parse(&raw_options->target, &options->target, err);
     options->target.kind = TARGET_CONSISTENT;
     return ERR_OK;
 }
@@ -117,19 +118,20 @@ static enum err_code complete(struct written *written, struct err *err)
 enum err_code options_parse(int argc, const char *const *argv, struct options *ret_options,
                             struct err *err)
 {
-    struct written written = { .options = { .source = { .program = "pgbackrest", .number = "1" },
-                                            .user = "postgres",
-                                            .preload = "",
-                                            .jobs = "2" } };
+    struct raw_options raw_options = { .options = {
+                                           .source = { .program = "pgbackrest", .number = "1" },
+                                           .user = "postgres",
+                                           .preload = "",
+                                           .jobs = "2" } };
     if (argc < 1 || (strcmp(argv[0], "restore") != 0 && strcmp(argv[0], "verify") != 0))
         return err_set(err, ERR_INVALID, "expected restore or verify; see pgvigil-restore --help");
-    written.options.command = strcmp(argv[0], "verify") == 0 ? COMMAND_VERIFY : COMMAND_RESTORE;
+    raw_options.options.command = strcmp(argv[0], "verify") == 0 ? COMMAND_VERIFY : COMMAND_RESTORE;
     enum err_code code = ERR_OK;
     for (int i = 1; i < argc && code == ERR_OK; i++)
-        code = take_option(argv[i], &written, err);
+        code = parse_option(argv[i], &raw_options, err);
     if (code == ERR_OK)
-        code = complete(&written, err);
+        code = validate_options(&raw_options, err);
     if (code == ERR_OK)
-        *ret_options = written.options;
+        *ret_options = raw_options.options;
     return code;
 }

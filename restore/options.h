@@ -1,5 +1,5 @@
 #pragma once
-/* The command line of pgvigil-restore. Texts are borrowed from argv; an absent one is NULL. */
+/* The command line of pgvigil-restore. Strings point into argv, and are NULL if absent. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -13,13 +13,13 @@ struct repository {
     const char *program;
     const char *config_path;
     const char *stanza;
-    const char *number; /* of the repository in that configuration */
+    const char *number; /* the repository's number in that configuration */
 };
 
 struct options {
     enum command command;
     struct repository source;
-    struct repository own; /* where the new cluster archives; no stanza: nowhere */
+    struct repository own; /* where the new cluster will archive; stanza is NULL if it will not */
     struct target target;
     const char *datadir, *waldir, *scratch;
     const char *bin_dir, *user, *password_file, *preload, *jobs;

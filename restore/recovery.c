@@ -20,8 +20,8 @@ enum err_code recovery_add_window(const struct recovery *recovery, const char *e
     return err_set(err, ERR_INVALID, "%s", text_str(&text));
 }
 
-/* PostgreSQL's own search for the latest timeline stops at the first missing history file, and takes a
- * restored copy's timeline for the cluster's. */
+/* PostgreSQL's own search for the latest timeline stops at the first missing history file, and
+ * would mistake a restored copy's timeline for the cluster's. */
 static enum err_code choose_timeline(struct recovery *recovery, const struct lineage *lineage,
                                      struct err *err)
 {
@@ -86,7 +86,7 @@ static enum err_code find_timeline(struct recovery *recovery, struct err *err)
     return code;
 }
 
-static enum err_code choose(struct recovery *recovery, struct err *err)
+static enum err_code choose_backup(struct recovery *recovery, struct err *err)
 {
     const struct options *options = recovery->options;
     struct catalog *catalog = &recovery->catalog;
@@ -105,15 +105,16 @@ static enum err_code choose(struct recovery *recovery, struct err *err)
     return code == ERR_OK ? code : recovery_add_window(recovery, NULL, err);
 }
 
-/* Not below the data directory: the path of a socket has at most 107 bytes. */
-static enum err_code make_work(struct recovery *recovery, struct err *err)
+/* The work directory is not below the data directory, because a socket path is limited to 107
+ * bytes. */
+static enum err_code make_work_dir(struct recovery *recovery, struct err *err)
 {
     char path[] = "/tmp/pgvigil-restore.XXXXXX";
     if (mkdtemp(path) == NULL)
         return err_errno(err, errno, "could not create a directory in /tmp");
     (void)text_copy(recovery->work, sizeof(recovery->work), path);
-    /* "restore" empties the spool of asynchronous archiving, which may be a live server's. On the command
-     * line, this option is refused unless archive-async is set. */
+    /* "restore" empties the spool of asynchronous archiving, which may be a live server's. On the
+     * command line, this option is refused unless archive-async is set. */
     (void)setenv("PGBACKREST_SPOOL_PATH", path, 1);
     return ERR_OK;
 }
@@ -127,10 +128,10 @@ enum err_code recovery_prepare(struct recovery *recovery, const struct options *
         .server = { .options = options, .destination = &recovery->destination, .arg = recovery },
         .auto_conf = text_new(LIMIT_FILE),
     };
-    enum err_code code = choose(recovery, err);
+    enum err_code code = choose_backup(recovery, err);
     if (code == ERR_OK)
         code = server_find(&recovery->server, recovery->catalog.version, err);
-    return code == ERR_OK ? make_work(recovery, err) : code;
+    return code == ERR_OK ? make_work_dir(recovery, err) : code;
 }
 
 enum err_code recovery_run(struct recovery *recovery, struct err *err)
@@ -138,8 +139,9 @@ enum err_code recovery_run(struct recovery *recovery, struct err *err)
     const struct backup *backup = &recovery->catalog.backups[recovery->chosen];
     const struct options *options = recovery->options;
     /* A restored cluster's first timeline has no history file in its archive. */
-    bool stays = options->target.kind == TARGET_CONSISTENT || backup->tli == recovery->timeline;
-    recovery->server.timeline = stays ? 0 : recovery->timeline;
+    bool same_timeline =
+        options->target.kind == TARGET_CONSISTENT || backup->tli == recovery->timeline;
+    recovery->server.timeline = same_timeline ? 0 : recovery->timeline;
     say("restoring backup %s", backup->label);
     enum err_code code =
         repository_restore(&options->source, backup->label, &recovery->destination, err);
@@ -148,7 +150,7 @@ enum err_code recovery_run(struct recovery *recovery, struct err *err)
         code = inherited_remove(recovery->destination.data, &recovery->auto_conf, err);
     if (code != ERR_OK)
         return code;
-    say("replaying WAL on timeline %u", stays ? backup->tli : recovery->timeline);
+    say("replaying WAL on timeline %u", same_timeline ? backup->tli : recovery->timeline);
     return server_run(&recovery->server, err);
 }
 

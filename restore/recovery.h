@@ -1,5 +1,6 @@
 #pragma once
-/* What restore and verify share: from a repository to a running private server. */
+/* The steps shared by restore and verify, from reading the repository to running a private
+ * server. */
 #include "restore/server.h"
 
 struct recovery {
@@ -13,8 +14,8 @@ struct recovery {
     struct text auto_conf; /* the source's postgresql.auto.conf */
 };
 
-/* Reads the repository, chooses a backup and finds PostgreSQL. Nothing is downloaded yet.
- * ERR_NOT_FOUND: there is no backup. recovery_done() is due whatever the outcome. */
+/* Reads the repository, chooses a backup and finds PostgreSQL. Nothing is downloaded yet. Returns
+ * ERR_NOT_FOUND if there is no backup. Call recovery_done() even after a failure. */
 enum err_code recovery_prepare(struct recovery *recovery, const struct options *options,
                                struct err *err);
 /* Restores the chosen backup to `destination` and runs `server` on it. */

@@ -9,10 +9,10 @@
 #include "restore/say.h"
 #include "json/json.h"
 
-enum { INFO_MAX = 1 << 28 }; /* each incremental backup lists all that it refers to */
+enum { INFO_MAX = 1 << 28 }; /* large because each incremental backup lists its references */
 
-static void begin(const struct repository *repository, const char *verb,
-                  struct command_line *command)
+static void begin_command(const struct repository *repository, const char *subcommand,
+                          struct command_line *command)
 {
     command_add(command, "%s", repository->program);
     if (repository->config_path != NULL)
@@ -21,21 +21,22 @@ static void begin(const struct repository *repository, const char *verb,
         command_add(command, "--repo=%s", repository->number);
     command_add(command, "--stanza=%s", repository->stanza);
     command_add(command, "--no-log-timestamp");
-    command_add(command, "%s", verb);
+    command_add(command, "%s", subcommand);
 }
 
-struct listener {
+struct output_state {
     char error[ERR_TEXT_MAX];
     char last[ERR_TEXT_MAX];
-    struct mono said;
+    struct mono last_progress_at;
 };
 
-/* "P01 DETAIL: restore file /data/base/5/1259 (bundle 1/8192, 112KB, 45.31%) checksum 1f…" */
-static void say_percent(struct listener *listener, const char *line)
+/* Prints the progress from a line such as "P01 DETAIL: restore file /data/base/5/1259 (bundle
+ * 1/8192, 112KB, 45.31%) checksum 1f…". */
+static void print_percent(struct output_state *output_state, const char *line)
 {
     const char *end = strstr(line, "%)");
     const char *begin = end;
-    if (end == NULL || !say_is_due(&listener->said))
+    if (end == NULL || !say_is_due(&output_state->last_progress_at))
         return;
     while (begin > line && begin[-1] != ' ')
         begin--;
@@ -45,33 +46,35 @@ static void say_percent(struct listener *listener, const char *line)
 /* pgBackRest quotes a configuration line that it cannot parse, which may hold a credential. */
 static void cut_quoted_line(char *line)
 {
-    char *place = strstr(line, " at line ");
-    if (place != NULL)
-        place[strcspn(place, ":")] = '\0';
+    char *at_line = strstr(line, " at line ");
+    if (at_line != NULL)
+        at_line[strcspn(at_line, ":")] = '\0';
 }
 
 static int on_line(void *arg, const char *printed)
 {
-    struct listener *listener = arg;
+    struct output_state *output_state = arg;
     char line[LIMIT_LOG_LINE];
     (void)text_copy(line, sizeof(line), printed);
     cut_quoted_line(line);
     const char *error = strstr(line, "ERROR: ");
     if (strstr(line, "DETAIL: ") != NULL)
-        say_percent(listener, line);
-    else if (error != NULL && listener->error[0] == '\0')
-        (void)text_copy(listener->error, sizeof(listener->error), error + strlen("ERROR: "));
+        print_percent(output_state, line);
+    else if (error != NULL && output_state->error[0] == '\0')
+        (void)text_copy(output_state->error, sizeof(output_state->error),
+                        error + strlen("ERROR: "));
     else if (strstr(line, "WARN: ") != NULL)
         say("pgbackrest: %s", strstr(line, "WARN: "));
     else
-        (void)text_copy(listener->last, sizeof(listener->last), line);
+        (void)text_copy(output_state->last, sizeof(output_state->last), line);
     return 0;
 }
 
-static enum err_code run(struct command_line *command, struct text *output, struct err *err)
+static enum err_code run_pgbackrest(struct command_line *command, struct text *output,
+                                    struct err *err)
 {
-    struct listener listener = { .said = clock_mono() };
-    const struct child_spec spec = { command, NULL, output, on_line, &listener };
+    struct output_state output_state = { .last_progress_at = clock_mono() };
+    const struct child_spec spec = { command, NULL, output, on_line, &output_state };
     int status;
     command_add(command, "--log-level-console=%s", output != NULL ? "off" : "detail");
     command_add(command, "--log-level-stderr=%s", output != NULL ? "error" : "off");
@@ -82,10 +85,10 @@ static enum err_code run(struct command_line *command, struct text *output, stru
     const char *early = output != NULL ? strstr(text_str(output), "ERROR: ") : NULL;
     if (early != NULL) {
         auto_free char *line = mem_strndup(early, strcspn(early, "\n"));
-        (void)on_line(&listener, line);
+        (void)on_line(&output_state, line);
     }
     return err_set(err, ERR_SYSTEM, "pgbackrest exited with status %d: %s", status,
-                   listener.error[0] != '\0' ? listener.error : listener.last);
+                   output_state.error[0] != '\0' ? output_state.error : output_state.last);
 }
 
 enum err_code repository_catalog(const struct repository *repository, struct catalog *ret_catalog,
@@ -93,23 +96,23 @@ enum err_code repository_catalog(const struct repository *repository, struct cat
 {
     auto_command struct command_line command = { .n = 0 };
     auto_text struct text output = text_new(INFO_MAX);
-    begin(repository, "info", &command);
+    begin_command(repository, "info", &command);
     command_add(&command, "--output=json");
-    enum err_code code = run(&command, &output, err);
+    enum err_code code = run_pgbackrest(&command, &output, err);
     return code == ERR_OK ? catalog_parse(text_str(&output), ret_catalog, err) : code;
 }
 
-static enum err_code list(const struct repository *repository, const char *path, const char *filter,
-                          json_t **ret_files, struct err *err)
+static enum err_code list_path(const struct repository *repository, const char *path,
+                               const char *filter, json_t **ret_files, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
     auto_text struct text output = text_new(INFO_MAX);
-    begin(repository, "repo-ls", &command);
+    begin_command(repository, "repo-ls", &command);
     command_add(&command, "--output=json");
     if (filter != NULL)
         command_add(&command, "--filter=%s", filter);
     command_add(&command, "%s", path);
-    enum err_code code = run(&command, &output, err);
+    enum err_code code = run_pgbackrest(&command, &output, err);
     return code == ERR_OK ? json_parse(text_str(&output), output.len, "repo-ls", ret_files, err)
                           : code;
 }
@@ -122,7 +125,7 @@ enum err_code repository_list_archive(const struct repository *repository,
     text_addf(&path, "archive/%s/%s", repository->stanza, catalog->archive_id);
     if (directory != NULL)
         text_addf(&path, "/%s", directory);
-    return list(repository, text_str(&path), filter, ret_files, err);
+    return list_path(repository, text_str(&path), filter, ret_files, err);
 }
 
 enum err_code repository_list_backups(const struct repository *repository, json_t **ret_files,
@@ -130,18 +133,18 @@ enum err_code repository_list_backups(const struct repository *repository, json_
 {
     auto_text struct text path = text_new(LIMIT_PATH);
     text_addf(&path, "backup/%s", repository->stanza);
-    return list(repository, text_str(&path), "^[0-9]{8}-[0-9]{6}F", ret_files, err);
+    return list_path(repository, text_str(&path), "^[0-9]{8}-[0-9]{6}F", ret_files, err);
 }
 
 enum err_code repository_history(const struct repository *repository, const struct catalog *catalog,
                                  uint32_t tli, struct text *to, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
-    struct listener listener = { .error = "" };
-    const struct child_spec spec = { &command, NULL, to, on_line, &listener };
+    struct output_state output_state = { .error = "" };
+    const struct child_spec spec = { &command, NULL, to, on_line, &output_state };
     int status = 1;
-    begin(repository, "repo-get", &command);
-    command_add(&command, "--ignore-missing"); /* exit status 1 */
+    begin_command(repository, "repo-get", &command);
+    command_add(&command, "--ignore-missing"); /* a missing file gives exit status 1 */
     command_add(&command, "--log-level-console=off");
     command_add(&command, "--log-level-stderr=error");
     command_add(&command, "archive/%s/%s/%08X.history", repository->stanza, catalog->archive_id,
@@ -149,7 +152,7 @@ enum err_code repository_history(const struct repository *repository, const stru
     enum err_code code = tli > 1 ? restore_child_run(&spec, &status, err) : ERR_OK;
     if (code == ERR_OK && status > 1)
         return err_set(err, ERR_SYSTEM, "could not read the history of timeline %u: %s", tli,
-                       listener.error);
+                       output_state.error);
     return code;
 }
 
@@ -166,7 +169,7 @@ enum err_code repository_restore(const struct repository *repository, const char
                                  const struct destination *destination, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
-    begin(repository, "restore", &command);
+    begin_command(repository, "restore", &command);
     add_destination(destination, &command);
     command_add(&command, "--set=%s", label);
     command_add(&command, "--type=immediate");
@@ -180,15 +183,16 @@ enum err_code repository_restore(const struct repository *repository, const char
         command_add(&command, "--reset-tablespace-map");
         command_add(&command, "--tablespace-map-all=%s", destination->tablespaces);
     }
-    return run(&command, NULL, err);
+    return run_pgbackrest(&command, NULL, err);
 }
 
-/* PostgreSQL takes any exit status up to 125 for the end of the archive and would promote there. */
+/* PostgreSQL treats any exit status up to 125 as the end of the archive and would promote, so real
+ * errors are mapped to 255. */
 void repository_restore_command(const struct repository *repository,
                                 const struct destination *destination, struct text *to)
 {
     auto_command struct command_line command = { .n = 0 };
-    begin(repository, "archive-get", &command);
+    begin_command(repository, "archive-get", &command);
     add_destination(destination, &command);
     command_add(&command, "--no-archive-async"); /* before 2.59 it can hang at a timeline switch */
     command_add(&command, "--log-level-console=warn");
@@ -208,9 +212,9 @@ enum err_code repository_annotate(const struct repository *repository, const cha
                                   const char *key, const char *value, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
-    begin(repository, "annotate", &command);
+    begin_command(repository, "annotate", &command);
     command_add(&command, "--log-level-file=off");
     command_add(&command, "--set=%s", label);
     command_add(&command, "--annotation=%s=%s", key, value);
-    return run(&command, NULL, err);
+    return run_pgbackrest(&command, NULL, err);
 }

@@ -8,12 +8,12 @@
 
 enum err_code repository_catalog(const struct repository *repository, struct catalog *ret_catalog,
                                  struct err *err);
-/* The names in the WAL archive, or in one of its directories, that match a regular expression (NULL: all).
- * An object, whose values have the "time" of a file. */
+/* Lists the names in the WAL archive, or in one of its directories, that match a regular expression
+ * (NULL for all). The result is an object keyed by name, in which each file has a "time". */
 enum err_code repository_list_archive(const struct repository *repository,
                                       const struct catalog *catalog, const char *directory,
                                       const char *filter, json_t **ret_files, struct err *err);
-/* The same for the labels of backups, including unfinished ones. */
+/* Lists the labels of backups in the same format, including unfinished backups. */
 enum err_code repository_list_backups(const struct repository *repository, json_t **ret_files,
                                       struct err *err);
 /* Appends a timeline's history file; nothing if that is not archived. */
@@ -23,7 +23,7 @@ enum err_code repository_history(const struct repository *repository, const stru
 struct destination {
     const char *data;
     const char *wal;         /* NULL: in `data` */
-    const char *tablespaces; /* NULL: where the source has them */
+    const char *tablespaces; /* NULL keeps the source's locations */
     const char *work;        /* a private directory for locks and prefetched WAL */
     bool again;              /* `data` holds an earlier attempt of this run */
 };

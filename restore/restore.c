@@ -1,5 +1,5 @@
-/* Makes the first data directory of a new cluster. Recovery ends here, before the cluster exists,
- * so a target that is not reached leaves nothing that could be started. */
+/* Creates the first data directory of a new cluster. Recovery finishes here, before the cluster
+ * exists, so a missed target leaves nothing that could be started. */
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -13,7 +13,7 @@
 #include "restore/say.h"
 #include "sidecar/postgres/datadir/files.h"
 
-/* ---- before ---- */
+/* ---- preliminary checks ---------------------------------------------------------------------- */
 
 static enum err_code check_empty(const char *directory, struct err *err)
 {
@@ -26,8 +26,8 @@ static enum err_code check_empty(const char *directory, struct err *err)
     return code;
 }
 
-/* The restored cluster has its source's system identifier, so pgBackRest would accept its WAL there.
- * Asking the repository also catches two names for the same place. */
+/* The restored cluster has its source's system identifier, so pgBackRest would accept its WAL into
+ * the source's stanza. Querying the repository also detects two names for the same location. */
 static enum err_code check_own_repository(const struct repository *own, struct err *err)
 {
     struct catalog catalog;
@@ -48,7 +48,7 @@ static enum err_code check_own_repository(const struct repository *own, struct e
 
 /* ---- on the recovered server ---- */
 
-static int keep_first(void *arg, const char *line)
+static int keep_first_line(void *arg, const char *line)
 {
     struct text *first = arg;
     if (first->len == 0)
@@ -62,7 +62,7 @@ static enum err_code set_password(const struct server *server, struct err *err)
     auto_command struct command_line command = { .n = 0 };
     auto_text struct text password = text_new(LIMIT_PATH);
     auto_text struct text sql = text_new(LIMIT_FILE);
-    auto_text struct text said = text_new(LIMIT_REASON);
+    auto_text struct text first_line = text_new(LIMIT_REASON);
     int status = 0;
     if (server->options->password_file == NULL)
         return ERR_OK;
@@ -80,18 +80,19 @@ static enum err_code set_password(const struct server *server, struct err *err)
     command_add(&command, "--set=ON_ERROR_STOP=1");
     command_add(&command, "--set=VERBOSITY=sqlstate"); /* a message may quote the statement */
     command_add(&command, "--dbname=postgres");
-    const struct child_spec spec = { &command,   text_str(&sql), NULL,
-                                     keep_first, &said,          .beside = server->postmaster };
+    const struct child_spec spec = {
+        &command, text_str(&sql), NULL, keep_first_line, &first_line, .beside = server->postmaster
+    };
     code = restore_child_run(&spec, &status, err);
     if (code == ERR_OK && status != 0)
         return err_set(err, ERR_SYSTEM,
                        "could not set the password of \"%s\", which must be a superuser of the "
                        "source: %s",
-                       server->options->user, text_str(&said));
+                       server->options->user, text_str(&first_line));
     return code;
 }
 
-/* PostgreSQL takes the first missing or damaged WAL file for the end of the archive. */
+/* PostgreSQL treats the first missing or damaged WAL file as the end of the archive. */
 static bool stopped_early(const struct recovery *recovery)
 {
     const char *last = recovery->catalog.last_segment;
@@ -108,7 +109,7 @@ static enum err_code report_gap(const struct recovery *recovery, struct err *err
                    log->segment, recovery->catalog.last_segment, log->end);
 }
 
-static enum err_code accept(const struct server *server, struct err *err)
+static enum err_code finish_on_server(const struct server *server, struct err *err)
 {
     if (server->options->target.kind == TARGET_LATEST && stopped_early(server->arg))
         return report_gap(server->arg, err);
@@ -141,19 +142,20 @@ static enum err_code report_missed(struct recovery *recovery, struct err *err)
     return recovery_add_window(recovery, log->end[0] != '\0' ? text_str(&end) : NULL, err);
 }
 
-static bool missed(const struct server_log *log)
+static bool missed_target(const struct server_log *log)
 {
     return log->not_reached || log->too_early;
 }
 
-/* Each further attempt replays only the WAL that the one before it did not. */
-static enum err_code recover(struct recovery *recovery, struct err *err)
+/* Recovers to the target. If a restore point is not found, retries from earlier backups; each retry
+ * replays only the WAL that the previous attempt did not. */
+static enum err_code recover_to_target(struct recovery *recovery, struct err *err)
 {
     const struct target *target = &recovery->options->target;
     struct server *server = &recovery->server;
     enum err_code code = recovery_run(recovery, err);
     const struct server_log newest = server->log;
-    while (code == ERR_SYSTEM && missed(&server->log) && target->kind == TARGET_NAME &&
+    while (code == ERR_SYSTEM && missed_target(&server->log) && target->kind == TARGET_NAME &&
            target->backup == NULL && recovery->chosen > 0) {
         const struct backup *tried = &recovery->catalog.backups[recovery->chosen];
         say("restore point \"%s\" does not follow backup %s; trying an earlier one", target->text,
@@ -163,30 +165,30 @@ static enum err_code recover(struct recovery *recovery, struct err *err)
         recovery->chosen = catalog_earlier(&recovery->catalog, recovery->chosen);
         code = recovery_run(recovery, err);
     }
-    if (code != ERR_SYSTEM || !missed(&server->log))
+    if (code != ERR_SYSTEM || !missed_target(&server->log))
         return code;
     if (!server->log.too_early && !newest.too_early)
-        server->log = newest; /* it has seen the end of the window */
+        server->log = newest; /* the first attempt reached the end of the archive */
     return report_missed(recovery, err);
 }
 
-/* ---- afterwards ---- */
+/* ---- after recovery -------------------------------------------------------------------------- */
 
-/* No one has seen the file yet. pg_rewind misjudges a history whose switch points decrease, and 0.2.0
- * rejects it. */
-static enum err_code straighten_history(const char *data, uint32_t tli, struct err *err)
+/* The history file can still be changed, because it has not been archived or streamed. pg_rewind
+ * misjudges a history whose switch points decrease, and pgvigil 0.2.0 rejects it. */
+static enum err_code fix_history_file(const char *data, uint32_t tli, struct err *err)
 {
     char name[WAL_NAME_MAX], path[LIMIT_PATH];
     auto_text struct text written = text_new(TIMELINE_FILE_MAX);
-    auto_text struct text straight = text_new(TIMELINE_FILE_MAX);
+    auto_text struct text corrected = text_new(TIMELINE_FILE_MAX);
     (void)snprintf(name, sizeof(name), "pg_wal/%08X.history", tli);
     enum err_code code = file_read(path_join(path, data, name), &written, err);
-    if (code != ERR_OK || !history_file_straighten(text_str(&written), &straight))
+    if (code != ERR_OK || !history_file_straighten(text_str(&written), &corrected))
         return code;
-    return file_replace(path, text_str(&straight), straight.len, 0600, err);
+    return file_replace(path, text_str(&corrected), corrected.len, 0600, err);
 }
 
-static enum err_code finish(const struct recovery *recovery, struct err *err)
+static enum err_code finalize_data_dir(const struct recovery *recovery, struct err *err)
 {
     char path[LIMIT_PATH];
     const char *data = recovery->destination.data;
@@ -196,7 +198,7 @@ static enum err_code finish(const struct recovery *recovery, struct err *err)
     text_addf(&manifest, "backup.history/%.4s/%s.manifest.gz\n", label, label);
     enum err_code code = inherited_return(data, text_str(&recovery->auto_conf), err);
     if (code == ERR_OK)
-        code = straighten_history(data, log->new_timeline, err);
+        code = fix_history_file(data, log->new_timeline, err);
     if (code == ERR_OK)
         code = file_replace(path_join(path, data, RESTORED_FILE), text_str(&manifest), manifest.len,
                             0600, err);
@@ -220,11 +222,11 @@ enum err_code command_restore(const struct options *options, struct err *err)
     code = recovery_prepare(&recovery, options, err);
     recovery.destination.data = options->datadir;
     recovery.destination.wal = options->waldir;
-    recovery.server.use = accept;
+    recovery.server.use = finish_on_server;
     if (code == ERR_OK)
-        code = recover(&recovery, err);
+        code = recover_to_target(&recovery, err);
     if (code == ERR_OK)
-        code = finish(&recovery, err);
+        code = finalize_data_dir(&recovery, err);
     recovery_done(&recovery);
     return code;
 }

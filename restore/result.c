@@ -28,7 +28,7 @@ static enum err_code find_latest(const struct repository *repository, char ret_l
     return code;
 }
 
-/* Labels sort by age. A backup has its directory from the start. */
+/* Labels sort chronologically, and a running backup already has its directory. */
 static bool has_later_backup(const struct repository *repository, const char *label)
 {
     auto_json json_t *labels = NULL;
@@ -48,7 +48,7 @@ static int ignore_line(void *arg, const char *line)
     return 0;
 }
 
-/* As a child, so that a signal ends it. */
+/* Sleeps in a child process, so that a signal can interrupt the wait. */
 static enum err_code pause_briefly(struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
@@ -59,8 +59,9 @@ static enum err_code pause_briefly(struct err *err)
     return restore_child_run(&spec, &status, err);
 }
 
-/* A backup that is running holds the lock on its machine. Elsewhere it saves the backup.info that it
- * read at its start, without this annotation. Either way the annotation is repeated after its end. */
+/* A running backup on this machine holds the lock, so the annotation fails. One on another machine
+ * overwrites the annotation with the backup.info that it read at its start. In both cases the
+ * annotation is repeated after that backup has finished. */
 enum err_code result_store(const struct repository *repository, const char *result, struct err *err)
 {
     char label[LIMIT_NAME], annotated[LIMIT_NAME] = "";

@@ -1,10 +1,11 @@
 #pragma once
-/* Progress lines on standard output. The sidecar logs them and shows the latest one that begins with
- * "restoring" or "replaying" in its status. */
+/* Progress lines on standard output. The sidecar logs them and shows the latest one that begins
+ * with "restoring" or "replaying" in its status. */
 #include <stdbool.h>
 
 #include "base/instant.h"
 
 void say(const char *format, ...) __attribute__((format(printf, 1, 2)));
-/* True at most once every few seconds; `last` remembers when. */
+/* Rate limit for progress lines: returns true at most once every few seconds, and updates
+ * `last`. */
 bool say_is_due(struct mono *last);

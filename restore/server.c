@@ -21,8 +21,8 @@ static int show_line(void *arg, const char *line)
     return 0;
 }
 
-static enum err_code ask(const struct server *server, const char *program, const char *argument,
-                         struct text *output, struct err *err)
+static enum err_code capture_output(const struct server *server, const char *program,
+                                    const char *argument, struct text *output, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
     const struct child_spec spec = { &command, NULL, output, show_line };
@@ -55,9 +55,9 @@ enum err_code server_find(struct server *server, const char *version, struct err
     auto_text struct text output = text_new(LIMIT_PATH);
     server->version = (int)strtol(version, NULL, 10);
     choose_bin_dir(server);
-    enum err_code code = ask(server, "postgres", "--version", &output, err);
-    const char *said = text_str(&output);
-    long found = strtol(said + strcspn(said, "0123456789"), NULL, 10);
+    enum err_code code = capture_output(server, "postgres", "--version", &output, err);
+    const char *printed = text_str(&output);
+    long found = strtol(printed + strcspn(printed, "0123456789"), NULL, 10);
     if (code == ERR_OK && found != server->version)
         return err_set(err, ERR_INVALID,
                        "the backups are of PostgreSQL %s, but the programs are version %ld; use "
@@ -66,7 +66,7 @@ enum err_code server_find(struct server *server, const char *version, struct err
     return code;
 }
 
-/* ---- its configuration ---- */
+/* ---- server configuration -------------------------------------------------------------------- */
 
 /* Without hot standby, recovery does not need the source's max_connections and the like. */
 static const char isolation[] = "listen_addresses = ''\n"
@@ -111,15 +111,16 @@ static void add_target(const struct server *server, struct text *conf)
         text_addf(conf, "recovery_target_timeline = '%u'\n", server->timeline);
 }
 
-/* Prepared transactions need their slots and locks. Commit timestamps are discarded when a server
- * runs without them. */
-static enum err_code add_from_control(const struct server *server, struct text *conf,
-                                      struct err *err)
+/* Copies settings from pg_control. Prepared transactions need their slots and locks, and commit
+ * timestamps are discarded if a server runs without track_commit_timestamp. */
+static enum err_code add_controldata_settings(const struct server *server, struct text *conf,
+                                              struct err *err)
 {
     static const char tracking[] = "track_commit_timestamp setting:";
     auto_text struct text output = text_new(LIMIT_FILE);
     struct controldata control;
-    enum err_code code = ask(server, "pg_controldata", server->destination->data, &output, err);
+    enum err_code code =
+        capture_output(server, "pg_controldata", server->destination->data, &output, err);
     if (code == ERR_OK)
         code = controldata_parse(text_str(&output), &control, err);
     if (code != ERR_OK)
@@ -142,7 +143,7 @@ static enum err_code write_file(const char *directory, const char *name, const c
 }
 
 /* The socket's directory is private, so connections through it are trusted. */
-static enum err_code configure(const struct server *server, struct err *err)
+static enum err_code write_server_config(const struct server *server, struct err *err)
 {
     const struct destination *destination = server->destination;
     auto_text struct text conf = text_new(LIMIT_FILE);
@@ -154,7 +155,7 @@ static enum err_code configure(const struct server *server, struct err *err)
     add_setting(&conf, "shared_preload_libraries", server->options->preload);
     add_setting(&conf, "restore_command", text_str(&restore_command));
     add_target(server, &conf);
-    enum err_code code = add_from_control(server, &conf, err);
+    enum err_code code = add_controldata_settings(server, &conf, err);
     if (code == ERR_OK)
         code = write_file(destination->work, "postgresql.conf", text_str(&conf), err);
     if (code == ERR_OK)
@@ -168,7 +169,7 @@ static enum err_code configure(const struct server *server, struct err *err)
 
 struct run {
     struct server *server;
-    struct mono said;
+    struct mono last_progress_at;
     bool gave_up;
 };
 
@@ -180,7 +181,7 @@ static int on_line(void *arg, const char *line)
         return 0; /* clients report their own errors */
     if (server_log_read(&server->log, line))
         say("%s", line);
-    else if (server->log.segment[0] != '\0' && say_is_due(&run->said))
+    else if (server->log.segment[0] != '\0' && say_is_due(&run->last_progress_at))
         say("replaying WAL file %s", server->log.segment);
     if (server->give_up_after == 0 ||
         segment_position(server->log.segment) <= server->give_up_after)
@@ -189,7 +190,7 @@ static int on_line(void *arg, const char *line)
     return SIGQUIT;
 }
 
-static enum err_code failure(const struct run *run, int status, struct err *err)
+static enum err_code report_failure(const struct run *run, int status, struct err *err)
 {
     struct server_log *log = &run->server->log;
     log->not_reached |= run->gave_up;
@@ -216,7 +217,7 @@ enum err_code server_run(struct server *server, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
     auto_text struct text settings = text_new(SESSION_SETTINGS_MAX);
-    struct run run = { .server = server, .said = clock_mono() };
+    struct run run = { .server = server, .last_progress_at = clock_mono() };
     const struct child_spec spec = { &command, NULL, NULL, on_line, &run, .stop_signal = SIGQUIT };
     int status = 0;
     server->log = (struct server_log){ .ready = false };
@@ -224,14 +225,14 @@ enum err_code server_run(struct server *server, struct err *err)
     (void)setenv("PGOPTIONS", text_str(&settings), 1);
     command_add(&command, "%spostgres", server->bin_dir);
     command_add(&command, "-D%s", server->destination->work);
-    enum err_code code = configure(server, err);
+    enum err_code code = write_server_config(server, err);
     if (code == ERR_OK)
         code = restore_child_start(&spec, &server->postmaster, err);
     if (code != ERR_OK)
         return code;
     code = restore_child_await(server->postmaster, &server->log.ready, &status, err);
     if (code == ERR_OK)
-        code = status < 0 ? use_and_stop(server, err) : failure(&run, status, err);
+        code = status < 0 ? use_and_stop(server, err) : report_failure(&run, status, err);
     server->postmaster = restore_child_free(server->postmaster);
     return code;
 }

@@ -1,6 +1,7 @@
 #pragma once
 /* A private PostgreSQL server on restored data. It ignores the configuration in the backup, has no
- * network listener, does not archive, and runs no subscriptions, background workers or autovacuum. */
+ * network listener, does not archive, and runs no subscriptions, background workers or
+ * autovacuum. */
 #include "restore/child.h"
 #include "restore/options.h"
 #include "restore/repository.h"
@@ -14,19 +15,21 @@ struct server {
     const struct destination *destination;
     char bin_dir[LIMIT_PATH]; /* with a trailing slash; "": PATH */
     int version;
-    uint32_t timeline; /* 0: the backup's */
+    uint32_t timeline; /* timeline to follow; 0 for the backup's own */
     uint64_t
-        give_up_after;  /* a segment position past which the target is known not to be; 0: none */
+        /* Recovery is abandoned past this segment position, because the target is known not to
+         * follow; 0 for no limit. */
+        give_up_after;
     server_use_fn *use; /* called once recovery has ended */
     void *arg;
-    struct child *postmaster; /* for the `beside` of clients */
+    struct child *postmaster; /* passed as child_spec.beside when a client program runs */
     struct server_log log;
 };
 
 /* Finds the programs of a major version. Errors: ERR_INVALID, and those of restore_child_run(). */
 enum err_code server_find(struct server *server, const char *version, struct err *err);
 
-/* Recovers to the target, calls `use` and shuts down. On failure `log` tells more. */
+/* Recovers to the target, calls `use` and shuts down. After a failure, `log` has the details. */
 enum err_code server_run(struct server *server, struct err *err);
 
 /* Begins the command line of a client program that connects as the superuser. */

@@ -7,7 +7,7 @@
 #include "base/text.h"
 #include "restore/catalog.h"
 
-static const char *after(const char *line, const char *prefix)
+static const char *strip_prefix(const char *line, const char *prefix)
 {
     return line != NULL && text_starts_with(line, prefix) ? line + strlen(prefix) : NULL;
 }
@@ -22,17 +22,17 @@ static void read_failure(struct server_log *log, const char *message)
 
 static bool read_notice(struct server_log *log, const char *message)
 {
-    const char *rest = after(message, "restored log file \"");
+    const char *rest = strip_prefix(message, "restored log file \"");
     if (rest != NULL) {
         if (segment_position(rest) > segment_position(log->segment))
             (void)text_copy(log->segment, strlen("000000010000000000000001") + 1, rest);
         return false;
     }
-    if ((rest = after(message, "redo done at ")) != NULL)
+    if ((rest = strip_prefix(message, "redo done at ")) != NULL)
         (void)snprintf(log->end, sizeof(log->end), "%.*s", (int)strcspn(rest, " "), rest);
-    if ((rest = after(message, "last completed transaction was at log time ")) != NULL)
+    if ((rest = strip_prefix(message, "last completed transaction was at log time ")) != NULL)
         (void)text_copy(log->committed, sizeof(log->committed), rest);
-    if ((rest = after(message, "selected new timeline ID: ")) != NULL)
+    if ((rest = strip_prefix(message, "selected new timeline ID: ")) != NULL)
         log->new_timeline = (uint32_t)strtoul(rest, NULL, 10);
     log->ready |= strcmp(message, "database system is ready to accept connections") == 0;
     return text_starts_with(message, "recovery stopping") || strstr(message, "invalid") != NULL ||
@@ -41,8 +41,8 @@ static bool read_notice(struct server_log *log, const char *message)
 
 bool server_log_read(struct server_log *log, const char *line)
 {
-    const char *own = after(line, SERVER_LOG_PREFIX);
-    const char *message = after(own, "LOG:  ");
+    const char *own = strip_prefix(line, SERVER_LOG_PREFIX);
+    const char *message = strip_prefix(own, "LOG:  ");
     if (message != NULL)
         return read_notice(log, message);
     /* Before its configuration is read, the server uses the default prefix. */

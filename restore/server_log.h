@@ -1,6 +1,6 @@
 #pragma once
-/* What the log of a recovering server says. Its prefix must be SERVER_LOG_PREFIX and its language
- * English. Pure. */
+/* Parses the log of a recovering server, which must be in English and use SERVER_LOG_PREFIX. Does
+ * no I/O. */
 #include <stdbool.h>
 
 #include "base/err.h"
@@ -14,9 +14,9 @@ struct server_log {
     bool ready;                  /* recovery has ended and the server accepts connections */
     bool not_reached;            /* the WAL ended before the target */
     bool too_early;              /* the target precedes the end of the backup */
-    uint32_t new_timeline;       /* on which the recovered server runs */
-    char segment[WAL_NAME_MAX];  /* the furthest one fetched from the archive */
-    char end[LSN_TEXT_MAX];      /* of the last replayed record */
+    uint32_t new_timeline;       /* the timeline of the recovered server */
+    char segment[WAL_NAME_MAX];  /* the furthest WAL file fetched from the archive */
+    char end[LSN_TEXT_MAX];      /* LSN of the last replayed record */
     char committed[LIMIT_NAME];  /* time of the last replayed transaction */
     char error[ERR_TEXT_MAX];    /* the first FATAL or PANIC */
     char external[ERR_TEXT_MAX]; /* the first error of restore_command */

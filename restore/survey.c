@@ -90,7 +90,7 @@ static enum err_code read_branches(const struct survey *survey, struct lineage *
     return ERR_OK;
 }
 
-static int by_number(const void *a, const void *b)
+static int compare_timelines(const void *a, const void *b)
 {
     uint32_t first = ((const struct branch *)a)->history.tli;
     uint32_t second = ((const struct branch *)b)->history.tli;
@@ -107,6 +107,6 @@ enum err_code survey_archive(const struct repository *repository, const struct c
     const struct survey survey = { repository, catalog, top };
     lineage->branches = mem_array(json_object_size(top) + 1, sizeof(struct branch));
     code = read_branches(&survey, lineage, err);
-    qsort(lineage->branches, lineage->n, sizeof(struct branch), by_number);
+    qsort(lineage->branches, lineage->n, sizeof(struct branch), compare_timelines);
     return code;
 }

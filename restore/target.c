@@ -21,20 +21,20 @@ static enum err_code parse_time(const char *text, struct target *target, struct 
     return ERR_OK;
 }
 
-static enum err_code parse_point(const struct target_words *words, struct target *target,
+static enum err_code parse_point(const struct target_words *args, struct target *target,
                                  struct err *err)
 {
-    if (words->time != NULL)
-        return parse_time(words->time, target, err);
-    if (words->lsn != NULL) {
-        if (!lsn_parse(words->lsn, &target->lsn))
+    if (args->time != NULL)
+        return parse_time(args->time, target, err);
+    if (args->lsn != NULL) {
+        if (!lsn_parse(args->lsn, &target->lsn))
             return err_set(err, ERR_INVALID,
-                           "invalid target LSN \"%.64s\"; write it as 16/B374D848", words->lsn);
+                           "invalid target LSN \"%.64s\"; write it as 16/B374D848", args->lsn);
         target->kind = TARGET_LSN;
         (void)lsn_format(target->lsn, target->text);
     }
-    if (words->name != NULL) {
-        if (!text_copy(target->text, sizeof(target->text), words->name))
+    if (args->name != NULL) {
+        if (!text_copy(target->text, sizeof(target->text), args->name))
             return err_set(err, ERR_INVALID, "the name of a restore point has at most 63 bytes");
         target->kind = TARGET_NAME;
     }
@@ -58,23 +58,23 @@ static enum err_code parse_timeline(const char *text, struct target *target, str
     return ERR_OK;
 }
 
-enum err_code target_parse(const struct target_words *words, struct target *ret_target,
+enum err_code target_parse(const struct target_words *args, struct target *ret_target,
                            struct err *err)
 {
     struct target target = { .kind = TARGET_LATEST,
-                             .exclusive = text_equal(words->exclusive, "true"),
-                             .backup = words->backup };
-    int given = text_equal(words->latest, "true") + (words->time != NULL) + (words->lsn != NULL) +
-                (words->name != NULL);
-    if (!is_flag(words->latest) || !is_flag(words->exclusive))
+                             .exclusive = text_equal(args->exclusive, "true"),
+                             .backup = args->backup };
+    int given = text_equal(args->latest, "true") + (args->time != NULL) + (args->lsn != NULL) +
+                (args->name != NULL);
+    if (!is_flag(args->latest) || !is_flag(args->exclusive))
         return err_set(err, ERR_INVALID, "latest and exclusive must be true or false");
     if (given != 1)
         return err_set(err, ERR_INVALID, "set exactly one target: latest, time, lsn or name");
-    if (target.exclusive && words->time == NULL && words->lsn == NULL)
+    if (target.exclusive && args->time == NULL && args->lsn == NULL)
         return err_set(err, ERR_INVALID, "exclusive applies only to a time or an LSN; remove it");
-    enum err_code code = parse_point(words, &target, err);
+    enum err_code code = parse_point(args, &target, err);
     if (code == ERR_OK)
-        code = parse_timeline(words->timeline, &target, err);
+        code = parse_timeline(args->timeline, &target, err);
     if (code == ERR_OK)
         *ret_target = target;
     return code;

@@ -1,5 +1,5 @@
 #pragma once
-/* The point at which recovery ends. Pure. */
+/* The recovery target and its parser. Does no I/O. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -16,7 +16,7 @@ enum target_kind {
     TARGET_NAME,
 };
 
-/* As the user wrote it; NULL: absent. */
+/* The target options as the user wrote them; NULL if absent. */
 struct target_words {
     const char *latest, *time, *lsn, *name, *exclusive, *timeline, *backup;
 };
@@ -32,7 +32,7 @@ struct target {
 };
 
 /* Errors: ERR_INVALID. */
-enum err_code target_parse(const struct target_words *words, struct target *ret_target,
+enum err_code target_parse(const struct target_words *args, struct target *ret_target,
                            struct err *err);
 
 /* "time", "LSN" or "restore point"; "" for the other kinds. */

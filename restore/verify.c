@@ -37,7 +37,7 @@ static int on_finding(void *arg, const char *line)
     return 0;
 }
 
-static enum err_code check(const struct server *server, struct err *err)
+static enum err_code run_amcheck(const struct server *server, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
     struct findings findings = { .first = text_new(LIMIT_REASON) };
@@ -65,7 +65,7 @@ static enum err_code restore_and_check(struct recovery *recovery, const char *di
     char data[LIMIT_PATH], tablespaces[LIMIT_PATH];
     recovery->destination.data = path_join(data, directory, "data");
     recovery->destination.tablespaces = path_join(tablespaces, directory, "tablespaces");
-    recovery->server.use = check;
+    recovery->server.use = run_amcheck;
     enum err_code code = dir_remove(directory, err);
     if (code == ERR_OK)
         code = dir_make(directory, 0700, err);
@@ -80,8 +80,8 @@ static enum err_code restore_and_check(struct recovery *recovery, const char *di
     return code;
 }
 
-static enum err_code publish(const struct repository *repository, const char *label,
-                             const char *failure, int64_t duration_s, struct err *err)
+static enum err_code publish_result(const struct repository *repository, const char *label,
+                                    const char *failure, int64_t duration_s, struct err *err)
 {
     auto_text struct text content = text_new(LIMIT_FILE);
     auto_json json_t *result =
@@ -112,9 +112,9 @@ static enum err_code verify(const struct options *options, const char *directory
     text_make_printable(err->text);
     if (code == ERR_OK) {
         say("backup %s passed verification in %lld s", label, (long long)duration_s);
-        code = publish(&options->source, label, NULL, duration_s, err);
+        code = publish_result(&options->source, label, NULL, duration_s, err);
     } else {
-        if (publish(&options->source, label, err->text, duration_s, &other) != ERR_OK)
+        if (publish_result(&options->source, label, err->text, duration_s, &other) != ERR_OK)
             say("%s", other.text);
         (void)err_wrap(err, "backup %s failed verification", label);
     }
