@@ -7,15 +7,15 @@
 #include "http/http.h"
 
 struct certificate_needs {
-    bool server, client;      /* its purposes */
+    bool server, client;      /* required extended key usages */
     const char *const *hosts; /* names or IP addresses, NULL-terminated; NULL: none */
 };
 
-/* ERR_INVALID with the reason: it is no PEM, does not match its key, is not issued by `pem->ca`, has
- * expired, or lacks a purpose or a host. */
+/* Fails with ERR_INVALID and a reason if the certificate is not PEM, does not match its key, is not
+ * issued by `pem->ca`, has expired, or lacks a required usage or host. */
 enum err_code certificate_check(const struct http_tls_pem *pem,
                                 const struct certificate_needs *needs, struct err *err);
 
-/* Hexadecimal digits, as many as fit, that identify the certificates in `pem` whatever their order and
- * layout. "" if it has none. */
+/* Writes as many hex digits as fit of a digest of the certificates in `pem`. The digest does not
+ * depend on their order or formatting, and is "" if there are none. */
 void certificate_digest(const char *pem, char *ret_digest, size_t size);

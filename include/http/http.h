@@ -1,7 +1,7 @@
 #pragma once
-/* HTTP requests on the loop: libcurl's multi interface, one call = one handle. For etcd, the peers'
- * REST and Kubernetes: proxies of the environment are ignored, redirects are not followed, names are
- * looked up beside the loop, and the last good addresses are used while DNS is slow or down. */
+/* An asynchronous HTTP client on libcurl's multi interface, used for etcd, other members' REST APIs
+ * and Kubernetes. Proxy environment variables are ignored and redirects are not followed. Names are
+ * resolved in separate threads, and the last good addresses are used while DNS is slow or down. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -9,21 +9,23 @@
 #include "base/err.h"
 #include "loop/loop.h"
 
-struct http;      /* a set of kept-alive connections */
-struct http_call; /* one request under way */
-struct http_tls;  /* certificates, read into memory: no disk is touched while connecting */
+struct http;      /* a client with its pool of keep-alive connections */
+struct http_call; /* one request in progress */
+struct http_tls;  /* certificates held in memory, so connecting needs no disk I/O */
 
-/* Once in main, before any thread: libcurl with the checked allocation of base/mem. */
+/* Initializes libcurl to allocate through base/mem.h. Call once in main, before starting
+ * threads. */
 void http_setup(void);
 
-/* `dead_peer_ms`: a connection whose other end is silent on the level of TCP (node gone, packets
- * lost) breaks after about this time, seconds in effect; the only end of a watch without timeout. */
+/* A connection fails after about `dead_peer_ms` (rounded to seconds) without any TCP response, as
+ * when a node is lost. This is the only time limit on a watch that has no timeout. */
 struct http *http_new(struct loop *loop, int64_t dead_peer_ms);
-/* Cancels what is under way (without `done`): handles must not be used afterwards. NULL is fine. */
+/* Cancels all pending calls without calling `done`, and frees their handles. Accepts NULL. */
 struct http *http_free(struct http *http);
 
-/* The host name and port of this URL are reached over loopback, without DNS. The certificate is still
- * verified against the name. One URL per set; one with an IP address is left as it is. */
+/* Connects to this URL's host name and port over loopback, without DNS. The certificate is still
+ * verified against the name. A client has one such URL. A URL with an IP address is not
+ * affected. */
 void http_set_local(struct http *http, const char *url);
 /* Consulted before DNS. Returns the host's IP address (IPv6 in brackets), "" if the host is known to
  * have none, or NULL to use DNS. The text is borrowed until the next call. */
@@ -33,11 +35,12 @@ void http_set_hosts(struct http *http, http_hosts_fn *hosts, void *arg);
 void http_resolve_ahead(struct http *http, const char *url);
 
 struct http_addresses {
-    const char *list; /* "10.0.0.1,[fd00::1]", or ""; borrowed until the loop's next turn */
-    bool deleted;     /* the last look-up said that the name does not exist */
+    const char *list; /* "10.0.0.1,[fd00::1]", or ""; valid until the next loop iteration */
+    bool deleted;     /* the last look-up reported that the name does not exist */
 };
-/* The last known addresses of a host name, for connections that others make. Does not wait; starts a
- * look-up if one is due, which is sooner if they are `unreachable`. An IP address has none. */
+/* Returns the last known addresses of a host name, for connections made outside this client. Does
+ * not block. Starts a look-up if one is due, which is sooner if the caller reports the host as
+ * `unreachable`. The list is empty if `host` is an IP address. */
 struct http_addresses http_host_addresses(struct http *http, const char *host, bool unreachable);
 
 struct http_tls_files {
@@ -47,16 +50,18 @@ struct http_tls_files {
     const char *key_password; /* NULL: none */
     bool insecure;            /* accept any certificate */
     const char *remedy;       /* static text, logged when verification fails; NULL: no log */
-    bool
-        may_be_missing; /* files that cannot be read at first are no error; a reload may find them */
+    /* Files that are unreadable at first are not an error; a reload may find them. */
+    bool may_be_missing;
 };
-/* Errors: of file_read; ERR_INVALID (empty file). Reads files: at start and reload only. */
+/* Reads the files, so call it only at startup or reload. Errors: those of file_read, or ERR_INVALID
+ * for an empty file. */
 enum err_code http_tls_load(const struct http_tls_files *files, struct http_tls **ret_tls,
                             struct err *err);
-/* The same files anew, for the requests to come. On errors everything stays. What was made of memory, and
- * NULL: nothing happens. */
+/* Rereads the files for future requests. On error, the old certificates stay in use. Does nothing
+ * for NULL or for an object from http_tls_new. */
 enum err_code http_tls_reload(struct http_tls *tls, struct err *err);
-/* From memory; copied. NULL or "": none (`ca`: the system's). */
+/* PEM data in memory, which is copied. NULL or "" means none; without `ca`, the system's CAs
+ * apply. */
 struct http_tls_pem {
     const char *ca;
     const char *cert; /* with chain */
@@ -64,33 +69,35 @@ struct http_tls_pem {
     bool insecure;
 };
 struct http_tls *http_tls_new(const struct http_tls_pem *pem);
-/* Calls under way keep what they need, here and at a reload. NULL is fine. */
+/* Pending calls have their own copies, so neither this nor a reload affects them. Accepts NULL. */
 struct http_tls *http_tls_free(struct http_tls *tls);
 
-/* For servers that may not have turned TLS on yet: while this is allowed, a request to an https URL is sent
- * as http if the handshake fails. Never one with basic authentication. NULL is fine. */
+/* Allows an https request to fall back to http if the handshake fails, for servers that may not
+ * have enabled TLS yet. Requests with basic authentication never fall back. Accepts NULL. */
 void http_tls_allow_plaintext(struct http_tls *tls, bool allowed);
 
 /* True if the file holds a certificate that is not valid for the URL's host. Reads the file. */
 bool http_tls_name_mismatch(const char *cert_file, const char *url);
 
 struct http_result {
-    enum err_code code; /* ERR_OK: a whole response is here, whatever its status.
-                                 ERR_UNREACHABLE: nothing was sent, it did not happen.
-                                 ERR_TIMEOUT: something was sent, it may have happened.
-                                 ERR_LIMIT: body or line too long. ERR_PROTOCOL, ERR_INVALID (url) */
-    const char *error;  /* why, for a person; "" when ERR_OK */
-    int status;         /* 200 …; 0 when none came */
-    const char *body; /* 0-terminated; borrowed during the callback, even if that frees the call */
+    /* ERR_OK: a complete response arrived, whatever its status.
+     * ERR_UNREACHABLE: nothing was sent, so the request had no effect.
+     * ERR_TIMEOUT: data was sent, so the request may have taken effect.
+     * ERR_LIMIT: the body or a line is too long, or too many requests are in progress.
+     * ERR_PROTOCOL: the response is not HTTP. ERR_INVALID: the URL is invalid. */
+    enum err_code code;
+    const char *error; /* human-readable reason; "" if ERR_OK */
+    int status;        /* HTTP status; 0 if none was received */
+    const char *body;  /* NUL-terminated; valid during the callback, even if it frees the call */
     size_t body_len;
     const char *content_type; /* "" when none was given */
     const char *address;      /* the IP address that responded; "" when none did */
     int64_t retry_after_ms;   /* Retry-After (seconds or a date), at most one hour; 0: none */
 };
 
-/* From the loop, exactly once, never from inside http_start; the owner still frees the handle. */
+/* Called exactly once, from the loop, never from inside http_start. The owner frees the handle. */
 typedef void http_done_fn(void *arg, const struct http_result *result);
-/* One line of a streamed body with status 2xx, without its newline. May free the call. */
+/* Called for each line of a streamed 2xx body, without the newline. May free the call. */
 typedef void http_line_fn(void *arg, const char *line, size_t len);
 
 struct http_request {
@@ -105,20 +112,21 @@ struct http_request {
     const char *user;           /* basic authentication; NULL: none */
     const char *password;
     const char *previous_password; /* the request is sent again with it after a 401; NULL: none */
-    http_line_fn *line;            /* NULL: the body is gathered, up to LIMIT_HTTP_BODY */
-    bool fresh;                    /* a new connection, closed afterwards */
-    bool tls_only;                 /* whatever http_tls_allow_plaintext says */
+    http_line_fn *line;            /* NULL: the body is buffered, up to LIMIT_HTTP_BODY */
+    bool fresh;                    /* use a new connection and close it afterwards */
+    bool tls_only;                 /* never fall back to plaintext */
 };
 
-/* Everything is copied. A request is sent at most once: curl's own repetition on a connection that
- * had just been closed is off, since it may double what had happened. Never fails: errors come
- * through `done`. New handle. */
+/* Starts a request, which is copied, and always returns a new handle; errors are reported through
+ * `done`. libcurl's automatic retry on a closed keep-alive connection is prevented for writes,
+ * because it could apply a request twice. */
 struct http_call *http_start(struct http *http, const struct http_request *request,
                              http_done_fn *done, void *arg);
-/* A header of the response, inside `done`; "" when it has none. Borrowed until the call is freed. */
+/* Returns a response header, or "" if it is absent. Call it inside `done`. The value is valid until
+ * the call is freed. */
 const char *http_call_header(const struct http_call *call, const char *name);
-/* Cancels if it is under way: no callback afterwards. NULL is fine; returns NULL. */
+/* Cancels the call if it is pending; no callback runs afterwards. Accepts NULL and returns NULL. */
 struct http_call *http_call_free(struct http_call *call);
-/* Takes the handle: no callback afterwards, but the rest of the response is awaited (up to the
- * timeout) so that the connection can serve again. NULL is fine; returns NULL. */
+/* Gives up the handle. No callback runs afterwards, but the rest of the response is read until the
+ * timeout, so that the connection can be reused. Accepts NULL and returns NULL. */
 struct http_call *http_call_release(struct http_call *call);

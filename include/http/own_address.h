@@ -1,6 +1,6 @@
 #pragma once
-/* The address of this machine that a host name stands for: where a server that listens on the name is. An
- * address of another machine is never the result. */
+/* Resolves a host name to an address of this machine, where a server that listens on that name can
+ * be reached. An address of another machine is never returned. */
 #include <stdbool.h>
 
 #include "base/err.h"
@@ -8,13 +8,15 @@
 
 struct own_address;
 
-/* From the loop, for each look-up. `address` is NULL after a failure, which is retried until one succeeds;
- * `err` is then ERR_TIMEOUT if DNS did not respond, else ERR_INVALID. Must not free the handle. */
+/* Called from the loop after each look-up, and must not free the handle. After a failure, `address`
+ * is NULL, and `err` is ERR_TIMEOUT if DNS did not respond or ERR_INVALID otherwise. Failed
+ * look-ups are retried until one succeeds. */
 typedef void own_address_fn(void *arg, const char *address, const struct err *err);
 
 struct own_address *own_address_start(struct loop *loop, const char *name, own_address_fn *done,
                                       void *arg);
-/* Only before the loop runs: blocks for up to `ms`, and calls `done` if there is a result by then. */
+/* Blocks for up to `ms`, and calls `done` if the look-up finishes. Use only before the loop
+ * runs. */
 void own_address_wait(struct own_address *lookup, int ms);
-/* NULL is fine; returns NULL. */
+/* Accepts NULL and returns NULL. */
 struct own_address *own_address_free(struct own_address *lookup);

@@ -1,4 +1,4 @@
-/* Records why a call failed, for the transfer and for the look-up before it. */
+/* Records why a call failed, either in the transfer or in the preceding DNS look-up. */
 #include "http_internal.h"
 
 void http_call_fail(struct http_call *call, enum err_code code, const char *text)

@@ -6,7 +6,7 @@
 #include <openssl/x509v3.h>
 #include <stdio.h>
 
-/* Never NULL; free with sk_X509_pop_free. */
+/* Never returns NULL. Free the result with sk_X509_pop_free. */
 static STACK_OF(X509) * read_certificates(const char *pem)
 {
     STACK_OF(X509) *all = sk_X509_new_null();
@@ -29,8 +29,8 @@ static bool key_matches(const X509 *cert, const char *pem)
     return matches;
 }
 
-static enum err_code verify(STACK_OF(X509) * chain, STACK_OF(X509) * trusted, int purpose,
-                            struct err *err)
+static enum err_code verify_for_purpose(STACK_OF(X509) * chain, STACK_OF(X509) * trusted,
+                                        int purpose, struct err *err)
 {
     X509_STORE_CTX *context = X509_STORE_CTX_new();
     X509_STORE_CTX_init(context, NULL, sk_X509_value(chain, 0), chain);
@@ -59,8 +59,10 @@ static enum err_code check_chain(STACK_OF(X509) * chain, STACK_OF(X509) * truste
     if (!key_matches(cert, key))
         return err_set(err, ERR_INVALID,
                        "the private key is missing, encrypted or not the certificate's");
-    if ((needs->server && verify(chain, trusted, X509_PURPOSE_SSL_SERVER, err) != ERR_OK) ||
-        (needs->client && verify(chain, trusted, X509_PURPOSE_SSL_CLIENT, err) != ERR_OK))
+    if ((needs->server &&
+         verify_for_purpose(chain, trusted, X509_PURPOSE_SSL_SERVER, err) != ERR_OK) ||
+        (needs->client &&
+         verify_for_purpose(chain, trusted, X509_PURPOSE_SSL_CLIENT, err) != ERR_OK))
         return ERR_INVALID;
     for (const char *const *host = needs->hosts; host != NULL && *host != NULL; host++)
         if (X509_check_ip_asc(cert, *host, 0) != 1 && X509_check_host(cert, *host, 0, 0, NULL) != 1)

@@ -5,9 +5,9 @@
 #include "lookup.h"
 
 enum {
-    REFRESH_WAIT_MS = 100,  /* for a newer address when an older one is known */
+    REFRESH_WAIT_MS = 100,  /* wait for a newer address when an older one is known */
     REFRESH_SHARE = 4,      /* that wait takes at most a quarter of the connect timeout */
-    LOOKUP_WAIT_MS = 60000, /* for a request without a timeout */
+    LOOKUP_WAIT_MS = 60000, /* DNS wait of a request that has no timeout */
 };
 
 /* The wait for DNS counts towards the timeouts. 0 means no timeout. */
@@ -41,7 +41,7 @@ void http_dispatch_previous_password(struct http_call *call)
 }
 
 /* The URL keeps its host name, so the certificate is verified against the name. */
-static void end_wait(void *arg)
+static void end_dns_wait(void *arg)
 {
     struct http_call *call = arg;
     const struct host_port *target = &call->target;
@@ -84,10 +84,10 @@ void http_dispatch(struct http_call *call, const struct http_request *request)
     resolver_refresh(http->resolver, &call->target);
     struct resolution found = resolver_get(http->resolver, &call->target);
     if (!found.pending) {
-        end_wait(call);
+        end_dns_wait(call);
         return;
     }
-    call->dns_wait = loop_timer(http->loop, end_wait, call);
+    call->dns_wait = loop_timer(http->loop, end_dns_wait, call);
     source_arm_in(call->dns_wait, dns_wait_ms(call, found.addresses[0] != '\0'));
 }
 
@@ -96,7 +96,7 @@ void http_dispatch_resolved(void *arg)
     struct http *http = arg;
     for (struct http_call *call = http->first; call != NULL; call = call->next)
         if (call->dns_wait != NULL && !resolver_get(http->resolver, &call->target).pending)
-            end_wait(call);
+            end_dns_wait(call);
 }
 
 void http_set_local(struct http *http, const char *url)

@@ -1,8 +1,8 @@
-/* libcurl's multi interface on our loop.
+/* Runs libcurl's multi interface on the event loop.
  *
- * No callback of an owner runs inside libcurl: what curl's callbacks bring is put aside and handed
- * out by deliver() once curl has returned, so that owners may start and free calls as they like
- * (curl refuses that from inside its callbacks). */
+ * Callers' callbacks never run inside libcurl. Data from libcurl's callbacks is buffered, and
+ * deliver_pending() passes it on after libcurl has returned. Callers can therefore start and free
+ * calls at any time, which libcurl forbids inside its own callbacks. */
 #include "http/http.h"
 
 #include <assert.h>
@@ -20,11 +20,11 @@
 #include "http_internal.h"
 
 enum {
-    KEPT_CONNECTIONS = 16, /* idle ones, all endpoints together */
+    KEPT_CONNECTIONS = 16, /* idle connections, across all endpoints */
     TLS_WARNING_MS = 60000,
     CONTENT_TYPE_MAX = 128,
     RETRY_AFTER_MAX_S = 3600,
-    RECEIVE_BUFFER = 4096, /* curl allocates it per transfer; our answers are small */
+    RECEIVE_BUFFER = 4096, /* allocated per transfer; responses are usually small */
 };
 
 struct watched_socket {
@@ -48,7 +48,7 @@ void http_setup(void)
     (void)code;
 }
 
-/* --- handing out --- */
+/* --- delivering results --- */
 
 static const char *content_type(const struct http_call *call)
 {
@@ -85,7 +85,7 @@ const char *http_call_header(const struct http_call *call, const char *name)
     return header->value;
 }
 
-/* One line at a time: each callback may free the call. */
+/* Delivers one line at a time, because each callback may free the call. */
 static void deliver_lines(struct http *http, struct http_call *call)
 {
     size_t at = 0;
@@ -103,11 +103,11 @@ static void deliver_lines(struct http *http, struct http_call *call)
             return;
         at += len + (end == NULL ? 0 : 1);
     }
-    if (at < lines.len) /* the beginning of a line waits for its end */
+    if (at < lines.len) /* keep an incomplete last line */
         text_add_bytes(&call->response, lines.data + at, lines.len - at);
 }
 
-/* The result outlives the call, which the callback may free. */
+/* The result is copied out of the call, because the callback may free the call. */
 static void deliver_result(struct http_call *call)
 {
     struct err failure = call->failure;
@@ -147,7 +147,7 @@ static void deliver_call(struct http *http, struct http_call *call)
     http->delivering = NULL;
 }
 
-static struct http_call *next_ready(const struct http *http)
+static struct http_call *next_ready_call(const struct http *http)
 {
     for (struct http_call *call = http->first; call != NULL; call = call->next)
         if (call->lines_waiting || (call->finished && !call->delivered))
@@ -155,10 +155,10 @@ static struct http_call *next_ready(const struct http *http)
     return NULL;
 }
 
-static void note_finished(struct http_call *call, CURLcode code);
+static void finish_transfer(struct http_call *call, CURLcode code);
 
-/* At most LIMIT_HTTP_CALLS entries: looking through all of them again is cheap. */
-static void deliver(struct http *http)
+/* There are at most about LIMIT_HTTP_CALLS calls, so rescanning the list is cheap. */
+static void deliver_pending(struct http *http)
 {
     const CURLMsg *message;
     int left;
@@ -167,16 +167,16 @@ static void deliver(struct http *http)
         if (message->msg != CURLMSG_DONE)
             continue;
         curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, (char **)&call);
-        note_finished(call, message->data.result);
+        finish_transfer(call, message->data.result);
     }
     struct http_call *call;
-    while ((call = next_ready(http)) != NULL)
+    while ((call = next_ready_call(http)) != NULL)
         deliver_call(http, call);
 }
 
-/* --- the end of a transfer --- */
+/* --- transfer completion --- */
 
-/* Did any byte of the request leave? Until then it certainly did not happen. */
+/* Returns true if any byte of the request was sent. If not, the request had no effect. */
 static bool was_sent(CURL *easy)
 {
     long bytes = 0;
@@ -184,7 +184,7 @@ static bool was_sent(CURL *easy)
     return bytes > 0;
 }
 
-static enum err_code classify(const struct http_call *call, CURLcode code)
+static enum err_code classify_failure(const struct http_call *call, CURLcode code)
 {
     if (call->response.overflow)
         return ERR_LIMIT;
@@ -193,12 +193,13 @@ static enum err_code classify(const struct http_call *call, CURLcode code)
         return ERR_INVALID;
     if (!sent)
         return ERR_UNREACHABLE;
-    /* An answer that is not HTTP/1 is an unsupported protocol to curl. */
-    bool nonsense = code == CURLE_WEIRD_SERVER_REPLY || code == CURLE_UNSUPPORTED_PROTOCOL;
-    return nonsense ? ERR_PROTOCOL : ERR_TIMEOUT;
+    /* libcurl reports a response that is not HTTP/1 as an unsupported protocol. */
+    bool not_http = code == CURLE_WEIRD_SERVER_REPLY || code == CURLE_UNSUPPORTED_PROTOCOL;
+    return not_http ? ERR_PROTOCOL : ERR_TIMEOUT;
 }
 
-/* Callers treat this like any unreachable host, but it needs an administrator, so it is logged. */
+/* Callers treat this like an unreachable host. It is logged because an administrator must fix
+ * it. */
 static void fail_verification(struct http_call *call, enum err_code code)
 {
     struct http *http = call->http;
@@ -213,7 +214,7 @@ static void fail_verification(struct http_call *call, enum err_code code)
     log_warn("tls: %s. %s", call->failure.text, call->tls_remedy);
 }
 
-static void note_finished(struct http_call *call, CURLcode code)
+static void finish_transfer(struct http_call *call, CURLcode code)
 {
     long status = 0;
     if (plaintext_retry(call, code, was_sent(call->easy)))
@@ -227,7 +228,7 @@ static void note_finished(struct http_call *call, CURLcode code)
     call->finished = true;
     if (code == CURLE_OK)
         return;
-    enum err_code failure = classify(call, code);
+    enum err_code failure = classify_failure(call, code);
     if (failure == ERR_UNREACHABLE)
         resolver_unreachable(call->http->resolver, &call->target);
     if (call->tls_detail != NULL && status == 0) { /* plaintext did not help, so TLS is the cause */
@@ -259,7 +260,7 @@ static size_t on_body(char *bytes, size_t size, size_t count, void *arg)
     return len;
 }
 
-/* No seek function goes with it: curl then cannot send a body a second time on its own. */
+/* No seek function is set, so libcurl cannot resend a body on its own. */
 static size_t on_read(char *to, size_t size, size_t count, void *arg)
 {
     struct http_call *call = arg;
@@ -272,12 +273,12 @@ static size_t on_read(char *to, size_t size, size_t count, void *arg)
     return len;
 }
 
-static int on_socket_made(void *arg, curl_socket_t fd, curlsocktype purpose)
+static int on_socket_created(void *arg, curl_socket_t fd, curlsocktype purpose)
 {
     (void)purpose;
     const struct http *http = arg;
     unsigned int timeout_ms = (unsigned int)http->dead_peer_ms;
-    (void)fcntl(fd, F_SETFD, FD_CLOEXEC); /* curl does not everywhere */
+    (void)fcntl(fd, F_SETFD, FD_CLOEXEC); /* libcurl does not always set it */
     (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof(timeout_ms));
     return CURL_SOCKOPT_OK;
 }
@@ -290,10 +291,10 @@ static void on_socket_ready(void *arg, int events)
                  ((events & LOOP_WRITE) != 0 ? CURL_CSELECT_OUT : 0);
     int running;
     curl_multi_socket_action(http->multi, socket->fd, action, &running);
-    deliver(http);
+    deliver_pending(http);
 }
 
-static int on_socket_wanted(CURL *easy, curl_socket_t fd, int what, void *arg, void *socket_arg)
+static int on_socket_interest(CURL *easy, curl_socket_t fd, int what, void *arg, void *socket_arg)
 {
     (void)easy;
     struct http *http = arg;
@@ -319,7 +320,7 @@ static int on_socket_wanted(CURL *easy, curl_socket_t fd, int what, void *arg, v
     return 0;
 }
 
-static int on_timer_wanted(CURLM *multi, long timeout_ms, void *arg)
+static int on_timer_request(CURLM *multi, long timeout_ms, void *arg)
 {
     (void)multi;
     struct http *http = arg;
@@ -335,15 +336,15 @@ static void on_timer(void *arg)
     struct http *http = arg;
     int running;
     curl_multi_socket_action(http->multi, CURL_SOCKET_TIMEOUT, 0, &running);
-    deliver(http);
+    deliver_pending(http);
 }
 
 static void on_defer(void *arg)
 {
-    deliver(arg);
+    deliver_pending(arg);
 }
 
-/* --- the set of connections --- */
+/* --- the client --- */
 
 struct http *http_new(struct loop *loop, int64_t dead_peer_ms)
 {
@@ -355,9 +356,9 @@ struct http *http_new(struct loop *loop, int64_t dead_peer_ms)
     http->resolver = resolver_new(loop, http_dispatch_resolved, http);
     http->multi = curl_multi_init();
     assert(http->multi != NULL);
-    curl_multi_setopt(http->multi, CURLMOPT_SOCKETFUNCTION, on_socket_wanted);
+    curl_multi_setopt(http->multi, CURLMOPT_SOCKETFUNCTION, on_socket_interest);
     curl_multi_setopt(http->multi, CURLMOPT_SOCKETDATA, http);
-    curl_multi_setopt(http->multi, CURLMOPT_TIMERFUNCTION, on_timer_wanted);
+    curl_multi_setopt(http->multi, CURLMOPT_TIMERFUNCTION, on_timer_request);
     curl_multi_setopt(http->multi, CURLMOPT_TIMERDATA, http);
     curl_multi_setopt(http->multi, CURLMOPT_MAXCONNECTS, (long)KEPT_CONNECTIONS);
     return http;
@@ -405,7 +406,7 @@ static void unlink_call(struct http_call *call)
         http->delivering = NULL;
 }
 
-static CURL *take_handle(struct http *http)
+static CURL *get_easy_handle(struct http *http)
 {
     if (http->spares > 0)
         return http->spare[--http->spares];
@@ -414,11 +415,11 @@ static CURL *take_handle(struct http *http)
     return easy;
 }
 
-/* One that failed is spoilt: curl keeps in it that a body was to be sent again, also through a reset,
- * and every later request with a body fails ("rewinding … failed"). */
-static void keep_handle(struct http *http, CURL *easy, bool spoilt)
+/* The handle of a failed transfer is not reused. libcurl remembers a pending rewind of the body
+ * even across a reset, and every later request with a body would fail. */
+static void recycle_easy_handle(struct http *http, CURL *easy, bool discard)
 {
-    if (spoilt || http->spares == SPARE_HANDLES) {
+    if (discard || http->spares == SPARE_HANDLES) {
         curl_easy_cleanup(easy);
         return;
     }
@@ -441,8 +442,8 @@ static void set_method(CURL *easy, struct http_call *call, const struct http_req
         curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, method);
 }
 
-/* curl repeats a request by itself when a kept connection turns out to be closed, unless it would
- * have to send a body again. What has no body and is not a read gets a connection of its own. */
+/* libcurl retries a request if a reused connection turns out to be closed, unless it would have to
+ * resend a body. A write without a body therefore gets a new connection. */
 static bool needs_new_connection(const struct http_request *request)
 {
     if (request->fresh)
@@ -454,7 +455,7 @@ static bool needs_new_connection(const struct http_request *request)
 
 static void set_headers(CURL *easy, struct http_call *call, const struct http_request *request)
 {
-    call->headers = curl_slist_append(NULL, "Expect:"); /* no round trip before a large body */
+    call->headers = curl_slist_append(NULL, "Expect:"); /* avoid waiting for "100 Continue" */
     for (size_t i = 0; request->headers != NULL && request->headers[i] != NULL; i++)
         call->headers = curl_slist_append(call->headers, request->headers[i]);
     curl_easy_setopt(easy, CURLOPT_HTTPHEADER, call->headers);
@@ -468,14 +469,14 @@ static void set_connection(CURL *easy, struct http_call *call, const struct http
     curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
     curl_easy_setopt(easy, CURLOPT_NOPROXY, "*");
     curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
-    /* Not only for the exit, as its name says: without it cancelling waits for the look-up's thread. */
+    /* Without this option, cancelling a request would wait for libcurl's resolver thread. */
     curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L);
     curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, call->detail);
     curl_easy_setopt(easy, CURLOPT_BUFFERSIZE, (long)RECEIVE_BUFFER);
     curl_easy_setopt(easy, CURLOPT_TCP_KEEPALIVE, 1L);
     curl_easy_setopt(easy, CURLOPT_TCP_KEEPIDLE, dead_peer_s > 2 ? dead_peer_s / 2 : 1L);
     curl_easy_setopt(easy, CURLOPT_TCP_KEEPINTVL, 1L);
-    curl_easy_setopt(easy, CURLOPT_SOCKOPTFUNCTION, on_socket_made);
+    curl_easy_setopt(easy, CURLOPT_SOCKOPTFUNCTION, on_socket_created);
     curl_easy_setopt(easy, CURLOPT_SOCKOPTDATA, http);
     curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, needs_new_connection(request) ? 1L : 0L);
     curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, request->fresh ? 1L : 0L);
@@ -510,7 +511,7 @@ struct http_call *http_start(struct http *http, const struct http_request *reque
     call->body = mem_new(call->body_len + 1);
     if (call->body_len > 0)
         memcpy(call->body, request->body, call->body_len);
-    call->easy = take_handle(http);
+    call->easy = get_easy_handle(http);
     set_method(call->easy, call, request);
     set_headers(call->easy, call, request);
     set_connection(call->easy, call, request);
@@ -531,7 +532,7 @@ struct http_call *http_call_free(struct http_call *call)
     unlink_call(call);
     if (call->easy != NULL) {
         curl_multi_remove_handle(call->http->multi, call->easy);
-        keep_handle(call->http, call->easy, call->failed || !call->finished);
+        recycle_easy_handle(call->http, call->easy, call->failed || !call->finished);
     }
     curl_slist_free_all(call->headers);
     curl_slist_free_all(call->addresses);

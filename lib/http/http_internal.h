@@ -1,5 +1,5 @@
 #pragma once
-/* What the files of lib/http share; nobody else includes it. */
+/* Declarations private to lib/http. */
 #include <curl/curl.h>
 
 #include "base/text.h"
@@ -28,8 +28,9 @@ struct http {
     CURL *spare[SPARE_HANDLES];
     int spares;
     int calls;
-    struct http_call *first;      /* all calls */
-    struct http_call *delivering; /* NULL again when its callback freed it */
+    struct http_call *first; /* all calls */
+    /* Call whose callback is running; NULL if the callback freed it. */
+    struct http_call *delivering;
 };
 
 struct http_call {
@@ -46,9 +47,9 @@ struct http_call {
     int64_t connect_timeout_ms;
     const char *tls_remedy;
     char *plain_url;   /* NULL: it must not fall back to plaintext */
-    bool plain;        /* it has */
-    CURLcode tls_code; /* why, if a handshake failed, */
-    char *tls_detail;  /* and its text */
+    bool plain;        /* it has fallen back to plaintext */
+    CURLcode tls_code; /* error of the failed TLS handshake, if any */
+    char *tls_detail;  /* libcurl's message for that error */
     char detail[CURL_ERROR_SIZE];
     char *previous_password; /* NULL: none, or already tried */
     char *body;
@@ -59,7 +60,7 @@ struct http_call {
     http_done_fn *done;
     void *arg;
     bool fresh;
-    bool released; /* the owner is gone */
+    bool released; /* the owner has called http_call_release */
     bool lines_waiting;
     bool finished;
     bool delivered;
@@ -79,7 +80,7 @@ void http_dispatch_previous_password(struct http_call *call);
 /* The resolver's callback; `arg` is the struct http. */
 void http_dispatch_resolved(void *arg);
 
-/* http_tls_files.remedy; NULL: none. */
+/* Returns the `remedy` of struct http_tls_files, or NULL. */
 const char *http_tls_remedy(const struct http_tls *tls);
 /* Sets the certificates of a request; curl copies them. */
 void http_tls_apply(const struct http_tls *tls, CURL *easy);
@@ -87,10 +88,10 @@ void http_tls_apply(const struct http_tls *tls, CURL *easy);
 /* Hands a call whose address is known to libcurl. */
 void http_transfer(struct http_call *call);
 
-enum plaintext { PLAINTEXT_NEVER, PLAINTEXT_IF_NEEDED, PLAINTEXT_ALWAYS /* there is no CA */ };
+enum plaintext { PLAINTEXT_NEVER, PLAINTEXT_IF_NEEDED, PLAINTEXT_ALWAYS /* no CA is set */ };
 enum plaintext http_tls_plaintext(const struct http_tls *tls);
 
-/* plaintext.c. The URL to try first; borrowed from the call or the request. */
+/* Returns the URL to try first, borrowed from the call or the request. */
 const char *plaintext_first_url(struct http_call *call, const struct http_request *request);
-/* After each transfer. True: the call was started again without TLS. */
+/* Call after each transfer. Returns true if the call was restarted without TLS. */
 bool plaintext_retry(struct http_call *call, CURLcode code, bool sent);

@@ -35,7 +35,7 @@ static void format_addresses(const struct addrinfo *at, struct lookup_result *re
     (void)text_copy(result->addresses, sizeof(result->addresses), text_str(&all));
 }
 
-static void run(void *value)
+static void run_getaddrinfo(void *value)
 {
     struct job *job = value;
     const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
@@ -60,7 +60,7 @@ struct lookup *lookup_start(struct loop *loop, const char *host, lookup_fn *done
     struct lookup *lookup = mem_struct(struct lookup);
     (void)text_copy(job.host, sizeof(job.host), host);
     *lookup = (struct lookup){ .done = done, .arg = arg };
-    lookup->thread = detached_start(loop, run, &job, sizeof(job), on_done, lookup);
+    lookup->thread = detached_start(loop, run_getaddrinfo, &job, sizeof(job), on_done, lookup);
     return lookup->thread != NULL ? lookup : lookup_free(lookup);
 }
 

@@ -10,15 +10,15 @@
 
 enum { RETRY_MS = 1000 };
 
-struct question {
+struct query {
     char name[LIMIT_URL];
-    char address[LIMIT_NAME]; /* "": none of the name's addresses is ours */
-    int error;                /* of getaddrinfo */
+    char address[LIMIT_NAME]; /* "": the name has no address on this machine */
+    int error;                /* result of getaddrinfo */
 };
 
 struct own_address {
     struct loop *loop;
-    struct question question;
+    struct query query;
     struct detached *running;
     struct source *retry;
     own_address_fn *done;
@@ -31,17 +31,17 @@ static bool can_bind(const struct addrinfo *address)
     return fd >= 0 && bind(fd, address->ai_addr, address->ai_addrlen) == 0;
 }
 
-static void resolve(void *value)
+static void resolve_local_address(void *value)
 {
-    struct question *question = value;
+    struct query *query = value;
     const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
     struct addrinfo *list = NULL;
-    question->error = getaddrinfo(question->name, NULL, &hints, &list);
-    if (question->error != 0)
+    query->error = getaddrinfo(query->name, NULL, &hints, &list);
+    if (query->error != 0)
         return;
     for (const struct addrinfo *at = list; at != NULL; at = at->ai_next)
-        if (can_bind(at) && getnameinfo(at->ai_addr, at->ai_addrlen, question->address,
-                                        sizeof(question->address), NULL, 0, NI_NUMERICHOST) == 0)
+        if (can_bind(at) && getnameinfo(at->ai_addr, at->ai_addrlen, query->address,
+                                        sizeof(query->address), NULL, 0, NI_NUMERICHOST) == 0)
             break;
     freeaddrinfo(list);
 }
@@ -49,7 +49,7 @@ static void resolve(void *value)
 static void on_resolved(void *arg, const void *value)
 {
     struct own_address *lookup = arg;
-    const struct question answer = *(const struct question *)value;
+    const struct query answer = *(const struct query *)value;
     struct err err = { .code = ERR_OK };
     lookup->running = detached_free(lookup->running);
     if (answer.error != 0)
@@ -63,11 +63,11 @@ static void on_resolved(void *arg, const void *value)
     lookup->done(lookup->arg, err.code == ERR_OK ? answer.address : NULL, &err);
 }
 
-static void ask(void *arg)
+static void start_lookup(void *arg)
 {
     struct own_address *lookup = arg;
-    lookup->running = detached_start(lookup->loop, resolve, &lookup->question,
-                                     sizeof(lookup->question), on_resolved, lookup);
+    lookup->running = detached_start(lookup->loop, resolve_local_address, &lookup->query,
+                                     sizeof(lookup->query), on_resolved, lookup);
     if (lookup->running == NULL)
         source_arm_in(lookup->retry, RETRY_MS);
 }
@@ -79,10 +79,10 @@ struct own_address *own_address_start(struct loop *loop, const char *name, own_a
     lookup->loop = loop;
     lookup->done = done;
     lookup->arg = arg;
-    lookup->question.error = EAI_AGAIN;
-    text_copy(lookup->question.name, sizeof(lookup->question.name), name);
-    lookup->retry = loop_timer(loop, ask, lookup);
-    ask(lookup);
+    lookup->query.error = EAI_AGAIN;
+    text_copy(lookup->query.name, sizeof(lookup->query.name), name);
+    lookup->retry = loop_timer(loop, start_lookup, lookup);
+    start_lookup(lookup);
     return lookup;
 }
 

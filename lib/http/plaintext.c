@@ -7,17 +7,17 @@
 
 enum { REMEMBER_MS = 10000 };
 
-static bool is_same(const struct host_port *a, const struct host_port *b)
+static bool host_port_equal(const struct host_port *a, const struct host_port *b)
 {
     return strcmp(a->host, b->host) == 0 && strcmp(a->port, b->port) == 0;
 }
 
-/* The server's entry, or else the one that expires first. */
-static struct plain_server *entry_for(struct http *http, const struct host_port *address)
+/* Returns the server's entry or, if it has none, the entry that expires first. */
+static struct plain_server *find_server_entry(struct http *http, const struct host_port *address)
 {
     struct plain_server *oldest = &http->plain[0];
     for (size_t i = 0; i < PLAIN_SERVERS; i++) {
-        if (is_same(&http->plain[i].address, address))
+        if (host_port_equal(&http->plain[i].address, address))
             return &http->plain[i];
         if (mono_before(http->plain[i].until, oldest->until))
             oldest = &http->plain[i];
@@ -25,16 +25,16 @@ static struct plain_server *entry_for(struct http *http, const struct host_port 
     return oldest;
 }
 
-static bool is_remembered(const struct http_call *call)
+static bool recently_needed_plaintext(const struct http_call *call)
 {
-    const struct plain_server *entry = entry_for(call->http, &call->target);
-    return is_same(&entry->address, &call->target) &&
+    const struct plain_server *entry = find_server_entry(call->http, &call->target);
+    return host_port_equal(&entry->address, &call->target) &&
            mono_before(loop_now(call->http->loop), entry->until);
 }
 
-static void remember(const struct http_call *call, int64_t for_ms)
+static void remember_plaintext(const struct http_call *call, int64_t for_ms)
 {
-    *entry_for(call->http, &call->target) =
+    *find_server_entry(call->http, &call->target) =
         (struct plain_server){ call->target, mono_add(loop_now(call->http->loop), for_ms) };
 }
 
@@ -46,8 +46,9 @@ const char *plaintext_first_url(struct http_call *call, const struct http_reques
         !text_starts_with(request->url, https) || !host_port_from_url(request->url, &call->target))
         return request->url;
     call->plain_url = mem_strdup(request->url);
-    memmove(call->plain_url + 4, call->plain_url + 5, strlen(call->plain_url + 4)); /* the "s" */
-    call->plain = plaintext == PLAINTEXT_ALWAYS || is_remembered(call);
+    /* Remove the "s" of "https". */
+    memmove(call->plain_url + 4, call->plain_url + 5, strlen(call->plain_url + 4));
+    call->plain = plaintext == PLAINTEXT_ALWAYS || recently_needed_plaintext(call);
     return call->plain ? call->plain_url : request->url;
 }
 
@@ -56,14 +57,14 @@ bool plaintext_retry(struct http_call *call, CURLcode code, bool sent)
     if (call->plain_url == NULL)
         return false;
     if (call->plain) {
-        if (code != CURLE_OK || !is_remembered(call))
-            remember(call, code == CURLE_OK ? REMEMBER_MS : 0);
+        if (code != CURLE_OK || !recently_needed_plaintext(call))
+            remember_plaintext(call, code == CURLE_OK ? REMEMBER_MS : 0);
         return false;
     }
     if (sent) {
-        /* In TLS 1.3 a server rejects our certificate only after the request has left. */
+        /* In TLS 1.3, a server rejects the client certificate only after the request was sent. */
         if (code != CURLE_OK && strstr(call->detail, "alert") != NULL)
-            remember(call, REMEMBER_MS);
+            remember_plaintext(call, REMEMBER_MS);
         return false;
     }
     if (code == CURLE_COULDNT_CONNECT || code == CURLE_OPERATION_TIMEDOUT)

@@ -13,16 +13,17 @@
 
 enum {
     NAMES_MAX = 64,
-    FRESH_MS = 5000,  /* a recreated pod has a new address */
-    SUSPECT_MS = 250, /* replaces FRESH_MS after a failed connection */
-    PROMPT_MS = 100,  /* a look-up that has run for longer is not awaited if addresses are known */
+    CACHE_MS = 5000,        /* cache lifetime; a recreated pod has a new address */
+    SUSPECT_CACHE_MS = 250, /* cache lifetime after a failed connection */
+    LOOKUP_GRACE_MS =
+        100, /* a look-up that has run for longer is not awaited if addresses are known */
 };
 
 struct name {
     struct resolver *resolver;
     char host[LIMIT_URL];
-    char addresses[LOOKUP_TEXT_MAX]; /* of the last successful look-up */
-    int error;                       /* of the last look-up */
+    char addresses[LOOKUP_TEXT_MAX]; /* from the last successful look-up */
+    int error;                       /* result of the last look-up */
     bool suspect;
     struct lookup *lookup; /* NULL: none is running */
     struct mono started, finished, used;
@@ -95,7 +96,7 @@ void resolver_set_hosts(struct resolver *resolver, http_hosts_fn *hosts, void *a
     resolver->hosts_arg = arg;
 }
 
-/* NULL: DNS decides. */
+/* Returns the address that overrides DNS for this target, or NULL if there is none. */
 static const char *fixed_address(const struct resolver *resolver, const struct host_port *target)
 {
     if (strcasecmp(resolver->local.host, target->host) == 0 &&
@@ -104,7 +105,7 @@ static const char *fixed_address(const struct resolver *resolver, const struct h
     return resolver->hosts != NULL ? resolver->hosts(resolver->hosts_arg, target->host) : NULL;
 }
 
-static struct name *find(const struct resolver *resolver, const char *host)
+static struct name *find_name(const struct resolver *resolver, const char *host)
 {
     for (size_t i = 0; i < resolver->n; i++)
         if (strcasecmp(resolver->names[i]->host, host) == 0)
@@ -124,9 +125,9 @@ static struct name *least_recently_used(const struct resolver *resolver)
     return oldest;
 }
 
-static struct name *find_or_add(struct resolver *resolver, const char *host)
+static struct name *find_or_add_name(struct resolver *resolver, const char *host)
 {
-    struct name *name = find(resolver, host);
+    struct name *name = find_name(resolver, host);
     if (name != NULL)
         return name;
     if (resolver->n < NAMES_MAX)
@@ -161,11 +162,12 @@ static void on_lookup(void *arg, const struct lookup_result *result)
 void resolver_refresh(struct resolver *resolver, const struct host_port *target)
 {
     struct name *name =
-        fixed_address(resolver, target) != NULL ? NULL : find_or_add(resolver, target->host);
+        fixed_address(resolver, target) != NULL ? NULL : find_or_add_name(resolver, target->host);
     if (name == NULL)
         return;
     name->used = clock_mono();
-    bool recent = mono_diff(name->used, name->finished) < (name->suspect ? SUSPECT_MS : FRESH_MS);
+    bool recent =
+        mono_diff(name->used, name->finished) < (name->suspect ? SUSPECT_CACHE_MS : CACHE_MS);
     if (name->lookup != NULL || (recent && name->addresses[0] != '\0'))
         return;
     name->started = name->used;
@@ -184,14 +186,15 @@ struct resolution resolver_get(struct resolver *resolver, const struct host_port
     const char *fixed = fixed_address(resolver, target);
     if (fixed != NULL)
         return (struct resolution){ .addresses = fixed, .error = "the host has no address yet" };
-    const struct name *name = find(resolver, target->host);
+    const struct name *name = find_name(resolver, target->host);
     if (name == NULL)
         return (struct resolution){ .addresses = "", .error = "too many look-ups are running" };
-    bool prompt = name->error == 0 && mono_diff(clock_mono(), name->started) < PROMPT_MS;
+    bool within_grace =
+        name->error == 0 && mono_diff(clock_mono(), name->started) < LOOKUP_GRACE_MS;
     return (struct resolution){
         .addresses = name->addresses,
         .error = name->lookup != NULL ? "DNS has not responded yet" : gai_strerror(name->error),
-        .pending = name->lookup != NULL && (prompt || name->addresses[0] == '\0'),
+        .pending = name->lookup != NULL && (within_grace || name->addresses[0] == '\0'),
         .deleted = is_deleted(name),
     };
 }
@@ -199,7 +202,7 @@ struct resolution resolver_get(struct resolver *resolver, const struct host_port
 void resolver_unreachable(struct resolver *resolver, const struct host_port *target)
 {
     struct name *name =
-        fixed_address(resolver, target) != NULL ? NULL : find(resolver, target->host);
+        fixed_address(resolver, target) != NULL ? NULL : find_name(resolver, target->host);
     if (name == NULL)
         return;
     name->suspect = true;

@@ -1,7 +1,7 @@
 #pragma once
-/* The addresses of host names. libcurl discards a look-up together with its request and forgets an
- * address when it expires. Here a look-up always finishes, at most one runs per name, and the last
- * good addresses stay in use while DNS is slow or down. */
+/* A DNS cache. libcurl discards a look-up together with its request and forgets an address when it
+ * expires. Here a look-up always finishes, at most one runs per name, and the last good addresses
+ * stay in use while DNS is slow or down. */
 #include <stdbool.h>
 
 #include "base/limits.h"
@@ -18,10 +18,10 @@ struct resolution {
     const char *addresses; /* comma-separated; "": none is known. Borrowed until the next call. */
     const char *error;     /* why none is known */
     bool pending;          /* a look-up is running and is worth waiting for */
-    bool deleted;          /* the last look-up said that the name does not exist */
+    bool deleted;          /* the last look-up reported that the name does not exist */
 };
 
-/* False: the URL is malformed or not HTTP. */
+/* Returns false if the URL is malformed or not HTTP. */
 bool host_port_from_url(const char *url, struct host_port *ret_target);
 /* False for IP addresses and for localhost, which libcurl resolves without DNS. */
 bool host_needs_lookup(const char *host);
@@ -36,5 +36,5 @@ void resolver_set_hosts(struct resolver *resolver, http_hosts_fn *hosts, void *a
 /* Starts a look-up unless one is running or the last result is recent. */
 void resolver_refresh(struct resolver *resolver, const struct host_port *target);
 struct resolution resolver_get(struct resolver *resolver, const struct host_port *target);
-/* No connection could be made: the host may have another address now. */
+/* Reports a failed connection. The host may have a new address, so it is looked up again sooner. */
 void resolver_unreachable(struct resolver *resolver, const struct host_port *target);

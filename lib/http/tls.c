@@ -11,7 +11,7 @@
 #include "http_internal.h"
 
 struct http_tls {
-    char *ca_file; /* all three NULL: made of memory */
+    char *ca_file; /* all three paths are NULL if created by http_tls_new */
     char *cert_file;
     char *key_file;
     char *ca;
@@ -23,7 +23,7 @@ struct http_tls {
     const char *remedy;
 };
 
-static char *copy_of(const char *pem)
+static char *copy_unless_empty(const char *pem)
 {
     return pem != NULL && pem[0] != '\0' ? mem_strdup(pem) : NULL;
 }
@@ -31,9 +31,9 @@ static char *copy_of(const char *pem)
 struct http_tls *http_tls_new(const struct http_tls_pem *pem)
 {
     struct http_tls *tls = mem_struct(struct http_tls);
-    tls->ca = copy_of(pem->ca);
-    tls->cert = copy_of(pem->cert);
-    tls->key = copy_of(pem->key);
+    tls->ca = copy_unless_empty(pem->ca);
+    tls->cert = copy_unless_empty(pem->cert);
+    tls->key = copy_unless_empty(pem->key);
     tls->insecure = pem->insecure;
     return tls;
 }
@@ -51,7 +51,7 @@ static enum err_code read_pem(const char *path, char **ret_content, struct err *
     return code;
 }
 
-/* Keys do not stay behind in freed memory. */
+/* Zeroes the secret first, so that it does not remain in freed memory. */
 static void free_secret(char *secret)
 {
     if (secret != NULL)
