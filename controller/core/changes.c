@@ -8,24 +8,25 @@
 #include "controller/core/labels.h"
 
 enum {
-    LOST_MS = 10000, /* of silence, or beyond its grace, before a pod's node is called lost */
+    /* How long a pod may be unreachable or past its grace period before NodeLost. */
+    LOST_MS = 10000,
 };
 
-static struct change *add(struct change_list *list, const char *reason, bool warning,
-                          const char *pod)
+static struct change *add_change(struct change_list *list, const char *reason, bool warning,
+                                 const char *pod)
 {
     if (list->n == CHANGES_MAX)
-        return NULL; /* one too many is dropped */
+        return NULL; /* further changes are dropped */
     struct change *change = &list->change[list->n++];
     *change = (struct change){ .reason = reason, .warning = warning };
     (void)text_copy(change->pod, sizeof(change->pod), pod);
     return change;
 }
 
-static void say(struct change *change, const char *format, ...)
+static void set_text(struct change *change, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-static void say(struct change *change, const char *format, ...)
+static void set_text(struct change *change, const char *format, ...)
 {
     if (change == NULL)
         return;
@@ -37,7 +38,7 @@ static void say(struct change *change, const char *format, ...)
 
 /* ---- standbys and nodes ----------------------------------------------------------------------- */
 
-static struct watched_pod *watched(struct changes *changes, const char *name)
+static struct watched_pod *find_or_add_pod(struct changes *changes, const char *name)
 {
     for (size_t i = 0; i < changes->n; i++)
         if (strcmp(changes->pods[i].name, name) == 0)
@@ -50,22 +51,23 @@ static struct watched_pod *watched(struct changes *changes, const char *name)
     return pod;
 }
 
-static bool streams(const struct cluster_view *cluster, const char *name)
+static bool is_streaming(const struct cluster_view *cluster, const char *name)
 {
     const struct member *member = cluster_member(cluster, name);
     return member != NULL && member->state == MEMBER_RUNNING &&
            member->role == MEMBER_ROLE_REPLICA && member->streaming;
 }
 
-/* A standby that was one and has not streamed for a ttl; without a primary nobody streams. */
-static void look_at_standby(struct watched_pod *pod, const struct cluster_view *cluster,
-                            const struct pod *primary, struct mono now, struct change_list *list)
+/* Reports a standby that has stopped streaming for one ttl, and its return. Nothing is reported as
+ * lost while there is no primary to stream from. */
+static void check_standby(struct watched_pod *pod, const struct cluster_view *cluster,
+                          const struct pod *primary, struct mono now, struct change_list *list)
 {
     bool leads = strcmp(cluster->leader, pod->name) == 0;
-    if (leads || streams(cluster, pod->name)) {
+    if (leads || is_streaming(cluster, pod->name)) {
         if (pod->lost_said)
-            say(add(list, "StandbyBack", false, pod->name), "%s is %s again", pod->name,
-                leads ? "the leader" : "streaming");
+            set_text(add_change(list, "StandbyBack", false, pod->name), "%s is %s again", pod->name,
+                     leads ? "the leader" : "streaming");
         pod->streamed = true;
         pod->silent = (struct mono){ 0 };
         pod->lost_said = false;
@@ -77,12 +79,12 @@ static void look_at_standby(struct watched_pod *pod, const struct cluster_view *
     if (pod->lost_said || !mono_is_so_for(pod->silent, now, cluster->ttl_ms))
         return;
     pod->lost_said = true;
-    say(add(list, "StandbyLost", true, pod->name),
-        "%s has not streamed for %d s; see kubectl logs %s -c sidecar", pod->name,
-        (int)(cluster->ttl_ms / 1000), pod->name);
+    set_text(add_change(list, "StandbyLost", true, pod->name),
+             "%s has not streamed for %d s; see kubectl logs %s -c sidecar", pod->name,
+             (int)(cluster->ttl_ms / 1000), pod->name);
 }
 
-/* Kubernetes hears nothing of the node, or the pod should have ended there and has not. */
+/* A node is presumed lost if it stays unreachable or its pod is stuck terminating. */
 static bool is_node_lost(struct watched_pod *watch, const struct pod *pod, struct mono now)
 {
     mono_keep_since(&watch->unheard, pod->unheard, now);
@@ -90,46 +92,47 @@ static bool is_node_lost(struct watched_pod *watch, const struct pod *pod, struc
            mono_is_so_for(watch->unheard, now, LOST_MS);
 }
 
-/* A command that is cut off could name another claim or node. */
-static void drop_cut_commands(struct change *change, const struct pod *pod, const char *what)
+/* Replaces a truncated message, because a truncated command could name another claim or node. */
+static void drop_truncated_commands(struct change *change, const struct pod *pod, const char *what)
 {
     if (change != NULL && strlen(change->text) == sizeof(change->text) - 1)
-        say(change, "pod %s %s on node %s, which may be lost; see docs/kubernetes.md", pod->name,
-            what, pod->node);
+        set_text(change, "pod %s %s on node %s, which may be lost; see docs/kubernetes.md",
+                 pod->name, what, pod->node);
 }
 
-static void look_at_node(struct watched_pod *watch, const struct pod *pod, struct mono now,
-                         struct change_list *list)
+static void check_node(struct watched_pod *watch, const struct pod *pod, struct mono now,
+                       struct change_list *list)
 {
-    bool said = watch->node_said;
+    bool reported = watch->node_said;
     watch->node_said = is_node_lost(watch, pod, now);
-    if (said || !watch->node_said)
+    if (reported || !watch->node_said)
         return;
-    struct change *change = add(list, "NodeLost", true, pod->name);
+    struct change *change = add_change(list, "NodeLost", true, pod->name);
     const char *what = pod->unheard ? "is unreachable" : "is stuck terminating";
     if (pod->claims[0] == '\0') {
-        say(change,
+        set_text(
+            change,
             "pod %s %s on node %s, which may be lost. The pod has no volume and is recreated on another node. If the node is permanently lost, run: kubectl delete node %s",
             pod->name, what, pod->node, pod->node);
         return;
     }
-    say(change,
+    set_text(
+        change,
         "pod %s %s on node %s, which may be lost. If the node is permanently lost, make sure it is powered off. With network storage, run: kubectl taint nodes %s node.kubernetes.io/out-of-service=nodeshutdown:NoExecute. With local disks, run: kubectl cordon %s, then kubectl delete pvc %s --wait=false -n %s, then kubectl delete pod %s --force --grace-period=0 -n %s. Finally run: kubectl delete node %s",
         pod->name, what, pod->node, pod->node, pod->node, pod->claims, pod->namespace, pod->name,
         pod->namespace, pod->node);
-    drop_cut_commands(change, pod, what);
+    drop_truncated_commands(change, pod, what);
 }
 
 /* ---- the witness ------------------------------------------------------------------------------ */
 
-static void look_at_witness(struct changes *changes, const struct pod *pod,
-                            struct change_list *list)
+static void check_witness(struct changes *changes, const struct pod *pod, struct change_list *list)
 {
     if (pod->deleting || !pod->ready || strcmp(changes->witness, pod->uid) == 0)
         return;
     if (changes->witness[0] != '\0')
-        say(add(list, "WitnessReplaced", false, pod->name), "the witness is now %s on node %s",
-            pod->name, pod->node);
+        set_text(add_change(list, "WitnessReplaced", false, pod->name),
+                 "the witness is now %s on node %s", pod->name, pod->node);
     (void)text_copy(changes->witness, sizeof(changes->witness), pod->uid);
 }
 
@@ -155,16 +158,16 @@ struct change_list changes_look(struct changes *changes, const struct changes_vi
     for (size_t i = 0; i < pods->n; i++) {
         const struct pod *pod = &pods->pod[i];
         if (pod->component == COMPONENT_WITNESS)
-            look_at_witness(changes, pod, &list);
+            check_witness(changes, pod, &list);
         if (pod->component != COMPONENT_DATA && pod->component != COMPONENT_WITNESS)
             continue;
-        struct watched_pod *watch = watched(changes, pod->name);
+        struct watched_pod *watch = find_or_add_pod(changes, pod->name);
         if (watch == NULL)
             continue;
         watch->seen = true;
-        look_at_node(watch, pod, view->now, &list);
+        check_node(watch, pod, view->now, &list);
         if (pod->component == COMPONENT_DATA)
-            look_at_standby(watch, cluster, primary, view->now, &list);
+            check_standby(watch, cluster, primary, view->now, &list);
     }
     forget_unseen(changes);
     return list;

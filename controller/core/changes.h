@@ -1,6 +1,7 @@
 #pragma once
-/* What a person should hear of: compares what is with what was. Pure; reasons are for scripts to
- * match. What the sidecars tell themselves (pgvigil/events/) is not told again here. */
+/* Detects changes that deserve a Kubernetes Event, by comparing the current state with the previous
+ * one. Event reasons are stable, so scripts can match them. Events that the sidecars write to
+ * pgvigil/events/ are not repeated here. No I/O. */
 #include "controller/core/view.h"
 
 enum { CHANGES_MAX = 16, CHANGE_TEXT = 1000 };
@@ -8,7 +9,7 @@ enum { CHANGES_MAX = 16, CHANGE_TEXT = 1000 };
 struct change {
     const char *reason; /* "StandbyLost"; static */
     bool warning;
-    char pod[LIMIT_KUBE_NAME]; /* that it is about; "": the release */
+    char pod[LIMIT_KUBE_NAME]; /* the pod that the Event is about; "" for the release */
     char text[CHANGE_TEXT];
 };
 
@@ -19,27 +20,28 @@ struct change_list {
 
 struct watched_pod {
     char name[LIMIT_KUBE_NAME];
-    bool streamed;      /* it was a standby that streams */
-    struct mono silent; /* since when it does not; 0: it does, or never did */
+    bool streamed;      /* the pod has been seen streaming, or as the leader */
+    struct mono silent; /* when it stopped streaming; 0 if it streams or never has */
     bool lost_said;
-    struct mono unheard; /* since when Kubernetes hears nothing of its node; 0: it does */
+    struct mono unheard; /* when its node became unreachable; 0 if it is reachable */
     bool node_said;
-    bool seen; /* in this look */
+    bool seen; /* the pod is in the current pod list */
 };
 
-/* What one look goes by. */
+/* The input of one comparison. */
 struct changes_view {
     struct mono now;
     const struct cluster_view *cluster;
     const struct pods *pods;
 };
 
-/* Between two looks. All zero: nothing is known, and what is there then is no change. */
+/* State kept between comparisons. Start with a zeroed struct, which has no history. */
 struct changes {
     char witness[LIMIT_UID];
     size_t n;
     struct watched_pod pods[LIMIT_PODS];
 };
 
-/* StandbyLost, StandbyBack, WitnessReplaced, NodeLost. Nothing while the cluster is not known. */
+/* Returns the new StandbyLost, StandbyBack, WitnessReplaced and NodeLost events. Returns none while
+ * the cluster state is unknown. */
 struct change_list changes_look(struct changes *changes, const struct changes_view *view);

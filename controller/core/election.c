@@ -16,12 +16,12 @@ struct election_times election_times(int64_t ttl_ms)
     };
 }
 
-/* One beside the primary leaves the other one a whole duration more. */
-static bool is_over(const struct election_view *view)
+/* A controller on the primary's node waits one more Lease duration, so that the other one wins. */
+static bool may_acquire(const struct election_view *view)
 {
-    bool polite = view->beside_primary && view->successor != NULL;
+    bool defers = view->beside_primary && view->successor != NULL;
     int64_t wait_ms = view->holder[0] == '\0' ? 0 : view->duration_ms;
-    if (polite)
+    if (defers)
         wait_ms += view->duration_ms;
     return mono_diff(view->now, view->changed) >= wait_ms;
 }
@@ -31,7 +31,7 @@ enum election_move election_move(const struct election_view *view)
     if (view->holder == NULL)
         return ELECTION_TAKE;
     if (strcmp(view->holder, view->self) != 0)
-        return is_over(view) ? ELECTION_TAKE : ELECTION_WAIT;
+        return may_acquire(view) ? ELECTION_TAKE : ELECTION_WAIT;
     if (view->beside_primary && view->successor != NULL)
         return ELECTION_HAND_OVER;
     return ELECTION_RENEW;

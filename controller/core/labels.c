@@ -48,8 +48,8 @@ bool label_preset(const char *name, struct label_names *ret_names)
     return false;
 }
 
-/* A pod that ended runs nothing. One that is being deleted may still be primary: its guard hands the
- * key over, and until then clients work (design part 6). */
+/* A pod that has terminated runs nothing. One that is being deleted may still be the primary, and
+ * serves clients until it has handed over the leader key (G2). */
 static bool is_primary(const struct cluster_view *cluster, const struct pod *pod)
 {
     const struct member *member = cluster_member(cluster, pod->name);
@@ -58,27 +58,29 @@ static bool is_primary(const struct cluster_view *cluster, const struct pod *pod
            member_role_leads(member->role);
 }
 
-static lsn_t position(const struct member *member)
+static lsn_t member_position(const struct member *member)
 {
     return member->receive_lsn > member->replay_lsn ? member->receive_lsn : member->replay_lsn;
 }
 
-static bool lags(const struct cluster_view *cluster, const struct member *member)
+static bool exceeds_maximum_lag(const struct cluster_view *cluster, const struct member *member)
 {
-    lsn_t at = position(member);
+    lsn_t at = member_position(member);
     if (cluster->optime == LSN_NONE || at >= cluster->optime)
         return false;
     return cluster->optime - at > (lsn_t)cluster->maximum_lag;
 }
 
-/* `keeps`: it is one already, and nobody is there to stream from. Off and on again in every takeover
- * would be two changes of the replicas' Service, for which kube-proxy holds back the primary's. */
-static bool is_replica(const struct cluster_view *cluster, const struct pod *pod, bool keeps)
+/* `keeps_label` is set for an existing replica while there is no primary to stream from. Removing
+ * and restoring its label in every takeover would change the replicas' Service twice, and
+ * kube-proxy would then delay the update of the primary's Service. */
+static bool is_replica(const struct cluster_view *cluster, const struct pod *pod, bool keeps_label)
 {
     const struct member *member = cluster_member(cluster, pod->name);
     return pod->component == COMPONENT_DATA && !pod->ended && !pod->deleting && member != NULL &&
            member->state == MEMBER_RUNNING && member->role == MEMBER_ROLE_REPLICA &&
-           (member->streaming || keeps) && !member->tags.noloadbalance && !lags(cluster, member);
+           (member->streaming || keeps_label) && !member->tags.noloadbalance &&
+           !exceeds_maximum_lag(cluster, member);
 }
 
 const struct pod *labels_primary(const struct cluster_view *cluster, const struct pods *pods)
@@ -89,13 +91,13 @@ const struct pod *labels_primary(const struct cluster_view *cluster, const struc
     return NULL;
 }
 
-/* What has the primary label, or may have it when what is on its way arrives. */
+/* Returns true if the pod has the primary label, or may get it from an unanswered patch. */
 static bool has_primary_label(const struct pod *pod, const struct label_names *names)
 {
     return strcmp(pod->label, names->primary) == 0 || pod->maybe_primary;
 }
 
-static void add(struct label_plan *plan, size_t pod, const char *value, const char *reason)
+static void add_label_op(struct label_plan *plan, size_t pod, const char *value, const char *reason)
 {
     plan->op[plan->n++] = (struct label_op){ .pod = pod, .value = value, .reason = reason };
 }
@@ -112,21 +114,21 @@ struct label_plan labels_plan(const struct cluster_view *cluster, const struct p
         const struct pod *pod = &pods->pod[i];
         if (pod == primary)
             continue;
-        bool keeps = primary == NULL && strcmp(pod->label, names->replica) == 0;
-        const char *value = is_replica(cluster, pod, keeps) ? names->replica : NULL;
+        bool keeps_label = primary == NULL && strcmp(pod->label, names->replica) == 0;
+        const char *value = is_replica(cluster, pod, keeps_label) ? names->replica : NULL;
         bool was_primary = has_primary_label(pod, names);
         elsewhere |= was_primary;
         if (pod->patching ||
             (!pod->maybe_primary && strcmp(pod->label, value != NULL ? value : "") == 0))
             continue;
-        add(&plan, i, value,
-            was_primary     ? "no longer primary"
-            : value != NULL ? "streams"
-                            : "neither primary nor streaming");
+        add_label_op(&plan, i, value,
+                     was_primary     ? "no longer primary"
+                     : value != NULL ? "streams"
+                                     : "neither primary nor streaming");
     }
     if (primary != NULL && !elsewhere && !primary->patching &&
         strcmp(primary->label, names->primary) != 0)
-        add(&plan, (size_t)(primary - pods->pod), names->primary,
-            "holds the leader key and is read-write");
+        add_label_op(&plan, (size_t)(primary - pods->pod), names->primary,
+                     "holds the leader key and is read-write");
     return plan;
 }

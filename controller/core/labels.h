@@ -1,11 +1,11 @@
 #pragma once
-/* Who gets which role label and where the primary's Service leads (design part 9). Pure.
+/* Decides each pod's role label, and thus where the Services route. No I/O.
  *
- * primary: holds the leader key *and* publishes itself as a running primary.
- * replica: streams, and lacks at most maximum_lag of what the leader had half a ttl ago (positions
- *          are published that often); not with the tag noloadbalance. While nobody is primary there
- *          is nothing to stream from: who has the label keeps it.
- * Nobody else has a label. The primary label is off everywhere else before it is on anywhere. */
+ * The primary label goes to the pod that holds the leader key and also reports itself as a running
+ * primary. It is removed from all other pods before it is added. The replica label goes to members
+ * that stream, have no noloadbalance tag, and are within maximum_lag of the leader's position of
+ * half a ttl ago (positions are published that often). While there is no primary to stream from,
+ * replicas keep their label. All other pods have no label. */
 #include "controller/core/view.h"
 
 struct label_names {
@@ -14,12 +14,12 @@ struct label_names {
     char replica[LIMIT_LABEL];
 };
 
-/* "patroni", "spilo", "cloudnativepg". False: not one of them. */
+/* Looks up the preset "patroni", "spilo" or "cloudnativepg". Returns false for any other name. */
 bool label_preset(const char *name, struct label_names *ret_names);
 
 struct label_op {
     size_t pod;         /* index in pods */
-    const char *value;  /* NULL: no label; borrowed from the names */
+    const char *value;  /* borrowed from label_names; NULL removes the label */
     const char *reason; /* static */
 };
 
@@ -28,10 +28,10 @@ struct label_plan {
     struct label_op op[LIMIT_PODS];
 };
 
-/* The pod of the primary; NULL: there is none now. */
+/* Returns the primary's pod, or NULL if there is none. */
 const struct pod *labels_primary(const struct cluster_view *cluster, const struct pods *pods);
 
-/* What is to be patched now. Nothing while the cluster is not known: labels stay as they are. A pod
- * whose patch is on its way is left alone and counts as what it may be. */
+/* Returns the label patches to send now, or none while the cluster state is unknown. A pod with a
+ * patch in flight is skipped, and counts as primary if that patch may leave it labelled so. */
 struct label_plan labels_plan(const struct cluster_view *cluster, const struct pods *pods,
                               const struct label_names *names);

@@ -20,26 +20,27 @@ static bool is_seen_voting(const struct roll_view *view, const char *suffix)
     return view->voters.known && names_has(&view->voters.voting, name);
 }
 
-/* A pod that has outlasted its grace period is on a lost node, and nothing comes of waiting for it. */
-static bool is_leaving(const struct pod *pod)
+/* A pod that has outlasted its grace period is presumably on a lost node, and is not waited for. */
+static bool is_terminating(const struct pod *pod)
 {
     return pod->deleting && !pod->ended && pod->overstayed_ms == 0;
 }
 
-static bool is_other_data_voter_leaving(const struct roll_view *view, const struct pod *pod)
+static bool is_other_data_voter_terminating(const struct roll_view *view, const struct pod *pod)
 {
     for (size_t i = 0; i < view->pods->n; i++) {
         const struct pod *other = &view->pods->pod[i];
-        if (other != pod && quorum_includes(view, other) && is_leaving(other))
+        if (other != pod && quorum_includes(view, other) && is_terminating(other))
             return true;
     }
     return false;
 }
 
-static bool is_witness_leaving(const struct roll_view *view)
+static bool is_witness_terminating(const struct roll_view *view)
 {
     for (size_t i = 0; i < view->pods->n; i++)
-        if (view->pods->pod[i].component == COMPONENT_WITNESS && is_leaving(&view->pods->pod[i]))
+        if (view->pods->pod[i].component == COMPONENT_WITNESS &&
+            is_terminating(&view->pods->pod[i]))
             return true;
     return false;
 }
@@ -48,7 +49,7 @@ bool quorum_holds_without(const struct roll_view *view, const struct pod *pod)
 {
     const char *other = pod_ordinal(view->set, pod->name) == 0 ? "1" : "0";
     return is_seen_voting(view, other) && is_seen_voting(view, "witness") &&
-           !is_other_data_voter_leaving(view, pod);
+           !is_other_data_voter_terminating(view, pod);
 }
 
 bool quorum_can_spare(const struct roll_view *view, const struct pod *pod)
@@ -59,7 +60,8 @@ bool quorum_can_spare(const struct roll_view *view, const struct pod *pod)
         return true;
     /* A terminating witness stays only for as long as its vote is needed. */
     if (quorum_holds_without(view, pod))
-        return !is_witness_leaving(view) || quorum_lacks(view, pod);
-    bool has_none = view->voters.known && view->voters.voting.n == 0 && !view->cluster->known;
-    return has_none && !is_witness_leaving(view) && !is_other_data_voter_leaving(view, pod);
+        return !is_witness_terminating(view) || quorum_lacks(view, pod);
+    bool no_quorum = view->voters.known && view->voters.voting.n == 0 && !view->cluster->known;
+    return no_quorum && !is_witness_terminating(view) &&
+           !is_other_data_voter_terminating(view, pod);
 }

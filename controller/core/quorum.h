@@ -1,13 +1,15 @@
 #pragma once
-/* What the deletion of a data pod would do to the managed etcd's quorum. Its three voters are the first two data pods
- * and the witness. Pure. */
+/* Determines how deleting a data pod would affect the quorum of managed etcd, whose three voters
+ * are the first two data pods and the witness. No I/O. */
 #include "controller/core/roll.h"
 
-/* The pod has one of the three etcd members; with external etcd none has. */
+/* Returns true if the data pod runs one of the three etcd members; never with external etcd. */
 bool quorum_includes(const struct roll_view *view, const struct pod *pod);
-/* Its member was asked, and does not vote. */
+/* Returns true if the pod's etcd member has been polled and is not voting. */
 bool quorum_lacks(const struct roll_view *view, const struct pod *pod);
-/* Both other members are seen to vote, and no other data pod with a member is terminating. */
+/* Returns true if both other etcd members are voting and the other data voter is not
+ * terminating. */
 bool quorum_holds_without(const struct roll_view *view, const struct pod *pod);
-/* The deletion neither ends a quorum, nor delays one that a terminating voter's successor would restore. */
+/* Returns true if deleting the pod neither breaks the quorum nor delays its return once a
+ * terminating voter has been replaced. */
 bool quorum_can_spare(const struct roll_view *view, const struct pod *pod);

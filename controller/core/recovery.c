@@ -16,7 +16,7 @@ const struct member *recovery_settings_target(const struct cluster_view *cluster
 
 struct data_pods {
     int ready, ever_ready, labelled;
-    int unproven; /* of the newest revision, and PostgreSQL has not been seen running in them */
+    int unproven; /* up-to-date pods in which PostgreSQL has not been seen running */
 };
 
 static bool is_in_state(const struct roll_view *view, const char *name, enum member_state state)
@@ -84,7 +84,7 @@ static bool needs_replacement(const struct roll_view *view, const struct pod *po
         return true;
     if (may_disturb_primary(view))
         return false;
-    /* A pod that has worked is not given up for a revision that has not. */
+    /* Keep a pod that has been ready while the new revision has a pod that has never worked. */
     return !pod->was_ready || (!pod->cordoned && count_data_pods(view).unproven == 0);
 }
 

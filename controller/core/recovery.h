@@ -1,12 +1,12 @@
 #pragma once
-/* How a rollback or a corrected upgrade reaches a cluster that has no primary, or whose bootstrap
- * fails. The ordinary rollout (roll.h) needs a healthy cluster and would wait indefinitely. Pure. */
+/* Applies a rollback or a corrected upgrade to a cluster that has no primary or whose bootstrap
+ * fails. The ordinary rollout needs a healthy cluster and would wait indefinitely. No I/O. */
 #include "controller/core/roll.h"
 
 enum {
-    RECOVERY_WAIT_MS = 30000, /* before each pod replacement */
-    RECOVERY_QUORUM_WAIT_MS =
-        300000, /* before one that may cost etcd its quorum, which has brought no primary */
+    RECOVERY_WAIT_MS = 30000, /* delay before each pod replacement */
+    /* The delay before a replacement that may cost etcd its quorum. */
+    RECOVERY_QUORUM_WAIT_MS = 300000,
 };
 
 /* The member to send PATCH /config to: the leader if there is one, and the next member after each
@@ -14,9 +14,9 @@ enum {
 const struct member *recovery_settings_target(const struct cluster_view *cluster,
                                               unsigned failures);
 
-/* There is no primary, or the bootstrap has not completed. */
+/* Returns true if there is no primary, or the bootstrap has not completed. */
 bool recovery_is_stuck(const struct roll_view *view);
 
-/* The pod to replace once the cluster has been stuck for RECOVERY_WAIT_MS; NULL: none. A replacement
- * is current, so no pod is chosen twice for the same change. */
+/* The pod to replace once the cluster has been stuck for RECOVERY_WAIT_MS; NULL: none. A
+ * replacement pod is up to date, so no pod is chosen twice for the same change. */
 const struct pod *recovery_next_pod(const struct roll_view *view);

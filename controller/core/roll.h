@@ -1,89 +1,93 @@
 #pragma once
-/* The roll (design part 9): one pod at a time, standbys first, then a switchover, then the old
- * primary; nothing is deleted before everything that is needed then is well. Then the parameters that
- * wait for a restart: one member at a time, standbys first, the primary in place. Pure.
+/* Decides the next step of a rollout (docs/controller.md). Pods are replaced one at a time while
+ * the cluster is healthy: standbys first, then the former primary after a switchover. Members with
+ * pending parameter changes are then restarted one at a time, standbys first. No I/O.
  *
- * In place, and not by a switchover: a standby keeps what its primary had where that was more
- * (max_connections and the like), so that it would take the old value along when it is promoted. */
+ * The primary is restarted in place, without a switchover. A standby keeps its primary's higher
+ * max_connections and similar limits, and would carry the old values over if it were promoted. */
 #include "controller/core/view.h"
 
 enum {
     ROLL_HEALTHY_MS = 10000,
     ROLL_BARREN_MS = 30000,
-    ROLL_RESTART_AGAIN_MS = 60000, /* a member that waits for a restart still, or again */
+    ROLL_RESTART_AGAIN_MS = 60000, /* minimum interval between restarts of the same member */
 };
 
 struct roll_view {
     struct mono now;
     const struct cluster_view *cluster;
     const struct pods *pods;
-    const char *set;            /* the StatefulSet's name */
-    bool set_known;             /* it was read, as of its newest generation */
-    int replicas;               /* of its spec */
+    const char *set; /* the StatefulSet's name */
+    bool set_known;  /* the StatefulSet was read, and its status reflects its latest generation */
+    int replicas;    /* spec.replicas */
     char revision[LIMIT_LABEL]; /* status.updateRevision */
     char stamp[LIMIT_LABEL];    /* annotation pgvigil/revision */
     bool witness_known;         /* the witness's Deployment was read, or is known to be absent */
     bool witness_exists;        /* false with external etcd */
-    bool witness_complete;      /* rolled out and available, as of its newest generation */
+    bool witness_complete;      /* the latest generation is rolled out and available */
     char witness_stamp[LIMIT_LABEL];
     struct voters_view voters;
-    struct mono healthy_since; /* see roll_is_healthy; 0: it is not */
-    struct mono barren_since;  /* see roll_is_barren; 0: it is not */
-    struct mono broken_since;  /* see roll_has_broken; 0: it has none */
-    struct mono staying_since; /* see roll_witness_stays; 0: it does not */
-    /* The values' settings of this revision are in /config, for long enough that members have said what
-     * waits for a restart. */
+    struct mono healthy_since; /* since when roll_is_healthy has been true, or 0 */
+    struct mono barren_since;  /* since when roll_is_barren has been true, or 0 */
+    struct mono broken_since;  /* since when roll_has_broken has been true, or 0 */
+    struct mono staying_since; /* since when roll_witness_stays has been true, or 0 */
+    /* The chart's settings for this revision have been in /config long enough for the members to
+     * report pending restarts. */
     bool settings_current;
-    struct names due;           /* members where a parameter of the values waits for a restart */
-    char restarted[LIMIT_NAME]; /* the member that was told last; "": none */
+    struct names due; /* members with a pending restart for a parameter that the chart sets */
+    char restarted[LIMIT_NAME]; /* the member that was last asked to restart, or "" */
     struct mono restarted_at;
-    struct names failed;     /* members whose PostgreSQL failed to start or runs on a fallback */
+    /* Members whose PostgreSQL failed to start or runs on its fallback configuration. */
+    struct names failed;
     struct names unchecked;  /* members whose alarms have not been read since the last action */
-    struct mono stuck_since; /* see recovery_is_stuck; 0: it is not */
+    struct mono stuck_since; /* since when recovery_is_stuck has been true, or 0 */
     struct wall settings_modified; /* of the settings ConfigMap; 0: unknown */
 };
 
 enum roll_move {
-    ROLL_DONE, /* every pod is of the newest revision, and ready; the settings are in force */
+    ROLL_DONE, /* all pods are up to date and ready, and the settings are in effect */
     ROLL_WAIT,
     ROLL_DELETE,
-    ROLL_SWITCHOVER, /* to `pod`, so that the primary can be deleted */
-    ROLL_RESTART,    /* its PostgreSQL; the pod stays */
+    ROLL_SWITCHOVER, /* switch over to `pod`, so that the primary's pod can be deleted */
+    ROLL_RESTART,    /* restart PostgreSQL in `pod` without deleting the pod */
 };
 
 struct roll_decision {
     enum roll_move move;
-    const struct pod *pod; /* DELETE, SWITCHOVER, RESTART */
+    const struct pod *pod; /* set for DELETE, SWITCHOVER and RESTART */
     const char *reason;    /* static */
 };
 
-/* All data pods are there and ready (readiness says: a voter, too), and the witness is. Pods of an old
- * revision that are not ready and do not lead do not count, since deleting them may mend them; but of
- * the voters only one may be such a pod. */
+/* Returns true if all data pods and the witness exist and are ready; readiness of an etcd member
+ * implies that it votes. Outdated pods that are neither ready nor the leader are tolerated, because
+ * replacing them may repair them, but at most one etcd voter may be such a pod. */
 bool roll_is_healthy(const struct roll_view *view);
-/* A pod of an old revision of which nothing runs yet (no node, no image) is deleted whatever else is missing:
- * that takes no vote and no copy away, and may be what the rest waits for. So is a broken one for whose sake the
- * old witness stays. In both cases etcd must confirm that no needed vote is lost (core/quorum.h). */
+/* Returns the next step. An outdated pod with no running container (unscheduled, or without its
+ * image) is deleted even in an unhealthy cluster, because that removes no vote and no running
+ * standby, and may unblock the rest. So is a broken pod that the terminating witness is waiting
+ * for. In both cases etcd must confirm that no needed vote is lost (core/quorum.h). */
 struct roll_decision roll_decide(const struct roll_view *view);
 
-/* A data pod of an old revision that is not terminating. */
+/* Returns true for a data pod of an old revision that is not terminating. */
 bool roll_is_outdated(const struct roll_view *view, const struct pod *pod);
 
-/* A pod of an old revision is not ready and does not lead. */
+/* Returns true if any pod is broken, that is, outdated, not ready and not the leader. */
 bool roll_has_broken(const struct roll_view *view);
 
-/* A deleted witness still votes, as does one data pod, and the other is broken and reports no vote. The witness
- * waits for that one. */
+/* Returns true if the terminating witness is waiting for a broken data pod that reports no vote,
+ * while the witness and the other data pod still vote. */
 bool roll_witness_stays(const struct roll_view *view);
 
-/* No data pod is or ever was ready, has a role or leads: nothing has come of the installation, and no
- * primary lives on by failsafe, which has been ready and keeps its label. */
+/* Returns true if no data pod has ever been ready, has a role label or is the leader. The
+ * installation has then never worked. This also rules out a primary in failsafe mode, which has
+ * been ready and keeps its label. */
 bool roll_is_barren(const struct roll_view *view);
-/* Where that has been so for 30 s, the next pod of an old revision: whatever the mistake is that a new
- * revision mends, etcd may not be there to be asked. The lowest name first, since the first two vote.
- * NULL: none. */
+/* Returns the next outdated pod to recreate once roll_is_barren has been true for 30 s, or NULL.
+ * etcd is not consulted, because it may never have started. The lowest name goes first, since the
+ * first two pods are etcd voters. */
 const struct pod *roll_begin_anew(const struct roll_view *view);
 
-/* Who takes over: a ready standby of the newest revision, in synchronous mode one that /sync names; where it `stays`,
- * not on a cordoned node. NULL: nobody. */
-const struct pod *roll_successor(const struct roll_view *view, bool stays);
+/* Returns the switchover target, or NULL: a ready standby of the newest revision, which in
+ * synchronous mode must be named in /sync. With `avoid_cordoned`, pods on cordoned nodes are
+ * skipped. */
+const struct pod *roll_successor(const struct roll_view *view, bool avoid_cordoned);

@@ -1,6 +1,6 @@
 #pragma once
-/* What the controller decides on: pods as the Kubernetes API told them, the cluster as etcd told it,
- * plain data taken at `now`. No pointer to anything alive. */
+/* The input of the controller's decisions: snapshots of the pods from the Kubernetes API and of the
+ * cluster state from etcd. Plain data, without pointers to live objects. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -11,11 +11,11 @@
 #include "cluster/sync_state.h"
 
 enum {
-    LIMIT_PODS = 32,       /* of a release: data, witness, controllers, old ones that end */
-    LIMIT_KUBE_NAME = 254, /* bytes of an object's name with terminator (RFC 1123) */
+    LIMIT_PODS = 32,       /* per release: data, witness, controller and terminating pods */
+    LIMIT_KUBE_NAME = 254, /* bytes of an object name (RFC 1123), including the NUL */
     LIMIT_UID = 40,
     LIMIT_ADDRESS = 48,
-    LIMIT_LABEL = 64, /* bytes of a label's value with terminator */
+    LIMIT_LABEL = 64, /* bytes of a label value, including the NUL */
     LIMIT_CLAIMS = 256,
     LIMIT_PENDING = 512,
 };
@@ -29,26 +29,25 @@ struct pod {
     enum component component;
     char node[LIMIT_KUBE_NAME];  /* "": not scheduled */
     char address[LIMIT_ADDRESS]; /* status.podIP; "": none yet */
-    char second[LIMIT_ADDRESS];  /* of the other family; "": none */
+    char second[LIMIT_ADDRESS];  /* address of the other IP family, or "" */
     char label[LIMIT_LABEL];     /* the role label's value; "": none */
     char revision[LIMIT_LABEL];  /* controller-revision-hash */
-    char claims[LIMIT_CLAIMS];   /* the claims that only it uses, with blanks between; "": none */
-    char
-        pending[LIMIT_PENDING]; /* why it finds no node, in the scheduler's words; "": it has one */
-    bool password_files;        /* its sidecar follows changes of <release>-credentials */
+    char claims[LIMIT_CLAIMS];   /* its own PersistentVolumeClaims, space-separated */
+    char pending[LIMIT_PENDING]; /* the scheduler's message if it is unschedulable, else "" */
+    bool password_files;         /* its sidecar follows changes of <release>-credentials */
     bool ready;
-    bool was_ready; /* now or at some time in its life */
-    bool runs;      /* any of its containers does; before that it has no vote and uses no data */
+    bool was_ready; /* it is ready, or has been */
+    bool runs;      /* a container is running; until then the pod has no etcd vote */
     bool ended;     /* phase Succeeded or Failed: it will never run again */
     bool deleting;  /* deletionTimestamp is set */
-    bool unheard;  /* Kubernetes hears nothing of its node: not ready, though its containers were */
-    bool cordoned; /* its node takes no new pods; false where nodes may not be watched */
-    int64_t deadline_ms;   /* wall time at which it should have ended; 0: not deleting */
-    int64_t overstayed_ms; /* how long ago that was, as of this view; 0: it was not */
-    int64_t created_ms;    /* wall time at which it was made; 0: not known */
+    bool unheard;   /* its node is unreachable: Ready is false although ContainersReady is true */
+    bool cordoned;  /* its node is unschedulable; always false if nodes are not watched */
+    int64_t deadline_ms;   /* wall time of deletionTimestamp; 0 if it is not terminating */
+    int64_t overstayed_ms; /* time elapsed since deletionTimestamp; 0 if that has not passed */
+    int64_t created_ms;    /* wall time of creationTimestamp; 0 if unknown */
     int64_t version;       /* resourceVersion as a number: newer is greater */
-    bool patching;         /* a patch of its label is on its way */
-    bool maybe_primary;    /* a primary label that was sent and never answered may still arrive */
+    bool patching;         /* a label patch is in flight or in backoff */
+    bool maybe_primary;    /* an unanswered patch may still set the primary label */
 };
 
 struct pods {
@@ -57,10 +56,10 @@ struct pods {
 };
 
 struct cluster_view {
-    bool known;              /* etcd has a quorum and told something within a second */
-    char leader[LIMIT_NAME]; /* "": nobody holds the key */
+    bool known;              /* etcd has a quorum and has responded within the last second */
+    char leader[LIMIT_NAME]; /* holder of the leader key, or "" */
     struct sync_state sync;
-    lsn_t optime;        /* what the leader had half a ttl ago; LSN_NONE: not known */
+    lsn_t optime;        /* the leader's WAL position half a ttl ago, or LSN_NONE */
     int64_t maximum_lag; /* maximum_lag_on_failover, bytes */
     int64_t ttl_ms;
     int64_t sync_count; /* synchronous_node_count */
@@ -72,15 +71,15 @@ struct cluster_view {
     struct member members[LIMIT_MEMBERS];
 };
 
-/* What the managed etcd members have said about themselves in the last seconds. */
+/* The status that the managed etcd members reported in the last few seconds. */
 struct voters_view {
-    bool known;          /* each was asked, and has responded or timed out */
-    struct names voting; /* no learners, and they see a raft leader */
+    bool known;          /* every member has responded or timed out */
+    struct names voting; /* members that are not learners and see a raft leader */
 };
 
-/* The member of that name; NULL: none. */
+/* Returns the member with that name, or NULL. */
 const struct member *cluster_member(const struct cluster_view *cluster, const char *name);
-/* The pod of that name; NULL: none. */
+/* Returns the pod with that name, or NULL. */
 const struct pod *pods_named(const struct pods *pods, const char *name);
-/* The ordinal in "<set>-<n>"; -1: the name is not of that set. */
+/* Returns n for a pod named "<set>-<n>", or -1 for any other name. */
 int pod_ordinal(const char *set, const char *pod);

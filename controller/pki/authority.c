@@ -4,7 +4,7 @@
 
 #include "controller/pki/pki.h"
 
-enum { SPREAD_MS = 600000 }; /* until the bundle is in every pod that is made then */
+enum { SPREAD_MS = 600000 }; /* time for a new ca.crt bundle to reach newly created pods */
 
 static bool has_next(const struct authority *authority)
 {
@@ -19,14 +19,14 @@ enum authority_move authority_move(const struct authority *authority, struct wal
         return AUTHORITY_KEEP;
     int64_t life_ms = facts.until.ms - facts.from.ms;
     int64_t left_ms = facts.until.ms - now.ms;
-    bool late = left_ms < life_ms / 6;
+    bool near_expiry = left_ms < life_ms / 6;
     if (strcmp(facts.common_name, authority->own_name) != 0)
-        return late ? AUTHORITY_ENDS : AUTHORITY_KEEP;
+        return near_expiry ? AUTHORITY_ENDS : AUTHORITY_KEEP;
     if (left_ms >= life_ms / 3)
         return AUTHORITY_KEEP;
     if (!has_next(authority) || !pki_read_facts(authority->next, &next))
         return AUTHORITY_PREPARE;
-    if (!late)
+    if (!near_expiry)
         return AUTHORITY_KEEP;
     bool all_trust = oldest_pod.ms > next.from.ms + PKI_BACKDATE_MS + SPREAD_MS;
     return all_trust ? AUTHORITY_PROMOTE : AUTHORITY_WAIT;

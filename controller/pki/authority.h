@@ -1,37 +1,36 @@
 #pragma once
-/* The CA's own renewal, decided (pure but for reading PEM). What was made with it lives on meanwhile:
+/* Decides the steps of the CA's rotation, during which existing certificates stay valid. No I/O.
  *
- *   two thirds of its life are over    the next CA is made, and goes into the bundle that everybody
- *                                      trusts (ca.crt)
- *   five sixths are over, and every    the next CA signs; the former one stays in the bundle until it
- *   pod was made after the next CA     has ended
+ * After two thirds of the CA's lifetime, the next CA is created and added to the trust bundle
+ * (ca.crt). After five sixths, and once every pod is newer than the next CA, that CA starts
+ * signing. The previous one stays in the bundle until it expires.
  *
- * etcd reads its bundle at its start alone: hence the age of the pods. Clients of PostgreSQL that check
- * the server have the sixth between to fetch the bundle anew. */
+ * The age of the pods matters because etcd reads the bundle only at startup. PostgreSQL clients
+ * that verify the server have the sixth in between to fetch the new bundle. */
 #include <stdbool.h>
 
 #include "base/instant.h"
 #include "base/text.h"
 
 struct authority {
-    const char *cert;     /* of the CA that signs; PEM */
-    const char *next;     /* that shall sign; NULL, or the same text: none */
-    const char *previous; /* that signed before; NULL: none */
-    const char
-        *own_name; /* common name of the ones that are made here; another one is a person's */
+    const char *cert;     /* PEM certificate of the signing CA */
+    const char *next;     /* the next CA; NULL or equal to `cert` if there is none */
+    const char *previous; /* the previous CA, or NULL */
+    const char *own_name; /* common name of generated CAs; any other CA is user-provided */
 };
 
 enum authority_move {
     AUTHORITY_KEEP,
     AUTHORITY_PREPARE,
     AUTHORITY_PROMOTE,
-    AUTHORITY_WAIT, /* as PROMOTE, but a pod is older than the next CA */
-    AUTHORITY_ENDS, /* a sixth is left, and nothing is done since it is not ours */
+    AUTHORITY_WAIT, /* promotion is due, but a pod is older than the next CA */
+    /* A user-provided CA, which is never renewed, has a sixth of its lifetime left. */
+    AUTHORITY_ENDS,
 };
 
-/* `oldest_pod`: when the oldest pod with a certificate was made; 0: not known. */
+/* `oldest_pod` is the creation time of the oldest pod that uses a certificate, or 0 if unknown. */
 enum authority_move authority_move(const struct authority *authority, struct wall now,
                                    struct wall oldest_pod);
 
-/* Appends what everybody trusts: the one that signs first. */
+/* Appends the trust bundle, starting with the signing CA. */
 void authority_bundle(const struct authority *authority, struct wall now, struct text *to);

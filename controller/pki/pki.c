@@ -49,7 +49,7 @@ void pki_pair_done(struct pki_pair *pair)
     *pair = (struct pki_pair){ 0 };
 }
 
-static enum err_code failed(struct err *err, enum err_code code, const char *what)
+static enum err_code openssl_error(struct err *err, enum err_code code, const char *what)
 {
     const char *reason = ERR_reason_error_string(ERR_get_error());
     ERR_clear_error();
@@ -58,7 +58,7 @@ static enum err_code failed(struct err *err, enum err_code code, const char *wha
 
 /* ---- PEM -------------------------------------------------------------------------------------- */
 
-static char *text_of(BIO *bio)
+static char *bio_to_string(BIO *bio)
 {
     char *bytes;
     long len = BIO_get_mem_data(bio, &bytes);
@@ -71,12 +71,12 @@ static enum err_code to_pem(X509 *cert, EVP_PKEY *key, struct pki_pair *ret_pair
     auto_bio *key_bio = BIO_new(BIO_s_mem());
     if (PEM_write_bio_X509(cert_bio, cert) != 1 ||
         PEM_write_bio_PrivateKey(key_bio, key, NULL, NULL, 0, NULL, NULL) != 1)
-        return failed(err, ERR_SYSTEM, "write");
-    *ret_pair = (struct pki_pair){ .cert = text_of(cert_bio), .key = text_of(key_bio) };
+        return openssl_error(err, ERR_SYSTEM, "write");
+    *ret_pair = (struct pki_pair){ .cert = bio_to_string(cert_bio), .key = bio_to_string(key_bio) };
     return ERR_OK;
 }
 
-/* The first certificate of the text; NULL: none. */
+/* Returns the first certificate in the PEM text, or NULL. */
 static X509 *read_cert(const char *pem)
 {
     auto_bio *bio = BIO_new_mem_buf(pem, -1);
@@ -93,7 +93,7 @@ static EVP_PKEY *read_key(const char *pem)
     return key;
 }
 
-/* ---- making ----------------------------------------------------------------------------------- */
+/* ---- issuing --------------------------------------------------------------------------------- */
 
 static bool set_serial(X509 *cert)
 {
@@ -107,8 +107,8 @@ static bool set_serial(X509 *cert)
     return good;
 }
 
-static bool set_frame(X509 *cert, EVP_PKEY *key, const char *common_name, struct wall now,
-                      long days)
+static bool set_basic_fields(X509 *cert, EVP_PKEY *key, const char *common_name, struct wall now,
+                             long days)
 {
     time_t at = (time_t)(now.ms / 1000);
     X509_NAME *name = X509_get_subject_name(cert);
@@ -120,8 +120,8 @@ static bool set_frame(X509 *cert, EVP_PKEY *key, const char *common_name, struct
            X509_set_pubkey(cert, key) == 1;
 }
 
-/* NULL: the value cannot be used. */
-static X509_EXTENSION *extension_of(X509 *cert, X509 *issuer, int nid, const char *value)
+/* Returns NULL if the value is not valid for this extension. */
+static X509_EXTENSION *make_extension(X509 *cert, X509 *issuer, int nid, const char *value)
 {
     X509V3_CTX context;
     X509V3_set_ctx_nodb(&context);
@@ -129,9 +129,9 @@ static X509_EXTENSION *extension_of(X509 *cert, X509 *issuer, int nid, const cha
     return X509V3_EXT_conf_nid(NULL, &context, nid, value);
 }
 
-static bool add(X509 *cert, X509 *issuer, int nid, const char *value)
+static bool add_extension(X509 *cert, X509 *issuer, int nid, const char *value)
 {
-    X509_EXTENSION *extension = extension_of(cert, issuer, nid, value);
+    X509_EXTENSION *extension = make_extension(cert, issuer, nid, value);
     bool good = extension != NULL && X509_add_ext(cert, extension, -1) == 1;
     X509_EXTENSION_free(extension);
     return good;
@@ -142,27 +142,27 @@ enum err_code pki_make_ca(const char *common_name, struct wall now, struct pki_p
 {
     auto_key *key = EVP_EC_gen("P-256");
     auto_x509 *cert = X509_new();
-    if (key == NULL || !set_frame(cert, key, common_name, now, CA_DAYS) ||
+    if (key == NULL || !set_basic_fields(cert, key, common_name, now, CA_DAYS) ||
         X509_set_issuer_name(cert, X509_get_subject_name(cert)) != 1 ||
-        !add(cert, cert, NID_basic_constraints, "critical,CA:TRUE") ||
-        !add(cert, cert, NID_key_usage, "critical,keyCertSign,cRLSign") ||
-        !add(cert, cert, NID_subject_key_identifier, "hash") ||
+        !add_extension(cert, cert, NID_basic_constraints, "critical,CA:TRUE") ||
+        !add_extension(cert, cert, NID_key_usage, "critical,keyCertSign,cRLSign") ||
+        !add_extension(cert, cert, NID_subject_key_identifier, "hash") ||
         X509_sign(cert, key, EVP_sha256()) == 0)
-        return failed(err, ERR_SYSTEM, "CA");
+        return openssl_error(err, ERR_SYSTEM, "CA");
     return to_pem(cert, key, ret_ca, err);
 }
 
 static bool add_leaf_extensions(X509 *cert, X509 *issuer, const struct pki_leaf *leaf)
 {
-    return add(cert, issuer, NID_basic_constraints, "critical,CA:FALSE") &&
-           add(cert, issuer, NID_key_usage, "critical,digitalSignature") &&
-           add(cert, issuer, NID_ext_key_usage,
-               leaf->server_only ? "serverAuth"
-               : leaf->server    ? "serverAuth,clientAuth"
-                                 : "clientAuth") &&
-           add(cert, issuer, NID_subject_key_identifier, "hash") &&
-           add(cert, issuer, NID_authority_key_identifier, "keyid") &&
-           (leaf->names == NULL || add(cert, issuer, NID_subject_alt_name, leaf->names));
+    return add_extension(cert, issuer, NID_basic_constraints, "critical,CA:FALSE") &&
+           add_extension(cert, issuer, NID_key_usage, "critical,digitalSignature") &&
+           add_extension(cert, issuer, NID_ext_key_usage,
+                         leaf->server_only ? "serverAuth"
+                         : leaf->server    ? "serverAuth,clientAuth"
+                                           : "clientAuth") &&
+           add_extension(cert, issuer, NID_subject_key_identifier, "hash") &&
+           add_extension(cert, issuer, NID_authority_key_identifier, "keyid") &&
+           (leaf->names == NULL || add_extension(cert, issuer, NID_subject_alt_name, leaf->names));
 }
 
 enum err_code pki_make_leaf(const char *ca_cert, const char *ca_key, const struct pki_leaf *leaf,
@@ -174,17 +174,18 @@ enum err_code pki_make_leaf(const char *ca_cert, const char *ca_key, const struc
         return err_set(err, ERR_INVALID, "certificate: the CA's tls.crt or tls.key is not PEM");
     auto_key *key = EVP_EC_gen("P-256");
     auto_x509 *cert = X509_new();
-    if (key == NULL || !set_frame(cert, key, leaf->common_name, now, LEAF_DAYS) ||
+    if (key == NULL || !set_basic_fields(cert, key, leaf->common_name, now, LEAF_DAYS) ||
         X509_set_issuer_name(cert, X509_get_subject_name(issuer)) != 1)
-        return failed(err, ERR_SYSTEM, leaf->common_name);
+        return openssl_error(err, ERR_SYSTEM, leaf->common_name);
     if (!add_leaf_extensions(cert, issuer, leaf))
-        return failed(err, ERR_INVALID, leaf->names != NULL ? leaf->names : leaf->common_name);
+        return openssl_error(err, ERR_INVALID,
+                             leaf->names != NULL ? leaf->names : leaf->common_name);
     if (X509_sign(cert, issuer_key, EVP_sha256()) == 0)
-        return failed(err, ERR_INVALID, "sign");
+        return openssl_error(err, ERR_INVALID, "sign");
     return to_pem(cert, key, ret_pair, err);
 }
 
-/* ---- looking ---------------------------------------------------------------------------------- */
+/* ---- inspecting ------------------------------------------------------------------------------ */
 
 static bool to_wall(const ASN1_TIME *time, struct wall *ret_wall)
 {
@@ -219,18 +220,19 @@ static bool has_name(const GENERAL_NAMES *names, GENERAL_NAME *wanted)
     return false;
 }
 
-/* As they are written: of some names (*.lan, a_b) OpenSSL holds that no certificate is good for them. */
+/* Compares the names literally, because OpenSSL's host name check matches no certificate for some
+ * of them (*.lan, a_b). */
 static bool has_names(X509 *cert, const char *names)
 {
     if (names == NULL)
         return true;
-    X509_EXTENSION *extension = extension_of(cert, cert, NID_subject_alt_name, names);
+    X509_EXTENSION *extension = make_extension(cert, cert, NID_subject_alt_name, names);
     GENERAL_NAMES *wanted = extension != NULL ? X509V3_EXT_d2i(extension) : NULL;
-    GENERAL_NAMES *there = X509_get_ext_d2i(cert, NID_subject_alt_name, NULL, NULL);
+    GENERAL_NAMES *present = X509_get_ext_d2i(cert, NID_subject_alt_name, NULL, NULL);
     bool all = wanted != NULL;
     for (int i = 0; all && i < sk_GENERAL_NAME_num(wanted); i++)
-        all = has_name(there, sk_GENERAL_NAME_value(wanted, i));
-    GENERAL_NAMES_free(there);
+        all = has_name(present, sk_GENERAL_NAME_value(wanted, i));
+    GENERAL_NAMES_free(present);
     GENERAL_NAMES_free(wanted);
     X509_EXTENSION_free(extension);
     ERR_clear_error();

@@ -1,7 +1,7 @@
 #pragma once
-/* The cluster as etcd tells it, through two of its members at once, so that the loss of the primary's
- * node, which has one, does not hold up what the other one tells. Two feeds, two tables; the one that
- * was told more is shown. */
+/* Watches the cluster's keys through two etcd members at once, so that the loss of the primary's
+ * node, which hosts one of them, does not delay updates. Each feed keeps its own table of keys, and
+ * reads use the one that is further ahead. */
 #include <jansson.h>
 
 #include "base/instant.h"
@@ -14,25 +14,25 @@ struct store_spec {
     struct loop *loop;
     struct etcd *etcd;
     const char *prefix; /* "/service/db/"; borrowed */
-    loop_fn *changed;   /* from the loop */
+    loop_fn *changed;   /* called from the event loop */
     void *arg;
 };
 
 struct store *store_new(const struct store_spec *spec);
-struct store *store_free(struct store *store);
-struct etcd *store_etcd(const struct store *store);
+struct store *store_free(struct store *dcs);
+struct etcd *store_etcd(const struct store *dcs);
 
-/* Everything of the view; `known` is false before the first whole read, and while nothing
- * linearizable was heard for a second. */
-void store_fill(struct store *store, struct mono now, struct cluster_view *ret_view);
+/* Fills in the whole view. `known` is false before the first complete read, and whenever no
+ * linearizable response has arrived for a second. */
+void store_fill(struct store *dcs, struct mono now, struct cluster_view *ret_view);
 
-/* A value, or NULL; and the keys below `prefix` in their order after `after` ("" to begin), NULL: no
- * more. Borrowed until the loop goes on. */
+/* store_get returns a key's entry, or NULL. store_next iterates in order over the keys below
+ * `prefix`, starting after `after` ("" to begin), and returns NULL at the end. Entries are valid
+ * until control returns to the event loop. */
 struct etcd_entry;
-const struct etcd_entry *store_get(const struct store *store, const char *name);
-const struct etcd_entry *store_next(const struct store *store, const char *prefix,
-                                    const char *after);
+const struct etcd_entry *store_get(const struct store *dcs, const char *name);
+const struct etcd_entry *store_next(const struct store *dcs, const char *prefix, const char *after);
 
-/* Writes a key unconditionally. The caller frees the call, and does so before the etcd client goes. */
-struct etcd_call *store_put(const struct store *store, const char *name, const json_t *value,
+/* Writes a key unconditionally. The caller must free the call before the etcd client is freed. */
+struct etcd_call *store_put(const struct store *dcs, const char *name, const json_t *value,
                             etcd_write_fn *done, void *arg);

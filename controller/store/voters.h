@@ -1,6 +1,6 @@
 #pragma once
-/* Asks each managed etcd member whether it votes. A pod that is not ready may still have a vote, and a terminating
- * one may have lost it. */
+/* Polls each managed etcd member to learn whether it is voting. A pod that is not ready may still
+ * have a vote, and a terminating one may have lost it. */
 #include "controller/core/view.h"
 
 struct etcd;
