@@ -4,7 +4,7 @@
 
 #include "sidecar/core/sync.h"
 
-static int least(int a, int b)
+static int min_int(int a, int b)
 {
     return a < b ? a : b;
 }
@@ -15,28 +15,32 @@ bool quorum_in_use(const struct view *view)
            view->pg.ssn_disk_any > 0;
 }
 
-/* ---- who is a voter ---- */
+/* ---- choosing the voters ---- */
 
 static bool can_lead(const struct peer *peer)
 {
     return peer->has_key && !peer->member.tags.nofailover;
 }
 
-/* Any voter can be the only one with a commit, and any voter's report can be needed in a race. So a member
- * that cannot lead or does not vote would block a failover, unless commits wait for all voters. */
-static bool is_regular(const struct view *view, const struct peer *peer)
+/*
+ * Any voter can be the only one with a commit, and any voter's vote can be needed in a leader race.
+ * A member that cannot lead or does not vote would therefore block a failover, unless commits wait
+ * for all voters.
+ */
+static bool is_preferred_voter(const struct view *view, const struct peer *peer)
 {
     return can_lead(peer) && peer->member.votes && !sync_lags(view, peer);
 }
 
-static lsn_t flush_of(const struct view *view, const struct peer *peer)
+static lsn_t peer_flush_lsn(const struct view *view, const struct peer *peer)
 {
     const struct walsender *sender = view_walsender(view, peer->member.name);
     return sender != NULL ? sender->flush : LSN_NONE;
 }
 
-/* Among the others, when too few are regular. */
-static bool fills_before(const struct view *view, const struct peer *a, const struct peer *b)
+/* Ranks the remaining members, which are used when there are too few preferred voters. */
+static bool is_better_extra_voter(const struct view *view, const struct peer *a,
+                                  const struct peer *b)
 {
     const struct names *voters = &view->store.sync.standbys;
     if (sync_lags(view, a) != sync_lags(view, b))
@@ -45,28 +49,31 @@ static bool fills_before(const struct view *view, const struct peer *a, const st
         return can_lead(a);
     if (names_has(voters, a->member.name) != names_has(voters, b->member.name))
         return names_has(voters, a->member.name);
-    return flush_of(view, a) > flush_of(view, b);
+    return peer_flush_lsn(view, a) > peer_flush_lsn(view, b);
 }
 
-static struct names regular_of(const struct view *view, const struct names *pool)
+static struct names preferred_voters(const struct view *view, const struct names *pool)
 {
-    struct names regular = { .n = 0 };
+    struct names preferred = { .n = 0 };
     for (size_t i = 0; i < pool->n; i++)
-        if (is_regular(view, view_peer(view, pool->name[i])))
-            names_add(&regular, pool->name[i]);
-    return regular;
+        if (is_preferred_voter(view, view_peer(view, pool->name[i])))
+            names_add(&preferred, pool->name[i]);
+    return preferred;
 }
 
-/* All regular members of the pool, and others up to synchronous_node_count. All of them are peers. */
-static struct names choose(const struct view *view, const struct names *pool)
+/*
+ * Returns all preferred voters in the pool, filled up with others to synchronous_node_count. Every
+ * name in the pool must be a peer.
+ */
+static struct names choose_voters(const struct view *view, const struct names *pool)
 {
-    struct names chosen = regular_of(view, pool);
+    struct names chosen = preferred_voters(view, pool);
     while ((int)chosen.n < view->policy.sync_count) {
         const struct peer *best = NULL;
         for (size_t i = 0; i < pool->n; i++) {
             const struct peer *peer = view_peer(view, pool->name[i]);
             if (!names_has(&chosen, pool->name[i]) &&
-                (best == NULL || fills_before(view, peer, best)))
+                (best == NULL || is_better_extra_voter(view, peer, best)))
                 best = peer;
         }
         if (best == NULL)
@@ -83,7 +90,7 @@ struct names quorum_keep(const struct view *view, char ret_why[LIMIT_REASON])
     for (size_t i = 0; i < voters->n; i++)
         if (sync_fault(view, voters->name[i]) == NULL)
             names_add(&working, voters->name[i]);
-    struct names keep = choose(view, &working);
+    struct names keep = choose_voters(view, &working);
     ret_why[0] = '\0';
     for (size_t i = 0; i < voters->n; i++) {
         const char *name = voters->name[i];
@@ -98,13 +105,14 @@ struct names quorum_keep(const struct view *view, char ret_why[LIMIT_REASON])
     return keep;
 }
 
-/* ---- how many of them ---- */
+/* ---- the k of "ANY k" ---- */
 
 int quorum_any_for(const struct view *view, const struct names *kept)
 {
     if (!view->policy.sync_quorum)
         return 0;
-    return least(least(view->policy.sync_count, (int)kept->n), sync_rule(&view->store.sync).needed);
+    return min_int(min_int(view->policy.sync_count, (int)kept->n),
+                   sync_rule(&view->store.sync).needed);
 }
 
 int quorum_any_in_sync(const struct view *view)
@@ -117,7 +125,7 @@ bool quorum_grown(const struct view *view, struct commit_rule *ret_rule)
 {
     char why[LIMIT_REASON];
     struct names pool = quorum_keep(view, why);
-    bool too_few = (int)regular_of(view, &pool).n < view->policy.sync_count;
+    bool too_few = (int)preferred_voters(view, &pool).n < view->policy.sync_count;
     for (size_t i = 0; i < view->store.n_peers; i++) {
         const struct peer *peer = &view->store.peers[i];
         const char *name = peer->member.name;
@@ -125,22 +133,22 @@ bool quorum_grown(const struct view *view, struct commit_rule *ret_rule)
             (too_few || !sync_on_probation(view, name)))
             names_add(&pool, name);
     }
-    struct commit_rule grown = { .names = choose(view, &pool) };
+    struct commit_rule expanded = { .names = choose_voters(view, &pool) };
     /* Commits would stall if they had to wait for a voter that is far behind. */
     int caught_up = 0;
-    for (size_t i = 0; i < grown.names.n; i++)
-        caught_up += sync_may_join(view, view_peer(view, grown.names.name[i]));
-    grown.needed = quorum_any_for(view, &grown.names);
-    if (caught_up > grown.needed)
-        grown.needed = least(caught_up, view->policy.sync_count);
+    for (size_t i = 0; i < expanded.names.n; i++)
+        caught_up += sync_may_join(view, view_peer(view, expanded.names.name[i]));
+    expanded.needed = quorum_any_for(view, &expanded.names);
+    if (caught_up > expanded.needed)
+        expanded.needed = min_int(caught_up, view->policy.sync_count);
     const struct commit_rule present = sync_rule(&view->store.sync);
-    if (grown.names.n == 0 || commit_rule_equal(&grown, &present))
+    if (expanded.names.n == 0 || commit_rule_equal(&expanded, &present))
         return false;
-    *ret_rule = grown;
+    *ret_rule = expanded;
     return true;
 }
 
-/* ---- while it changes ---- */
+/* ---- changing the rule ---- */
 
 struct commit_rule quorum_interim(const struct view *view, const struct commit_rule *target)
 {
@@ -151,6 +159,6 @@ struct commit_rule quorum_interim(const struct view *view, const struct commit_r
         return *target;
     for (size_t i = 0; i < target->names.n; i++)
         names_add(&interim.names, target->names.name[i]);
-    interim.needed = least(interim.needed, target->needed);
+    interim.needed = min_int(interim.needed, target->needed);
     return interim;
 }

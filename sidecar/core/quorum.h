@@ -1,27 +1,33 @@
 #pragma once
-/* Quorum commit on the primary: who the voters are, how many of them a commit waits for, and what /sync
- * says while that changes (design part 5, S8). The leader race is in core/vote.h. */
+/*
+ * Quorum commit on the primary (S8): which standbys are voters, how many of them a commit waits
+ * for, and the contents of /sync while that changes. The leader race is in core/vote.h.
+ */
 #include <stdbool.h>
 
 #include "cluster/sync_state.h"
 #include "sidecar/core/view.h"
 
-/* The mode is quorum, or /sync or synchronous_standby_names still is in its form. */
+/* The mode is quorum, or /sync or synchronous_standby_names still has a quorum value. */
 bool quorum_in_use(const struct view *view);
 
-/* The voters that stay; `ret_why` says why one leaves ("" when all stay). */
+/* Returns the voters that stay. `ret_why` gets the reason why one is removed, or "". */
 struct names quorum_keep(const struct view *view, char ret_why[LIMIT_REASON]);
 
-/* The k of "ANY k" for the standbys that stay. It never raises the number in /sync. 0 in mode on. */
+/* The k of "ANY k" for the standbys that stay, at most the k in /sync. 0 in mode "on". */
 int quorum_any_for(const struct view *view, const struct names *kept);
 
-/* The k of "ANY k" that belongs to /sync as it is. 0 if the plain list does. */
+/* The k of "ANY k" that matches the current /sync, or 0 if a plain list of names matches it. */
 int quorum_any_in_sync(const struct view *view);
 
-/* The voters with those that may join now, and as many confirmations as they can give. False: /sync says
- * that already. */
+/*
+ * Computes the rule after adding the standbys that may join now, with k raised as far as voters
+ * have caught up. Returns false if /sync has that rule already, or there are no voters.
+ */
 bool quorum_grown(const struct view *view, struct commit_rule *ret_rule);
 
-/* What /sync must say while synchronous_standby_names changes to `target`: every commit that is
- * acknowledged before, during or after the change meets this rule. */
+/*
+ * Returns the rule for /sync while synchronous_standby_names changes to `target`. Every commit that
+ * is acknowledged before, during or after the change meets this rule.
+ */
 struct commit_rule quorum_interim(const struct view *view, const struct commit_rule *target);

@@ -1,6 +1,9 @@
 #pragma once
-/* S6: what the state file records of etcd, and whether the etcd in the view is that one. A member does
- * not race until the newest revision of /sync is on its volume. Part of core/machine.h. */
+/*
+ * S6: the identity of etcd that is recorded in the state file, and whether the etcd in the view
+ * matches it. A member does not race until the newest revision of /sync is on its volume. Part of
+ * core/machine.h.
+ */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -9,33 +12,36 @@
 
 struct store_memory {
     bool exists;                  /* false: no file yet (first start, or a new volume) */
-    uint64_t etcd_cluster_id;     /* as etcd's header says */
+    uint64_t etcd_cluster_id;     /* from etcd's response header */
     int64_t sync_revision;        /* highest mod_revision at which /sync was seen */
-    struct known_members members; /* the others; nobody: a file of an older version */
+    struct known_members members; /* the other members; empty in a file of an older version */
 };
 
 struct store_identity {
     uint64_t cluster_id;
-    /* The mod_revision of /sync; where that does not exist, the revision at which this was seen. */
+    /* The mod_revision of /sync or, if it is absent, the revision at which it was seen absent. */
     int64_t sync_revision;
 };
 
 struct record {
     bool read;
     bool broken;                 /* the file cannot be read: no etcd is trusted */
-    struct store_memory known;   /* on the disk */
-    struct store_memory writing; /* while busy */
+    struct store_memory known;   /* the contents on disk */
+    struct store_memory writing; /* the contents being written, while busy */
     bool busy;
     struct mono retry_at; /* after a failed write; 0: the last write succeeded */
 };
 
-/* `file` NULL: it could not be read. */
+/* `file` is NULL if the state file could not be read. */
 void record_loaded(struct record *record, const struct store_memory *file);
-/* Sets store.same_cluster and store.recording, and ends accept_restored once the accepted etcd is
- * recorded. True: record->writing is to be written. */
-bool record_judge(struct record *record, struct view *view, struct store_identity store);
+/*
+ * Compares etcd with the state file, and sets same_cluster and recording in the view. Clears
+ * accept_restored once the accepted etcd is recorded. Returns true if the caller must write
+ * record->writing.
+ */
+bool record_judge(struct record *record, struct view *view, struct store_identity dcs);
 void record_written(struct record *record, struct mono now, bool succeeded);
 bool record_is_failing(const struct record *record);
 
 /* Adds the peers that have a member key with a REST URL. */
-void record_add_present(const struct store_view *store, struct known_members *list);
+void record_add_present(const struct store_view *dcs, struct known_members *list);

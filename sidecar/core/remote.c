@@ -22,7 +22,7 @@ bool remote_self_leads(const struct view *view)
     return view->policy.standby_cluster && is_standby_up(view) && view_self_leads(view);
 }
 
-/* A deadline that the guard has ends only with the server, so it must be kept moving. */
+/* Once the guard has a deadline, it lasts until the server exits and must be renewed. */
 bool remote_needs_no_deadline(const struct view *view)
 {
     return view->policy.standby_cluster && !view->guard.has_deadline && !view->guard.lifted &&
@@ -59,7 +59,7 @@ bool remote_has_diverged(const struct view *view)
         remote->system_id != pg->system_id ||
         !timeline_comparable(&remote->timeline, &pg->timeline))
         return false;
-    /* A stopped primary's last record begins at its position: it must lie before the fork. */
+    /* A stopped primary's last record begins at its position, and must lie before the fork. */
     lsn_t end = pg->position + (pg->was_primary ? 1 : 0);
     return !timeline_contains(&remote->timeline, &pg->timeline, end);
 }
@@ -69,13 +69,14 @@ bool remote_history_is_due(const struct view *view)
     const struct timeline *own = &view->pg.timeline;
     if (own->n == 0) /* a rewind can lead back to the first timeline */
         return view->store.history_end.tli != 0;
-    const struct timeline_entry *last = &own->entries[own->n - 1], *told = &view->store.history_end;
-    return last->tli != told->tli || last->switch_at != told->switch_at;
+    const struct timeline_entry *last = &own->entries[own->n - 1],
+                                *published = &view->store.history_end;
+    return last->tli != published->tli || last->switch_at != published->switch_at;
 }
 
 bool remote_founds_cluster(const struct view *view)
 {
-    const struct store_view *store = &view->store;
-    return view->policy.standby_cluster && store->reachable && !store->initialize_exists &&
-           !store->config_exists && view->pg.state == PG_DOWN && view->pg.dir == DATA_DIR_VALID;
+    const struct store_view *dcs = &view->store;
+    return view->policy.standby_cluster && dcs->reachable && !dcs->initialize_exists &&
+           !dcs->config_exists && view->pg.state == PG_DOWN && view->pg.dir == DATA_DIR_VALID;
 }

@@ -5,9 +5,9 @@
 
 enum {
     STALL_MS = 15000,
-    NO_WAL_MS = 10000,   /* the leader's next sign of life must follow */
-    PATIENT_MS = 60000,  /* for queries that block replay, and for an archive to deliver */
-    WAL_PAGE_MIN = 1024, /* the WAL page size is a multiple of this */
+    NO_WAL_MS = 10000,     /* after this, the leader must also be seen to renew or write */
+    LONG_STALL_MS = 60000, /* for queries that block replay, and for an archive to deliver */
+    WAL_PAGE_MIN = 1024,   /* the WAL page size is a multiple of this */
     ARCHIVE_LAG_BYTES = 64 << 20,
 };
 
@@ -31,8 +31,11 @@ static void forget_stall(struct replay_memory *memory, const struct view *view)
     restart_clock(memory, view);
 }
 
-/* A lost leader's keys outlive it by up to ttl. Its standby is stalled only if it renews or writes later. */
-static bool leader_outlives_wait(struct replay_memory *memory, const struct view *view)
+/*
+ * A lost leader's keys outlive it by up to ttl. The standby therefore counts as stalled only if the
+ * leader renews its lease or writes WAL after the wait became overdue.
+ */
+static bool leader_active_since_overdue(struct replay_memory *memory, const struct view *view)
 {
     if (!memory->overdue) {
         memory->overdue = true;
@@ -48,23 +51,26 @@ static bool lacks_wal(struct replay_memory *memory, const struct view *view, int
     const struct pg_view *pg = &view->pg;
     if (remote_self_leads(view))
         return view->policy.remote_streams && for_ms >= STALL_MS;
-    /* It waits for the standby leader to catch up, and a promotion must know of its WAL. */
+    /*
+     * This member is ahead of the standby leader and waits for it to catch up. Its position must
+     * stay visible for a promotion.
+     */
     if (view->policy.standby_cluster && pg->position > view->store.optime)
         return false;
     if (view->tags.nostream)
-        return view->store.optime > pg->replayed + ARCHIVE_LAG_BYTES && for_ms >= PATIENT_MS;
-    return for_ms >= NO_WAL_MS && leader_outlives_wait(memory, view);
+        return view->store.optime > pg->replayed + ARCHIVE_LAG_BYTES && for_ms >= LONG_STALL_MS;
+    return for_ms >= NO_WAL_MS && leader_active_since_overdue(memory, view);
 }
 
 /* Replay has not moved for `for_ms`. */
-static enum replay_stall classify(struct replay_memory *memory, const struct view *view,
-                                  int64_t for_ms)
+static enum replay_stall classify_stall(struct replay_memory *memory, const struct view *view,
+                                        int64_t for_ms)
 {
     const struct pg_view *pg = &view->pg;
     if (pg->replay_wait == REPLAY_PAUSED)
         return for_ms >= STALL_MS && !pg->replay_held ? REPLAY_STALL_HELD : REPLAY_STALL_NONE;
     if (pg->replay_wait == REPLAY_BLOCKED)
-        return for_ms >= PATIENT_MS ? REPLAY_STALL_HELD : REPLAY_STALL_NONE;
+        return for_ms >= LONG_STALL_MS ? REPLAY_STALL_HELD : REPLAY_STALL_NONE;
     if (memory->has_record && !pg->starved && pg->replay_wait != REPLAY_RESTORING)
         return for_ms >= STALL_MS ? REPLAY_STALL_HUNG : REPLAY_STALL_NONE;
     bool has_source = view_leader_is_primary(view) || remote_self_leads(view);
@@ -75,8 +81,11 @@ static enum replay_stall classify(struct replay_memory *memory, const struct vie
     return REPLAY_STALL_NONE;
 }
 
-/* Replay rejects WAL that is here, or nothing keeps it from the upstream's. A standby that is only cut off from its
- * sources has an intact prefix of the cluster's WAL, and maximum_lag_on_failover decides about it. */
+/*
+ * Replay rejects local WAL, the upstream has less WAL, or the upstream accepts this standby and
+ * still no WAL is replayed. A standby that is only cut off from its sources has an intact prefix of
+ * the cluster's WAL, and is judged by maximum_lag_on_failover instead.
+ */
 static bool is_left_behind(const struct replay_memory *memory, const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
@@ -94,7 +103,7 @@ static bool has_diverged(const struct view *view)
            history_against_leader(view) == HISTORY_DIVERGED;
 }
 
-/* The loss of the leader changes nothing here: a stall ends only when replay is seen to work. */
+/* A stall ends only when replay is seen to work. The loss of the leader does not end it. */
 static bool has_recovered(const struct replay_memory *memory, const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
@@ -118,7 +127,7 @@ static void observe_running(struct replay_memory *memory, const struct view *vie
     }
     if (pg->replayed != memory->seen || memory->since.ms == 0)
         restart_clock(memory, view);
-    /* WAL is sent up to the end of a record, or of a page. */
+    /* WAL is sent up to the end of a record or a page, so any other position ends a record. */
     if (!memory->has_record && pg->position > pg->replayed && pg->position % WAL_PAGE_MIN != 0) {
         memory->has_record = true;
         if (replay_streams(view))
@@ -131,11 +140,11 @@ static void observe_running(struct replay_memory *memory, const struct view *vie
     }
     if (memory->stall == REPLAY_STALL_DIVERGED)
         return;
-    /* Once the upstream accepts it again, the WAL receiver needs time to reconnect. */
+    /* Once the upstream accepts this standby again, the WAL receiver needs time to reconnect. */
     if (memory->stall == REPLAY_STALL_NO_WAL && pg->upstream_check == UPSTREAM_REFUSES &&
         !memory->has_record)
         restart_clock(memory, view);
-    enum replay_stall stall = classify(memory, view, mono_diff(view->now, memory->since));
+    enum replay_stall stall = classify_stall(memory, view, mono_diff(view->now, memory->since));
     if (stall == REPLAY_STALL_NONE)
         return;
     memory->stall = stall;
@@ -206,7 +215,7 @@ void replay_show(const struct view *view, struct member *member)
     }
 }
 
-static void alarm_no_wal(struct alarms *alarms, const struct view *view, const char *at)
+static void raise_no_wal_alarm(struct alarms *alarms, const struct view *view, const char *at)
 {
     const struct pg_view *pg = &view->pg;
     const char *upstream = remote_is_named(pg->upstream) ? "the remote primary" : pg->upstream;
@@ -236,8 +245,8 @@ static void alarm_no_wal(struct alarms *alarms, const struct view *view, const c
                     view->self);
 }
 
-static void alarm_running(struct alarms *alarms, const struct view *view,
-                          const struct decision *decision)
+static void raise_stall_alarm(struct alarms *alarms, const struct view *view,
+                              const struct decision *decision)
 {
     const struct replay_memory *memory = &view->memory.replay;
     char at[LSN_TEXT_MAX];
@@ -259,7 +268,7 @@ static void alarm_running(struct alarms *alarms, const struct view *view,
                     at, view->self);
         break;
     case REPLAY_STALL_NO_WAL:
-        alarm_no_wal(alarms, view, at);
+        raise_no_wal_alarm(alarms, view, at);
         break;
     case REPLAY_STALL_DIVERGED:
         if (mono_diff(view->now, memory->since) >= STALL_MS)
@@ -277,8 +286,8 @@ void replay_alarm(struct alarms *alarms, const struct view *view, const struct d
     if (decision->needs_reinit || !pg->in_recovery)
         return;
     if (pg->state == PG_UP)
-        alarm_running(alarms, view, decision);
+        raise_stall_alarm(alarms, view, decision);
     else if (pg->state == PG_STARTING && pg->upstream_check == UPSTREAM_REFUSES &&
              view_leader_is_primary(view) && mono_diff(view->now, pg->state_since) >= STALL_MS)
-        alarm_no_wal(alarms, view, "");
+        raise_no_wal_alarm(alarms, view, "");
 }

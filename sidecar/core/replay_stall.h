@@ -7,16 +7,19 @@
 /* Once per cycle, before the decision. Updates view->memory.replay. */
 void replay_observe(struct view *view);
 
-/* The WAL receiver streams, and not just for the moment before the upstream refuses it again. */
+/* The WAL receiver is streaming, and is not just between two refusals by the upstream. */
 bool replay_streams(const struct view *view);
 /* Replay is stalled, and neither a promotion nor a superuser's command would resume it. */
 bool replay_is_broken(const struct view *view);
-/* This member is no failover candidate because of that. */
+/* A replay stall prevents this member from being a failover candidate. */
 bool replay_bars_promotion(const struct view *view);
-/* Nor is it a switchover's candidate, even if it is only cut off: the primary's last WAL would not reach it. */
+/*
+ * A replay stall prevents this member from being a switchover candidate. Being cut off is enough,
+ * because the primary's last WAL would not reach it.
+ */
 bool replay_bars_handover(const struct view *view);
 
-/* Withdraws the positions that would make a stalled standby look up to date. */
+/* Lowers or clears the positions in `member` that would make a stalled standby look current. */
 void replay_show(const struct view *view, struct member *member);
 /* Raises replay-stalled, unless the decision repairs the member or reports it already. */
 void replay_alarm(struct alarms *alarms, const struct view *view, const struct decision *decision);

@@ -1,6 +1,8 @@
 #pragma once
-/* The rules of the decision, in the files rules_*.c. Each is one question to the view: it either does
- * not apply (false) or fills the decision (true). The order stands in decide.c alone. */
+/*
+ * The decision rules, implemented in rules_*.c. A rule returns false if it does not apply to the
+ * view. Otherwise it fills in the decision and returns true. Only decide.c defines their order.
+ */
 #include <stdbool.h>
 
 #include "sidecar/core/decide.h"
@@ -8,11 +10,13 @@
 
 typedef bool rule_fn(const struct view *view, struct decision *decision);
 
-/* Fills action and reason; returns true, so that a rule ends with it. */
+/*
+ * Sets the action and the reason of a decision. Returns true, so that a rule can return the call.
+ */
 bool say(struct decision *decision, enum action action, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* Safety: who may accept writes (rules_safety.c). */
+/* Safety: fencing and ownership of the leader key (rules_safety.c). */
 rule_fn rule_guard_dead;
 rule_fn rule_adopt;
 rule_fn rule_retake;
@@ -27,7 +31,7 @@ rule_fn rule_stop_standby;
 rule_fn rule_stop_release;
 rule_fn rule_stopped;
 
-/* Reasons to do nothing (rules_wait.c). */
+/* Mostly reasons to wait (rules_wait.c). */
 rule_fn rule_dizzy;
 rule_fn rule_guard_away;
 rule_fn rule_store_unread;
@@ -44,16 +48,16 @@ rule_fn rule_idle;
 rule_fn rule_stop_unmanaged;
 rule_fn rule_pause;
 
-/* Postgres is down and the key is ours (rules_down.c). */
+/* PostgreSQL is down, and this member holds the leader key (rules_down.c). */
 rule_fn rule_release_to_successor;
 rule_fn rule_release_without_guard;
 rule_fn rule_read_wal;
 rule_fn rule_release_without_data;
 rule_fn rule_restart_in_place;
 
-/* Postgres is down and the key is not ours (rules_down.c). */
+/* PostgreSQL is down, and this member does not hold the leader key (rules_down.c). */
 rule_fn rule_data_broken;
-rule_fn rule_claim; /* also a running standby, when a person says so */
+rule_fn rule_claim; /* also applies to a running standby after "pgvigilctl accept" */
 rule_fn rule_bootstrap;
 rule_fn rule_clone;
 rule_fn rule_empty_waits;
@@ -73,7 +77,7 @@ rule_fn rule_restore_stalled;
 rule_fn rule_promote;
 rule_fn rule_not_fit_to_lead;
 rule_fn rule_race;
-rule_fn reload_for_upstream; /* part of the rules that wait without a leader */
+rule_fn reload_for_upstream; /* not in the list; called by rules that wait */
 rule_fn rule_rewind_running;
 rule_fn rule_follow;
 rule_fn rule_restart;

@@ -1,4 +1,4 @@
-/* Postgres is down and nothing of its tree is left (G1). */
+/* Rules for when PostgreSQL is down and none of its processes is left (G1). */
 #include <string.h>
 
 #include "sidecar/core/cascade.h"
@@ -10,29 +10,32 @@
 
 enum {
     START_FAILURES_MAX = 3,
-    SUCCESSOR_MS = 2000, /* a takeover that takes longer may not come */
-    RESTART_MS = 10000,  /* a start that has not begun by then may not, either */
+    SUCCESSOR_MS = 2000, /* how long to wait for a successor to take over */
+    RESTART_MS = 10000,  /* how long to wait for a restart in place to begin */
     HISTORY_MS = 5000,   /* a new leader writes its history as soon as it is primary */
 };
 
-static bool down(const struct view *view)
+static bool is_down(const struct view *view)
 {
     return !view->guard.tree_alive;
 }
 
 static bool down_with_key(const struct view *view)
 {
-    return down(view) && view->lease.owns_key;
+    return is_down(view) && view->lease.owns_key;
 }
 
 static bool down_without_key(const struct view *view)
 {
-    return down(view) && !view->lease.owns_key;
+    return is_down(view) && !view->lease.owns_key;
 }
 
-/* patroni-compat 1.4: a standby that is not synchronous may lack what was acknowledged; the crashed primary has
- * it, and gets a chance to come back. One: not where its start fails, or does not begin. */
-static bool restart_keeps_more(const struct view *view)
+/*
+ * An asynchronous standby may lack acknowledged commits that the crashed primary has. As in
+ * Patroni, the primary therefore gets a chance to restart, unless the start fails or does not begin
+ * in time.
+ */
+static bool prefers_restart_in_place(const struct view *view)
 {
     bool preferred = !sync_in_force(&view->store.sync) && view->policy.primary_start_timeout_ms > 0;
     /* R1: a demoted primary stays the leader. */
@@ -40,15 +43,15 @@ static bool restart_keeps_more(const struct view *view)
            mono_diff(view->now, view->pg.state_since) < RESTART_MS;
 }
 
-/* Part 6: "postmaster of the primary dies, a sync standby is ready: key released at once". */
+/* If the primary's postmaster has died and a standby is ready, release the key at once. */
 bool rule_release_to_successor(const struct view *view, struct decision *decision)
 {
-    bool ended = down(view) || view_is_inert(view);
+    bool ended = is_down(view) || view_is_inert(view);
     if (!ended || !view->lease.owns_key)
         return false;
     if (view->policy.pause)
         return pause_answer_failover(view, decision);
-    if (restart_keeps_more(view) ||
+    if (prefers_restart_in_place(view) ||
         (mono_before(view->now, view->memory.pause.restart_until) && view->pg.start_failures == 0))
         return false;
     const struct peer *successor = view_ready_successor(view);
@@ -58,8 +61,10 @@ bool rule_release_to_successor(const struct view *view, struct decision *decisio
                successor->member.name);
 }
 
-/* The container of Postgres ended as a whole, by want of memory for one. Its guard comes back with it, for
- * which Kubernetes may take minutes. */
+/*
+ * PostgreSQL's whole container has exited, for example after running out of memory. The guard is
+ * restarted with the container, which can take minutes on Kubernetes.
+ */
 bool rule_release_without_guard(const struct view *view, struct decision *decision)
 {
     return view->guard.gone && view->clear_head && view->store.loaded && view->store.reachable &&
@@ -72,8 +77,11 @@ static bool may_start(const struct view *view)
            view->pg.start_failures < START_FAILURES_MAX;
 }
 
-/* S7 before a restart in place: pg_control of a crashed primary tells its checkpoint, not where its WAL
- * ends. That is read, not believed: a disk may have lost what it said to be on it. */
+/*
+ * S7 before a restart in place. The control file of a crashed primary shows its last checkpoint,
+ * not the end of its WAL. The WAL is read, because a disk can lose writes that it reported as
+ * flushed.
+ */
 bool rule_read_wal(const struct view *view, struct decision *decision)
 {
     if (!down_with_key(view) || !may_start(view) || !view_may_have_confirmed(view))
@@ -98,7 +106,7 @@ bool rule_release_without_data(const struct view *view, struct decision *decisio
                view->pg.start_failures);
 }
 
-/* Part 6: "postmaster dies, nobody can take over: restart in place, keep the key". */
+/* The postmaster has died and no other member takes over: restart it and keep the leader key. */
 bool rule_restart_in_place(const struct view *view, struct decision *decision)
 {
     if (!down_with_key(view) || view->pg.dir != DATA_DIR_VALID)
@@ -108,7 +116,9 @@ bool rule_restart_in_place(const struct view *view, struct decision *decision)
         return say(decision, ACT_START_STANDBY,
                    "PostgreSQL is down, and this member leads a standby cluster");
     }
-    /* With standby.signal, the last WAL segment of a demoted primary may be in the archive already. */
+    /*
+     * With standby.signal, the last WAL segment of a demoted primary may be in the archive already.
+     */
     if ((!view->pg.was_primary && !view->pg.restoring) || view->pg.in_recovery)
         return say(decision, ACT_START_STANDBY,
                    "this member holds the leader key but has not been promoted yet");
@@ -135,36 +145,41 @@ bool rule_data_broken(const struct view *view, struct decision *decision)
                view->self);
 }
 
-/* Another member whose data ended as a primary's, too; NULL: none that has said so. */
-static const char *another_primary(const struct store_view *store)
+/* Returns another member that reports having last run as primary, or NULL. */
+static const char *find_other_former_primary(const struct store_view *dcs)
 {
-    for (size_t i = 0; i < store->n_peers; i++)
-        if (store->peers[i].has_key && store->peers[i].member.role == MEMBER_ROLE_DEMOTED)
-            return store->peers[i].member.name;
+    for (size_t i = 0; i < dcs->n_peers; i++)
+        if (dcs->peers[i].has_key && dcs->peers[i].member.role == MEMBER_ROLE_DEMOTED)
+            return dcs->peers[i].member.name;
     return NULL;
 }
 
-/* patroni-compat 1.2: where the store knows no cluster, data that ended as a primary's are the cluster's: their
- * system id is written before anything is started here, which would take that trace away. Who leads is left to
- * the race. What was a standby's may lack commits: only a person can say that it counts. */
+/*
+ * If etcd has no cluster, a member that last ran as primary initializes it with its own data, as in
+ * Patroni. The system identifier is written before PostgreSQL is started, because a start would
+ * change the role in the control file. The leader race then picks the leader. A standby's data may
+ * lack commits, so only an administrator can accept it.
+ */
 bool rule_claim(const struct view *view, struct decision *decision)
 {
-    const struct store_view *store = &view->store;
+    const struct store_view *dcs = &view->store;
     bool usable = view->pg.dir == DATA_DIR_VALID && !view->pg.rewinding && view->pg.system_id != 0;
-    /* Prepared as a standby: a copy of a running primary's disk looks like one (in production). */
+    /*
+     * Exclude data prepared as a standby: a copy of a running primary also shows "in production".
+     */
     bool was_primary = down_without_key(view) && view->pg.was_primary && !view->pg.in_recovery;
-    if (store->initialize != 0 || store->leader_exists || view->lease.owns_key || !usable ||
+    if (dcs->initialize != 0 || dcs->leader_exists || view->lease.owns_key || !usable ||
         !(was_primary || view->orders.claim || view->policy.standby_cluster))
         return false;
-    if (store->recording)
+    if (dcs->recording)
         return say(decision, ACT_WAIT,
                    "the cluster is not initialized in etcd; waiting for the etcd cluster ID to be "
                    "saved to the state file");
     if (view_distrusts_store(view))
         return false; /* S6 */
-    if (store->initialize_exists && store->initialize_lease != view->lease.id)
+    if (dcs->initialize_exists && dcs->initialize_lease != view->lease.id)
         return say(decision, ACT_WAIT, "another member is bootstrapping the cluster");
-    const char *other = view->orders.claim ? NULL : another_primary(store);
+    const char *other = view->orders.claim ? NULL : find_other_former_primary(dcs);
     if (other != NULL)
         return say(decision, ACT_WAIT,
                    "the cluster is not initialized in etcd, and both this member and %s last ran "
@@ -179,70 +194,76 @@ bool rule_claim(const struct view *view, struct decision *decision)
                            : "an administrator ran pgvigilctl accept for this member");
 }
 
-static bool empty(const struct view *view)
+static bool is_empty_without_key(const struct view *view)
 {
     return down_without_key(view) &&
            (view->pg.dir == DATA_DIR_EMPTY || view->pg.dir == DATA_DIR_FRESH);
 }
 
-/* E4: no second cluster beside data that a person has, or may have, put into this one. */
-static bool somebody_has_data(const struct view *view, struct decision *decision)
+/* E4: do not bootstrap a second cluster while another member has, or may have, data. */
+static bool wait_for_member_with_data(const struct view *view, struct decision *decision)
 {
-    const struct store_view *store = &view->store;
-    const char *who = store->with_data;
-    for (size_t i = 0; i < store->n_peers && who[0] == '\0'; i++)
-        if (store->peers[i].has_key && store->peers[i].member.role != MEMBER_ROLE_UNINITIALIZED)
-            who = store->peers[i].member.name;
-    if (who[0] != '\0')
+    const struct store_view *dcs = &view->store;
+    const char *member_name = dcs->with_data;
+    for (size_t i = 0; i < dcs->n_peers && member_name[0] == '\0'; i++)
+        if (dcs->peers[i].has_key && dcs->peers[i].member.role != MEMBER_ROLE_UNINITIALIZED)
+            member_name = dcs->peers[i].member.name;
+    if (member_name[0] != '\0')
         return say(decision, ACT_WAIT,
                    "the cluster is not initialized in etcd, but %s has a data directory; waiting "
                    "for it to become leader",
-                   who);
-    if (store->unsaid[0] == '\0' || view->orders.claim)
+                   member_name);
+    if (dcs->unsaid[0] == '\0' || view->orders.claim)
         return false;
     return say(decision, ACT_WAIT,
                "the cluster is not initialized in etcd; waiting for %s to report whether it "
                "has data",
-               store->unsaid);
+               dcs->unsaid);
 }
 
-/* The data that the new cluster is to have were made here, and are not in place or not at their end yet. */
-static bool half_made(const struct view *view)
+/*
+ * This member created the new cluster's data, but has not yet moved it into place or finished its
+ * recovery.
+ */
+static bool bootstrap_is_unfinished(const struct view *view)
 {
-    const struct store_view *store = &view->store;
+    const struct store_view *dcs = &view->store;
     bool begun =
         view->pg.dir == DATA_DIR_FRESH || (view->pg.dir == DATA_DIR_VALID && view->pg.restoring);
-    return begun && view->pg.system_id == store->initialize &&
-           lease_may_take(&store->holder, view->lease.id) && !store->holder.lifted;
+    return begun && view->pg.system_id == dcs->initialize &&
+           lease_may_take(&dcs->holder, view->lease.id) && !dcs->holder.lifted;
 }
 
-/* Part 6: "empty cluster: one node wins `initialize` (held under its lease while empty, replaced by
- * the system id)". Complete data whose id stands there already are ours to finish. */
+/*
+ * In an empty cluster, one member creates /initialize with an empty value under its lease, and
+ * later writes the system identifier to it. If the key has the identifier of the local data
+ * already, this member resumes the bootstrap.
+ */
 bool rule_bootstrap(const struct view *view, struct decision *decision)
 {
-    const struct store_view *store = &view->store;
-    if (!down_without_key(view) || store->leader_exists || !view->policy.may_bootstrap ||
+    const struct store_view *dcs = &view->store;
+    if (!down_without_key(view) || dcs->leader_exists || !view->policy.may_bootstrap ||
         view->policy.pause)
         return false;
-    bool chosen = store->initialize_exists && store->initialize != 0;
-    if (chosen && half_made(view))
+    bool chosen = dcs->initialize_exists && dcs->initialize != 0;
+    if (chosen && bootstrap_is_unfinished(view))
         return say(decision, ACT_BOOTSTRAP,
                    "resuming an interrupted bootstrap: the new data directory is not in place yet");
-    if (chosen || !empty(view))
+    if (chosen || !is_empty_without_key(view))
         return false;
-    if (store->initialize_exists && store->initialize_lease != view->lease.id)
+    if (dcs->initialize_exists && dcs->initialize_lease != view->lease.id)
         return say(decision, ACT_WAIT, "another member is bootstrapping the cluster");
     /* A standby cluster writes /config before /initialize. */
-    bool existed = store->sync.exists || (store->config_exists && !view->policy.standby_cluster);
-    if (existed || view->lease.id == 0 || (!store->same_cluster && !view->accept_restored))
+    bool existed = dcs->sync.exists || (dcs->config_exists && !view->policy.standby_cluster);
+    if (existed || view->lease.id == 0 || (!dcs->same_cluster && !view->accept_restored))
         return false;
-    if (!store->initialize_exists && somebody_has_data(view, decision))
+    if (!dcs->initialize_exists && wait_for_member_with_data(view, decision))
         return true;
     return say(decision, ACT_BOOTSTRAP, "the cluster is empty");
 }
 
-/* S2: "A member clones only while /sync does not name it". */
-static bool wait_for_sync_to_drop_us(const struct view *view, struct decision *decision)
+/* S2: a member clones only while /sync does not name it. */
+static bool wait_for_removal_from_sync(const struct view *view, struct decision *decision)
 {
     if (!sync_names(&view->store.sync, view->self))
         return false;
@@ -250,15 +271,18 @@ static bool wait_for_sync_to_drop_us(const struct view *view, struct decision *d
                "/sync still names this member; waiting for the leader to remove it before cloning");
 }
 
-/* Not beside a bootstrap, whose last write is /config. The result is a standby like any other. */
+/*
+ * Does not run during a bootstrap, whose last write is /config. The result is an ordinary standby.
+ */
 static bool clone_without_leader(const struct view *view, struct decision *decision)
 {
-    const struct store_view *store = &view->store;
-    bool bootstraps = store->initialize_exists ? store->initialize == 0 || !store->config_exists
-                                               : view->policy.may_bootstrap;
-    if (!view->policy.clone_without_leader || !empty(view) || view->policy.pause || bootstraps)
+    const struct store_view *dcs = &view->store;
+    bool bootstraps = dcs->initialize_exists ? dcs->initialize == 0 || !dcs->config_exists
+                                             : view->policy.may_bootstrap;
+    if (!view->policy.clone_without_leader || !is_empty_without_key(view) || view->policy.pause ||
+        bootstraps)
         return false;
-    if (sync_names(&store->sync, view->self)) /* S2 */
+    if (sync_names(&dcs->sync, view->self)) /* S2 */
         return say(decision, ACT_WAIT,
                    "/sync names this member, so a backup must not take its place; start another "
                    "member of /sync or, if all are lost, restore under a new member name");
@@ -271,10 +295,10 @@ bool rule_clone(const struct view *view, struct decision *decision)
 {
     if (!view->store.leader_exists)
         return clone_without_leader(view, decision);
-    if (!empty(view) || !view_leader_is_primary(view) || view->policy.pause ||
-        !view->store.config_exists) /* written last by the bootstrap: roles are there */
+    if (!is_empty_without_key(view) || !view_leader_is_primary(view) || view->policy.pause ||
+        !view->store.config_exists) /* the bootstrap writes it after creating the roles */
         return false;
-    if (wait_for_sync_to_drop_us(view, decision))
+    if (wait_for_removal_from_sync(view, decision))
         return true;
     text_into(decision->peer, view->store.leader);
     return say(decision, ACT_CLONE, "the data directory is empty and %s is the leader",
@@ -283,7 +307,7 @@ bool rule_clone(const struct view *view, struct decision *decision)
 
 bool rule_empty_waits(const struct view *view, struct decision *decision)
 {
-    if (!empty(view))
+    if (!is_empty_without_key(view))
         return false;
     if (view->store.leader_exists)
         return say(decision, ACT_WAIT,
@@ -295,7 +319,10 @@ bool rule_empty_waits(const struct view *view, struct decision *decision)
                "has the cluster's data");
 }
 
-/* A person's order; the data goes only after /sync has let go of this member. */
+/*
+ * An administrator requested reinit. The plan removes the data only after this member has left
+ * /sync.
+ */
 bool rule_reinit(const struct view *view, struct decision *decision)
 {
     if (!view->orders.reinit || view->lease.owns_key || !view_leader_is_primary(view))
@@ -304,17 +331,22 @@ bool rule_reinit(const struct view *view, struct decision *decision)
     return say(decision, ACT_RECLONE, "reinitialization was requested");
 }
 
-/* I2: a failed start is no evidence of divergence. pg_rewind may compare the histories once, if the standby was
- * shut down cleanly: it would run crash recovery on any other, as on a primary. */
-static bool finds_out_by_starting(const struct view *view)
+/*
+ * I2: a failed start is no evidence of divergence. After repeated failures, pg_rewind may compare
+ * the histories once, if the standby was shut down cleanly. On any other standby it would run crash
+ * recovery as on a primary.
+ */
+static bool prefers_start_to_rewind(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     return !pg->was_primary && (pg->start_failures < START_FAILURES_MAX || !pg->clean_stop ||
                                 !view->policy.use_rewind || view->memory.rewind_failed);
 }
 
-/* Part 6: "compare the content of timeline histories and switch LSNs, not numbers; follow, or
- * pg_rewind, or (if allowed) clone again; never guess". */
+/*
+ * Compares the timeline histories, including the switch LSNs. The member then follows the leader,
+ * is rewound or, if the settings allow it, is cloned again.
+ */
 bool rule_rewind_stopped(const struct view *view, struct decision *decision)
 {
     if (!down_without_key(view) || view->pg.dir != DATA_DIR_VALID || !view_other_leads(view))
@@ -328,7 +360,7 @@ bool rule_rewind_stopped(const struct view *view, struct decision *decision)
         return say(decision, ACT_READ_WAL, "checking whether this member has WAL that %s lacks",
                    view->store.leader);
     enum history_verdict verdict = history_against_leader(view);
-    if (verdict == HISTORY_SAME || (verdict == HISTORY_UNKNOWN && finds_out_by_starting(view)))
+    if (verdict == HISTORY_SAME || (verdict == HISTORY_UNKNOWN && prefers_start_to_rewind(view)))
         return false;
     if (verdict == HISTORY_UNKNOWN && !history_is_told(view) &&
         mono_diff(view->now, view->pg.state_since) < HISTORY_MS)
@@ -337,8 +369,10 @@ bool rule_rewind_stopped(const struct view *view, struct decision *decision)
     return history_mend(view, decision, verdict);
 }
 
-/* The key was left to a successor, which is primary in a moment: histories are compared then, before
- * the start, which would only get in its way. */
+/*
+ * A successor is about to be promoted. Wait for it, so that the histories are compared before this
+ * former primary starts, and so that the start does not slow the takeover.
+ */
 bool rule_successor_comes(const struct view *view, struct decision *decision)
 {
     if (!down_without_key(view) || view->pg.dir != DATA_DIR_VALID || !view->pg.was_primary ||
@@ -351,8 +385,11 @@ bool rule_successor_comes(const struct view *view, struct decision *decision)
                successor->member.name);
 }
 
-/* As a standby it would lose its target: rule_bootstrap goes on with it as soon as it may. */
-static bool restore_waits(const struct view *view, struct decision *decision)
+/*
+ * Starting an interrupted restore as a standby would lose its recovery target. rule_bootstrap
+ * resumes it as soon as possible.
+ */
+static bool wait_to_resume_restore(const struct view *view, struct decision *decision)
 {
     if (!view->pg.restoring || view_other_leads(view))
         return false;
@@ -369,7 +406,7 @@ bool rule_start_standby(const struct view *view, struct decision *decision)
 {
     if (!down_without_key(view) || view->pg.dir != DATA_DIR_VALID)
         return false;
-    if (restore_waits(view, decision))
+    if (wait_to_resume_restore(view, decision))
         return true;
     if (view->pg.rewinding)
         return say(decision, ACT_WAIT,

@@ -1,4 +1,4 @@
-/* A running primary that holds the key. */
+/* Rules for a running primary that holds the leader key. */
 #include <string.h>
 
 #include "sidecar/core/checkpoint.h"
@@ -9,28 +9,34 @@
 #include "sidecar/core/stall.h"
 #include "sidecar/core/sync.h"
 
-static bool leading(const struct view *view)
+static bool is_leading_primary(const struct view *view)
 {
     return view->pg.state == PG_UP && !view->pg.in_recovery && view_self_leads(view);
 }
 
-/* A standby leader hands over as a primary does, and so does a stalled leader that cannot be queried. */
+/*
+ * A standby leader hands over as a primary does, and so does a stalled leader that cannot be
+ * queried.
+ */
 static bool may_hand_over(const struct view *view)
 {
     bool promoting = view->pg.in_recovery && !view->policy.standby_cluster;
-    return leading(view) || remote_self_leads(view) ||
+    return is_leading_primary(view) || remote_self_leads(view) ||
            (view_self_leads(view) && stall_of_leader(view) && !promoting);
 }
 
 bool rule_finish_bootstrap(const struct view *view, struct decision *decision)
 {
-    if (!leading(view) || (view->store.config_exists && view->store.initialize != 0))
+    if (!is_leading_primary(view) || (view->store.config_exists && view->store.initialize != 0))
         return false;
     return say(decision, ACT_FINISH_BOOTSTRAP, "the /%s key does not exist in etcd yet",
                view->store.config_exists ? "initialize" : "config");
 }
 
-/* Written before our own key was: it is what made us leader, or history. */
+/*
+ * Clears a /failover request that no longer applies. One that predates the leader key either made
+ * this member the leader or is obsolete.
+ */
 bool rule_failover_request_done(const struct view *view, struct decision *decision)
 {
     const struct failover_request *request = &view->store.failover;
@@ -49,7 +55,10 @@ bool rule_failover_request_done(const struct view *view, struct decision *decisi
     return false;
 }
 
-/* What a clean stop leaves to receive must be little: nobody but the candidate may take the key then. */
+/*
+ * Only the candidate may acquire the key after a switchover's shutdown, so it must have little WAL
+ * left to receive.
+ */
 static bool is_behind(const struct view *view, const char *name)
 {
     const struct walsender *sender = view_walsender(view, name);
@@ -59,8 +68,10 @@ static bool is_behind(const struct view *view, const char *name)
 
 enum { CONNECT_MS = 8000 };
 
-/* A standby needs a moment to stream after a promotion, and a cascading candidate connects to the leader
- * only when it sees the request (core/cascade.h). */
+/*
+ * A standby needs a moment to stream after a promotion, and a cascading candidate connects to the
+ * leader only when it sees the request (core/cascade.h).
+ */
 static bool awaits_candidate(const struct view *view, const struct peer *peer)
 {
     if (peer == NULL || peer->member.state != MEMBER_RUNNING || peer->member.tags.nostream ||
@@ -71,7 +82,7 @@ static bool awaits_candidate(const struct view *view, const struct peer *peer)
            view->store.failover.age_ms < CONNECT_MS;
 }
 
-/* A standby's member key shows that it streams a moment after it does. */
+/* A standby's member key reports streaming a moment after streaming has begun. */
 static bool awaits_any_candidate(const struct view *view)
 {
     if (sync_in_force(&view->store.sync) || view->store.failover.age_ms >= CONNECT_MS)
@@ -85,7 +96,7 @@ static bool awaits_any_candidate(const struct view *view)
     return false;
 }
 
-static const char *switchover_hindrance(const struct view *view, const struct peer *peer)
+static const char *switchover_obstacle(const struct view *view, const struct peer *peer)
 {
     if (peer == NULL)
         return "is not a member";
@@ -102,8 +113,10 @@ static const char *switchover_hindrance(const struct view *view, const struct pe
     return NULL;
 }
 
-/* Part 6: switchover: "checkpoint; fast stop; standby has the shutdown record; release naming the
- * candidate; promote". */
+/*
+ * A switchover runs a checkpoint and a fast shutdown, waits until the standby has the shutdown
+ * record, and releases the key to the candidate.
+ */
 bool rule_switchover(const struct view *view, struct decision *decision)
 {
     const struct failover_request *request = &view->store.failover;
@@ -119,7 +132,7 @@ bool rule_switchover(const struct view *view, struct decision *decision)
     } else if (awaits_candidate(view, view_peer(view, request->candidate))) {
         return false;
     } else {
-        const char *why = switchover_hindrance(view, view_peer(view, request->candidate));
+        const char *why = switchover_obstacle(view, view_peer(view, request->candidate));
         if (why != NULL)
             return say(decision, ACT_CLEAR_FAILOVER, "switchover is not possible: %s %s",
                        request->candidate, why);
@@ -128,11 +141,14 @@ bool rule_switchover(const struct view *view, struct decision *decision)
     return say(decision, ACT_HANDOVER, "switchover to %s was requested", decision->peer);
 }
 
-/* "off": /sync is deleted first, then our names go; a user's own take their place with the same write
- * (patroni-compat 1.6). What the server shows then is the business of rule_reload. */
+/*
+ * With synchronous_mode off, /sync is deleted first. pgvigil's value of synchronous_standby_names
+ * is then replaced by the user's own, if there is one, as in Patroni. From then on, rule_reload
+ * maintains the parameter.
+ */
 bool rule_sync_off(const struct view *view, struct decision *decision)
 {
-    if (!leading(view) || view->policy.sync_on)
+    if (!is_leading_primary(view) || view->policy.sync_on)
         return false;
     bool ours = view->pg.ssn_disk == SSN_NAMES || view->pg.ssn_disk == SSN_NOBODY ||
                 view->pg.ssn == SSN_NOBODY;
@@ -147,8 +163,11 @@ static bool names_match(enum ssn_kind kind, const struct names *names, enum ssn_
     return kind == want && (kind != SSN_NAMES || names_equal(names, wanted));
 }
 
-/* Do /sync, the running server and its file all have the standbys of /sync with this "ANY k"? */
-static bool is_aligned(const struct view *view, int any)
+/*
+ * Do the running server and its configuration file both name the standbys of /sync with this "ANY
+ * k", and does /sync have the same k?
+ */
+static bool sync_names_match_sync_key(const struct view *view, int any)
 {
     const struct pg_view *pg = &view->pg;
     const struct sync_state *sync = &view->store.sync;
@@ -159,11 +178,14 @@ static bool is_aligned(const struct view *view, int any)
            sync_rule(sync).needed == ssn_rule(&sync->standbys, any).needed;
 }
 
-/* S2: "shrink `/sync` first, then SSN". The same plan makes the names agree with /sync after a growth
- * or a shrink that was cut short, and meets a foreign value ("a foreign value shrinks /sync at once"). */
+/*
+ * S2: a standby is removed from /sync first, and from synchronous_standby_names second. The same
+ * plan makes the parameter match /sync after an interrupted change. It also empties /sync at once
+ * if the parameter has a value that pgvigil did not set.
+ */
 bool rule_sync_shrink(const struct view *view, struct decision *decision)
 {
-    if (!leading(view) || !view->policy.sync_on)
+    if (!is_leading_primary(view) || !view->policy.sync_on)
         return false;
     const struct sync_state *sync = &view->store.sync;
     if (!sync->exists || strcmp(sync->leader, view->self) != 0)
@@ -171,13 +193,15 @@ bool rule_sync_shrink(const struct view *view, struct decision *decision)
     if (!sync_is_covered(view))
         return say(decision, ACT_SYNC_SHRINK,
                    "synchronous_standby_names does not include all standbys in /sync");
-    /* H1: the fault may be here, and then the standby is the successor. */
+    /* H1: the fault may be on this primary, and the standby is then needed as its successor. */
     if (stall_is_suspected(view))
         return false;
     char why[LIMIT_REASON];
     struct names keep = view->policy.sync_quorum ? quorum_keep(view, why) : sync_keep(view, why);
-    /* Strict mode keeps the last one and blocks (S5), unless somebody else can take its place or it
-     * needs a clone. Commits block with an empty set, too. */
+    /*
+     * Strict mode keeps the last standby and blocks commits (S5), unless another can replace it or
+     * it needs a clone. Commits also block while the set is empty.
+     */
     bool blocks = keep.n == 0 && view->policy.sync_strict && !sync_has_joiner(view) &&
                   !sync_awaits_clone(view);
     int any = blocks ? quorum_any_in_sync(view) : quorum_any_for(view, &keep);
@@ -186,7 +210,7 @@ bool rule_sync_shrink(const struct view *view, struct decision *decision)
         decision->any = any;
         return say(decision, ACT_SYNC_SHRINK, "%s", why);
     }
-    if (is_aligned(view, any))
+    if (sync_names_match_sync_key(view, any))
         return false;
     decision->names = sync->standbys;
     decision->any = any;
@@ -194,17 +218,20 @@ bool rule_sync_shrink(const struct view *view, struct decision *decision)
                quorum_in_use(view) ? " or the settings" : "");
 }
 
-/* S5: PostgreSQL lets no commit go on for an answer that comes while the walsender catches up. A standby that
- * returns with all WAL has nothing to add to that answer, until a keepalive asks it, ttl/2 later.
- * It takes no word of etcd: what cut the standby off has often cut that off, too. */
+/*
+ * S5: PostgreSQL releases no commits for a reply that arrives while the WAL sender is catching up.
+ * A standby that reconnects with all WAL sends no further reply until a keepalive requests one,
+ * ttl/2 later. This rule prompts a reply sooner. It does not need etcd, which has often been cut
+ * off along with the standby.
+ */
 bool rule_sync_wake(const struct view *view, struct decision *decision)
 {
-    if (!leading(view) || !sync_overlooked(view))
+    if (!is_leading_primary(view) || !sync_overlooked(view))
         return false;
-    const struct commit_rule promised = sync_rule(&view->store.sync);
+    const struct commit_rule recorded = sync_rule(&view->store.sync);
     const struct commit_rule enforced = ssn_rule(&view->pg.ssn_names, view->pg.ssn_any);
-    if (view->pg.ssn != SSN_NAMES || !commit_rule_equal(&promised, &enforced))
-        return false; /* they wait for somebody else: rule_sync_shrink */
+    if (view->pg.ssn != SSN_NAMES || !commit_rule_equal(&recorded, &enforced))
+        return false; /* The two sets differ, which rule_sync_shrink repairs. */
     decision->names = view->store.sync.standbys;
     decision->any = view->pg.ssn_any;
     char list[LIMIT_REASON / 2];
@@ -212,41 +239,44 @@ bool rule_sync_wake(const struct view *view, struct decision *decision)
                names_join(&decision->names, list, sizeof(list)));
 }
 
-static bool grow_quorum(const struct view *view, struct decision *decision)
+static bool decide_quorum_add(const struct view *view, struct decision *decision)
 {
-    struct commit_rule grown;
+    struct commit_rule expanded;
     char list[LIMIT_REASON / 2];
-    if (!quorum_grown(view, &grown))
+    if (!quorum_grown(view, &expanded))
         return false;
-    decision->names = grown.names;
-    decision->any = grown.needed;
-    return say(decision, ACT_SYNC_GROW, "commits can wait for any %d of %s", grown.needed,
-               names_join(&grown.names, list, sizeof(list)));
+    decision->names = expanded.names;
+    decision->any = expanded.needed;
+    return say(decision, ACT_SYNC_GROW, "commits can wait for any %d of %s", expanded.needed,
+               names_join(&expanded.names, list, sizeof(list)));
 }
 
-/* S2: "grow SSN first, then /sync", by way of the name that nobody has. */
+/*
+ * S2: a standby is added to synchronous_standby_names first, by way of the placeholder, and to
+ * /sync second.
+ */
 bool rule_sync_grow(const struct view *view, struct decision *decision)
 {
-    if (!leading(view) || !view->policy.sync_on || stall_is_suspected(view))
+    if (!is_leading_primary(view) || !view->policy.sync_on || stall_is_suspected(view))
         return false;
     if (mono_diff(view->now, view->memory.grow_failed_at) < SYNC_GROW_RETRY_MS)
         return false;
     if (view->policy.sync_quorum)
-        return grow_quorum(view, decision);
-    struct names grown = sync_grown(view);
-    if (grown.n <= view->store.sync.standbys.n)
+        return decide_quorum_add(view, decision);
+    struct names expanded = sync_grown(view);
+    if (expanded.n <= view->store.sync.standbys.n)
         return false;
-    decision->names = grown;
+    decision->names = expanded;
     char list[LIMIT_REASON / 2];
     return say(decision, ACT_SYNC_GROW, "caught up and streaming: %s",
-               names_join(&grown, list, sizeof(list)));
+               names_join(&expanded, list, sizeof(list)));
 }
 
 bool rule_settle(const struct view *view, struct decision *decision)
 {
-    if (!leading(view) || view_fresh_primary(view))
+    if (!is_leading_primary(view) || view_fresh_primary(view))
         return false;
-    /* Without it, the other members have no evidence of whether they have diverged (I2). */
+    /* Without /history, the other members cannot tell whether they have diverged (I2). */
     if (!checkpoint_is_due(view) && !view->pg.slots_differ)
         return view->pg.timeline.n > 0 && remote_history_is_due(view) &&
                say(decision, ACT_SETTLE, "/history does not end with this primary's timeline");

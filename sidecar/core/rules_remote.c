@@ -1,12 +1,12 @@
-/* A standby cluster: its demotion, and the member that follows the remote. */
+/* Rules for a standby cluster: its demotion, and the member that follows the remote. */
 #include "sidecar/core/history.h"
 #include "sidecar/core/promotion.h"
 #include "sidecar/core/remote.h"
 #include "sidecar/core/rules.h"
 
-enum { STARTING_MS = 1000 }; /* until then the postmaster may not handle a reload */
+enum { STARTING_MS = 1000 }; /* a younger postmaster may not handle a reload yet */
 
-/* R1. Nothing is stopped in pause; the primary is looked after as usual until it ends. */
+/* R1. Nothing is stopped during a pause; the usual rules apply to the primary until it ends. */
 bool rule_demote_cluster(const struct view *view, struct decision *decision)
 {
     if (!view->policy.standby_cluster || view->policy.promoting || view->policy.pause ||
@@ -22,7 +22,7 @@ static bool lacks_wal(const struct view *view)
     return view->pg.wal_missing && remote_is_named(view->pg.upstream);
 }
 
-static bool mend_divergence(const struct view *view, struct decision *decision)
+static bool repair_divergence(const struct view *view, struct decision *decision)
 {
     const struct policy *policy = &view->policy;
     bool failed = history_rewind_failed(view);
@@ -38,7 +38,7 @@ static bool mend_divergence(const struct view *view, struct decision *decision)
                "rewound; the configuration allows a clone");
 }
 
-static bool mend_missing_wal(const struct view *view, struct decision *decision)
+static bool repair_missing_wal(const struct view *view, struct decision *decision)
 {
     const struct policy *policy = &view->policy;
     bool removes = (policy->clone_on_divergence || policy->clone_on_rewind_failure) &&
@@ -51,8 +51,10 @@ static bool mend_missing_wal(const struct view *view, struct decision *decision)
                "configuration allows a clone");
 }
 
-/* A member that cannot start cannot become the standby leader either, so it does not wait for one. */
-static bool may_mend(const struct view *view)
+/*
+ * A member that cannot start cannot become the standby leader either, so it does not wait for one.
+ */
+static bool may_repair(const struct view *view)
 {
     bool stranded = !view->store.leader_exists && view->pg.state != PG_UP;
     return (stranded || view_self_leads(view)) && !view_is_primary(view) &&
@@ -61,33 +63,35 @@ static bool may_mend(const struct view *view)
 
 static bool decide_repair(const struct view *view, struct decision *decision)
 {
-    if (!may_mend(view))
+    if (!may_repair(view))
         return false;
     if (view->orders.reinit)
         return say(decision, ACT_RECLONE, "reinitialization was requested");
     if (view->policy.pause || view->policy.promoting || !view->policy.remote_streams)
         return false;
     if (view->pg.rewinding || remote_has_diverged(view))
-        return mend_divergence(view, decision);
-    return lacks_wal(view) && mend_missing_wal(view, decision);
+        return repair_divergence(view, decision);
+    return lacks_wal(view) && repair_missing_wal(view, decision);
 }
 
-static bool is_only_copy_lost(const struct view *view)
+static bool no_member_has_data(const struct view *view)
 {
-    const struct store_view *store = &view->store;
-    if (view->pg.dir != DATA_DIR_EMPTY || store->leader_exists || store->initialize == 0 ||
-        view->policy.pause || sync_in_force(&store->sync))
+    const struct store_view *dcs = &view->store;
+    if (view->pg.dir != DATA_DIR_EMPTY || dcs->leader_exists || dcs->initialize == 0 ||
+        view->policy.pause || sync_in_force(&dcs->sync))
         return false;
-    for (size_t i = 0; i < store->n_peers; i++)
-        if (store->peers[i].has_key && store->peers[i].member.role != MEMBER_ROLE_UNINITIALIZED)
+    for (size_t i = 0; i < dcs->n_peers; i++)
+        if (dcs->peers[i].has_key && dcs->peers[i].member.role != MEMBER_ROLE_UNINITIALIZED)
             return false;
     return true;
 }
 
 /* --- following --- */
 
-/* Other members leave the remote, and its slot, to the winner of the race. One that is too far behind
- * to race, or is not consistent yet, has no other way to catch up. */
+/*
+ * Normally only the standby leader connects to the remote and uses its slot. A member that is too
+ * far behind to race, or is not consistent yet, has no other way to catch up.
+ */
 static bool needs_remote(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
@@ -106,7 +110,7 @@ bool rule_follow_remote(const struct view *view, struct decision *decision)
         return false;
     bool runs = view->guard.tree_alive && pg->in_recovery;
     bool applies = decide_repair(view, decision);
-    if (!applies && is_only_copy_lost(view))
+    if (!applies && no_member_has_data(view))
         applies = say(decision, ACT_CLONE, "no member of the standby cluster has data");
     if (!applies && runs && !remote_is_named(pg->upstream) && needs_remote(view))
         applies = say(decision, ACT_FOLLOW, "%s",
@@ -119,7 +123,7 @@ bool rule_follow_remote(const struct view *view, struct decision *decision)
 
 /* --- the standby leader --- */
 
-static const char *upkeep_due(const struct view *view)
+static const char *maintenance_reason(const struct view *view)
 {
     if (view->store.sync.exists || view->store.confirmed_exists)
         return "a standby cluster has no synchronous replication";
@@ -130,7 +134,8 @@ static const char *upkeep_due(const struct view *view)
     return remote_history_is_due(view) ? "the timeline has changed" : NULL;
 }
 
-static bool say_stuck(const struct view *view, struct decision *decision, const char *what)
+static bool decide_needs_reinit(const struct view *view, struct decision *decision,
+                                const char *what)
 {
     decision->needs_reinit = true;
     return say(decision, ACT_WAIT, "standby leader; %s%s; run \"pgvigilctl reinit %s\"", what,
@@ -141,7 +146,7 @@ bool rule_standby_leader(const struct view *view, struct decision *decision)
 {
     if (!remote_self_leads(view))
         return false;
-    const char *due = upkeep_due(view);
+    const char *due = maintenance_reason(view);
     if (due != NULL)
         return say(decision, ACT_SETTLE, "%s", due);
     if (view->policy.promoting)
@@ -149,12 +154,13 @@ bool rule_standby_leader(const struct view *view, struct decision *decision)
     if (view->pg.streaming)
         return say(decision, ACT_WAIT, "standby leader; streaming from the remote primary");
     if (remote_has_diverged(view))
-        return say_stuck(view, decision,
-                         "the local timeline has diverged from that of the remote primary and "
-                         "cannot be rewound");
+        return decide_needs_reinit(
+            view, decision,
+            "the local timeline has diverged from that of the remote primary and "
+            "cannot be rewound");
     if (lacks_wal(view))
-        return say_stuck(view, decision,
-                         "the remote primary no longer has the WAL that this member needs");
+        return decide_needs_reinit(
+            view, decision, "the remote primary no longer has the WAL that this member needs");
     if (view->remote.system_id != 0 && view->remote.system_id != view->pg.system_id)
         return say(decision, ACT_WAIT,
                    "standby leader; the remote primary belongs to another cluster (system "

@@ -1,10 +1,15 @@
-/* Who may accept writes. These rules come first: they take away, they never give. */
+/*
+ * Fencing and ownership of the leader key. These rules come first, and none of them makes a server
+ * writable.
+ */
 #include <string.h>
 
 #include "sidecar/core/rules.h"
 
-/* Part 3: "After a lost guard the sidecar itself kills the whole tree and counts it gone by the rule
- * of G1; until then it neither renews nor releases. A dead guard is a dead postmaster." */
+/*
+ * If the guard has died, the sidecar kills all PostgreSQL processes itself. It neither renews nor
+ * releases the leader key until they are gone (G1).
+ */
 bool rule_guard_dead(const struct view *view, struct decision *decision)
 {
     if (!view->guard.dead || !view->guard.tree_alive)
@@ -13,8 +18,8 @@ bool rule_guard_dead(const struct view *view, struct decision *decision)
                "the guard has exited; its PostgreSQL processes must be killed");
 }
 
-/* The guard's cookie and the key agree: the same holding, known to a process that is no more. */
-static bool cookie_is_key(const struct view *view)
+/* The leader key matches the guard's cookie, so a previous sidecar of this member acquired it. */
+static bool cookie_matches_key(const struct view *view)
 {
     return view->guard.lease_id != 0 && view->store.leader_exists &&
            strcmp(view->store.leader, view->self) == 0 &&
@@ -22,17 +27,19 @@ static bool cookie_is_key(const struct view *view)
            view->store.leader_create_revision == view->guard.create_revision;
 }
 
-static bool guard_deadline_lives(const struct view *view)
+static bool guard_deadline_is_ahead(const struct view *view)
 {
     return view->guard.has_deadline && mono_before(view->now, view->guard.deadline);
 }
 
-/* L5: "A restarted sidecar takes over a running postmaster without restarting it, if it adopts the
- * key (L7) in time; else the guard ends it." */
+/*
+ * L5: a restarted sidecar takes over the running postmaster if it adopts the leader key (L7) before
+ * the deadline. Otherwise the guard kills the postmaster.
+ */
 bool rule_adopt(const struct view *view, struct decision *decision)
 {
     if (view->lease.owns_key || !view->guard.tree_alive ||
-        !(view->guard.lifted || guard_deadline_lives(view)))
+        !(view->guard.lifted || guard_deadline_is_ahead(view)))
         return false;
     if (!view->store.loaded) {
         if (!view_is_primary(view))
@@ -41,13 +48,15 @@ bool rule_adopt(const struct view *view, struct decision *decision)
                    "the primary is still running after a sidecar restart; waiting for the cluster "
                    "state from etcd");
     }
-    if (!cookie_is_key(view))
+    if (!cookie_matches_key(view))
         return false;
     return say(decision, ACT_ADOPT, "the guard is running PostgreSQL under the current leader key");
 }
 
-/* L6, L8: etcd may end our lease while it is away, and with it the key. Nobody else may take it, so that
- * the primary goes on and takes it anew. */
+/*
+ * L6, L8: the lease, and with it the leader key, may expire during an etcd outage. If no other
+ * member may acquire the key, the primary keeps running and reacquires it.
+ */
 bool rule_retake(const struct view *view, struct decision *decision)
 {
     if (!view->guard.connected || !view->store.loaded || !view->store.reachable ||
@@ -62,35 +71,42 @@ bool rule_retake(const struct view *view, struct decision *decision)
                                   : "every member in /failsafe has acknowledged this primary");
 }
 
-/* The watch may show our key before the reply to our own taking. */
-static bool shows_our_try(const struct view *view)
+/* The watch may show our key before the reply to the acquiring transaction arrives. */
+static bool key_has_attempted_lease(const struct view *view)
 {
     return view->store.leader_exists && view->lease.tried != 0 &&
            view->store.leader_lease == view->lease.tried;
 }
 
-/* L8: "nobody takes the key except on a person's `failover`": where that happened the lift must not
- * keep the former primary running. */
+/*
+ * L8: an administrator's failover can replace a primary whose fencing is suspended. The suspension
+ * must not keep the former primary running then.
+ */
 static bool was_replaced(const struct view *view)
 {
-    const struct store_view *store = &view->store;
-    if (view->lease.owns_key || !store->loaded)
+    const struct store_view *dcs = &view->store;
+    if (view->lease.owns_key || !dcs->loaded)
         return false;
-    if (!store->leader_exists)
-        return store->reachable && !view_may_retake(view);
-    return view_other_leads(view) || (store->reachable && !shows_our_try(view));
+    if (!dcs->leader_exists)
+        return dcs->reachable && !view_may_retake(view);
+    return view_other_leads(view) || (dcs->reachable && !key_has_attempted_lease(view));
 }
 
-/* A new process does not know yet what its Postgres is. The guard does: a primary is started, and a
- * standby promoted, under a deadline only, and that goes away with the child or by a lift (L4, L7). */
+/*
+ * A new sidecar does not know the role of PostgreSQL yet, but the guard's state can rule out a
+ * primary. A primary is started or promoted only under a deadline, which lasts until the server
+ * exits or fencing is suspended (L4, L7).
+ */
 static bool never_had_a_deadline(const struct view *view)
 {
     const struct guard_view *guard = &view->guard;
     return view->pg.state != PG_UP && !guard->has_deadline && !guard->lifted;
 }
 
-/* I1. The guard kills at the deadline by itself (L3); this is the second line, and needs the guard's
- * ear. */
+/*
+ * I1. The guard kills PostgreSQL at the deadline by itself (L3). This rule is a second line of
+ * defense, and needs a connection to the guard.
+ */
 bool rule_primary_without_key(const struct view *view, struct decision *decision)
 {
     if (!view->guard.connected || !view_is_primary(view) || never_had_a_deadline(view))
@@ -104,8 +120,10 @@ bool rule_primary_without_key(const struct view *view, struct decision *decision
     return say(decision, ACT_FENCE, "running as primary without a valid leader lease");
 }
 
-/* L2: "A primary that cannot renew starts an orderly demotion when less than margin + max(1 s,
- * ttl/10) is left, and is read-only before the lease ends." */
+/*
+ * L2: a primary that cannot renew its lease begins a fast shutdown when less than margin + max(1 s,
+ * ttl/10) is left, so that it accepts no writes once the lease ends.
+ */
 bool rule_demote_before_expiry(const struct view *view, struct decision *decision)
 {
     if (!view->guard.connected || !view_is_primary(view) || never_had_a_deadline(view))
@@ -117,34 +135,39 @@ bool rule_demote_before_expiry(const struct view *view, struct decision *decisio
                (int)left_ms);
 }
 
-/* Our lease bars everybody else: from a key that is not there, or by a key that we do not hold (etcd
- * was set back). */
-static bool bars_the_key(const struct view *view)
+/*
+ * Our lease keeps all other members from acquiring the leader key. Either the key is absent and the
+ * holder record names the lease, or the key is attached to the lease although we do not own it, as
+ * after a restore of etcd.
+ */
+static bool lease_blocks_other_members(const struct view *view)
 {
-    const struct store_view *store = &view->store;
+    const struct store_view *dcs = &view->store;
     if (view->lease.id == 0)
         return false;
-    if (store->leader_exists)
-        return store->leader_lease == view->lease.id;
-    return store->holder.exists && !store->holder.released &&
-           store->holder.lease_id == view->lease.id;
+    if (dcs->leader_exists)
+        return dcs->leader_lease == view->lease.id;
+    return dcs->holder.exists && !dcs->holder.released && dcs->holder.lease_id == view->lease.id;
 }
 
-/* L7: "A holder whose key vanished gives that lease up as soon as its Postgres is down." A standby
- * under a deadline may be on its way to become primary: it is stopped first. A key that is just being
- * taken anew (L6, L8) is left alone while its reply may come (decide_interrupts), then given up. */
+/*
+ * L7: a leader whose key has disappeared revokes its lease as soon as PostgreSQL is down. A standby
+ * that has a deadline may be in the middle of a promotion, so it is stopped first. A key that is
+ * being reacquired (L6, L8) is kept while the reply may still arrive (decide_interrupts), and is
+ * given up after that.
+ */
 bool rule_key_vanished(const struct view *view, struct decision *decision)
 {
-    bool lost = view->lease.owns_key ? !view_self_leads(view) : bars_the_key(view);
+    bool lost = view->lease.owns_key ? !view_self_leads(view) : lease_blocks_other_members(view);
     if (!lost || view_may_retake(view) || !view->store.loaded || !view->store.reachable)
         return false;
-    if ((view->lease.keyless || view->lease.lifted) && shows_our_try(view))
+    if ((view->lease.keyless || view->lease.lifted) && key_has_attempted_lease(view))
         return say(decision, ACT_ABANDON,
                    "the leader key was reacquired, but etcd's confirmation did not arrive");
     bool runs = view->guard.tree_alive && !view_is_inert(view);
     bool may_write = view_is_primary(view) || (runs && view->guard.has_deadline);
     if (may_write && !view->guard.connected)
-        return false; /* nobody could carry it out, and the deadline needs nobody */
+        return false; /* A demotion needs the guard; its deadline fences the server anyway. */
     if (may_write)
         return say(decision, ACT_DEMOTE, "this member no longer holds the leader key");
     return say(decision, ACT_ABANDON,
@@ -152,8 +175,10 @@ bool rule_key_vanished(const struct view *view, struct decision *decision)
                runs ? "is a standby" : "is down");
 }
 
-/* L1: a renewal counts only if the one before still held. What has run out cannot be renewed: the key
- * is given back, and whoever is fit takes it anew. */
+/*
+ * L1: a renewal is confirmed only if the previous one was still valid, so an expired ownership
+ * cannot be renewed. The key is released, and any eligible member may acquire it.
+ */
 bool rule_holding_ran_out(const struct view *view, struct decision *decision)
 {
     if (!view->lease.owns_key || !view->lease.held_once || view_holds_lease(view))

@@ -5,7 +5,7 @@
 #include "sidecar/core/stall.h"
 #include "sidecar/core/vote.h"
 
-/* A checkpoint and a fast shutdown would only run into their deadlines. */
+/* A checkpoint and a fast shutdown would only time out. */
 static bool cannot_stop_cleanly(const struct view *view, struct stall_verdict stall)
 {
     return stall.blocks ||
@@ -14,7 +14,10 @@ static bool cannot_stop_cleanly(const struct view *view, struct stall_verdict st
                           view->policy.ttl_ms / 2);
 }
 
-/* Without a synchronous standby, only if no commit can complete and the candidate has all earlier ones. */
+/*
+ * Without a synchronous standby, a kill is lossless only if no commit can complete and the
+ * candidate has all earlier ones.
+ */
 static bool kill_loses_nothing(const struct view *view, struct stall_verdict stall,
                                const char *candidate)
 {
@@ -25,16 +28,16 @@ static bool kill_loses_nothing(const struct view *view, struct stall_verdict sta
 }
 
 /* The plan of a release kills PostgreSQL first. */
-static bool release(struct decision *decision, struct stall_verdict stall, const char *why,
-                    const char *successor)
+static bool decide_release(struct decision *decision, struct stall_verdict stall, const char *why,
+                           const char *successor)
 {
     decision->preempts = true;
     return say(decision, ACT_RELEASE, "%s; %s %s", stall_text(stall.cause), why, successor);
 }
 
-/* A request without a leader is a failover, which accepts the loss of asynchronous commits. */
-static bool answer_request(const struct view *view, struct stall_verdict stall,
-                           struct decision *decision)
+/* A request that names no leader is a failover, which accepts the loss of asynchronous commits. */
+static bool handle_failover_request(const struct view *view, struct stall_verdict stall,
+                                    struct decision *decision)
 {
     struct decision answer = *decision;
     if (!rule_failover_request_done(view, &answer) && !rule_switchover(view, &answer))
@@ -43,7 +46,7 @@ static bool answer_request(const struct view *view, struct stall_verdict stall,
     bool possible = answer.action == ACT_HANDOVER && vote_can_elect(view);
     if (possible && (accepts_loss || kill_loses_nothing(view, stall, answer.peer))) {
         *decision = answer;
-        return release(decision, stall, "a handover was requested to", answer.peer);
+        return decide_release(decision, stall, "a handover was requested to", answer.peer);
     }
     if (!stall.blocks || view->pg.state == PG_STOPPING)
         return false; /* the usual handover may still succeed, and has its deadlines */
@@ -58,20 +61,20 @@ static bool answer_request(const struct view *view, struct stall_verdict stall,
                         : "too few voters in /sync are running");
 }
 
-static bool as_leader(const struct view *view, struct stall_verdict stall,
-                      struct decision *decision)
+static bool decide_for_stalled_leader(const struct view *view, struct stall_verdict stall,
+                                      struct decision *decision)
 {
     const struct peer *ready = view_ready_successor(view), *working = stall_successor(view);
-    if (view->guard.stop_requested) /* otherwise the grace period is the bound (G2) */
+    if (view->guard.stop_requested) /* G2 bounds the stop if no standby can take over. */
         return ready != NULL && stall_standbys_have_all(view) && vote_can_elect(view) &&
-               release(decision, stall,
-                       "shutdown was requested; ready to take over:", ready->member.name);
-    if (answer_request(view, stall, decision))
+               decide_release(decision, stall,
+                              "shutdown was requested; ready to take over:", ready->member.name);
+    if (handle_failover_request(view, stall, decision))
         return true;
     if (!stall.blocks || working == NULL ||
         !mono_is_so_for(stall.since, view->now, stall_patience_ms(view, stall.cause)))
         return false;
-    return release(decision, stall, "ready to take over:", working->member.name);
+    return decide_release(decision, stall, "ready to take over:", working->member.name);
 }
 
 /* A smart shutdown cannot be canceled, and waits for every session, including the sidecar's. */
@@ -93,7 +96,8 @@ bool rule_stalled(const struct view *view, struct decision *decision)
         return false;
     if (stall.cause == STALL_SHUTDOWN && end_smart_shutdown(view, decision))
         return true;
-    if (view->store.reachable && view_self_leads(view) && as_leader(view, stall, decision))
+    if (view->store.reachable && view_self_leads(view) &&
+        decide_for_stalled_leader(view, stall, decision))
         return true;
     if (!view->orders.restart || view->guard.stop_requested)
         return false;

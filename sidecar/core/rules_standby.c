@@ -1,4 +1,4 @@
-/* A running standby. */
+/* Rules for a running standby. */
 #include <string.h>
 
 #include "sidecar/core/candidate.h"
@@ -12,8 +12,10 @@ static bool standby_up(const struct view *view)
     return view->pg.state == PG_UP && view->pg.in_recovery;
 }
 
-/* The key is ours and Postgres is a standby: a promotion was cut short (S4: after the write of /sync
- * only this node may lead; before it, giving up needs no repair). */
+/*
+ * This member holds the leader key, but its promotion was interrupted. After the write of /sync
+ * only this member may lead; before it, giving up needs no repair (S4).
+ */
 bool rule_promote(const struct view *view, struct decision *decision)
 {
     char why[LIMIT_REASON];
@@ -26,7 +28,7 @@ bool rule_promote(const struct view *view, struct decision *decision)
 bool rule_not_fit_to_lead(const struct view *view, struct decision *decision)
 {
     char why[LIMIT_REASON];
-    /* A standby leader is measured only against what its cluster acknowledged before the demotion. */
+    /* A standby leader is checked only against the commits acknowledged before the demotion. */
     bool exempt =
         view->policy.standby_cluster && !view->store.sync.exists && !view->store.confirmed_exists;
     if (!standby_up(view) || !view->lease.owns_key || exempt || candidate_fit(view, why))
@@ -35,8 +37,11 @@ bool rule_not_fit_to_lead(const struct view *view, struct decision *decision)
                why);
 }
 
-/* The upstream may have a new address, and can still have WAL for this member when nobody leads or etcd is
- * away. follow_stuck keeps the reload out of an ordinary failover. */
+/*
+ * The upstream may have a new address, and can still have WAL for this member when there is no
+ * leader or etcd is unreachable. Requiring follow_stuck avoids a reload during an ordinary
+ * failover.
+ */
 bool reload_for_upstream(const struct view *view, struct decision *decision)
 {
     const struct pg_view *pg = &view->pg;
@@ -46,7 +51,7 @@ bool reload_for_upstream(const struct view *view, struct decision *decision)
                pg->upstream);
 }
 
-/* One that waits for a restart could not promote: the restart comes first. */
+/* A standby whose recovery is paused until a restart cannot be promoted, so it restarts first. */
 bool rule_race(const struct view *view, struct decision *decision)
 {
     if (!standby_up(view) || view->pg.replay_held || view->store.leader_exists ||
@@ -68,7 +73,7 @@ bool rule_rewind_running(const struct view *view, struct decision *decision)
         return history_mend(view, decision, verdict);
     if (history_wal_missing(view, decision))
         return true;
-    /* A refusal by another standby says nothing about the leader's history. */
+    /* A refusal by another standby is no evidence about the leader's history. */
     bool cascades =
         view->tags.replicatefrom[0] != '\0' && strcmp(view->pg.upstream, view->store.leader) != 0;
     bool refused = view->pg.starved && view->pg.upstream_check == UPSTREAM_SERVES;
@@ -77,7 +82,7 @@ bool rule_rewind_running(const struct view *view, struct decision *decision)
     return false;
 }
 
-/* Part 6: "new leader appears: change primary_conninfo by reload, no restart". */
+/* A standby changes its upstream by reloading primary_conninfo, without a restart. */
 bool rule_follow(const struct view *view, struct decision *decision)
 {
     const char *upstream = cascade_own_upstream(view), *leader = view->store.leader;
@@ -97,7 +102,10 @@ bool rule_follow(const struct view *view, struct decision *decision)
     return say(decision, ACT_FOLLOW, "%s is the leader", leader);
 }
 
-/* Asked for, or: the primary was restarted with higher settings than a standby can replay under. */
+/*
+ * Restarts on request, to load copied replication slots, or because recovery is paused by
+ * parameters that are lower than on the primary.
+ */
 bool rule_restart(const struct view *view, struct decision *decision)
 {
     bool held = standby_up(view) && view->pg.replay_held && !view->policy.pause;

@@ -1,14 +1,17 @@
-/* A stop that the guard reported, or SIGTERM where the guards are our own (G2). */
+/* Rules for a stop that the guard reported, or SIGTERM to a sidecar with its own guards (G2). */
 #include "sidecar/core/rules.h"
 
-enum { SUCCESSION_MS = 2000 }; /* so long a node stays that was primary and is stopped */
+enum { EXIT_DELAY_MS = 2000 }; /* how long a stopped former primary delays its exit */
 
-/* Part 6: container or pod stop of the primary is a switchover. */
+/* Stopping the primary's container or pod causes a switchover. */
 bool rule_stop_primary(const struct view *view, struct decision *decision)
 {
     if (!view->guard.stop_requested || !view_is_primary(view) || !view_holds_lease(view))
         return false;
-    /* S5: also before and during the checkpoint. No standby is removed, for it is the only successor. */
+    /*
+     * S5: release waiting commits before and during the checkpoint, too. No standby is removed
+     * here, because that could leave no successor.
+     */
     if (rule_sync_wake(view, decision))
         return true;
     const struct peer *successor = view_ready_successor(view);
@@ -17,7 +20,7 @@ bool rule_stop_primary(const struct view *view, struct decision *decision)
                successor != NULL ? successor->member.name : "");
 }
 
-/* S5: "A sync standby that stops in order first asks to leave /sync". */
+/* S5: a synchronous standby asks to be removed from /sync before a clean shutdown. */
 bool rule_stop_standby(const struct view *view, struct decision *decision)
 {
     if (!view->guard.stop_requested || !view->guard.tree_alive)
@@ -32,13 +35,16 @@ bool rule_stop_release(const struct view *view, struct decision *decision)
     return say(decision, ACT_RELEASE, "shutdown was requested and PostgreSQL is down");
 }
 
-/* Who takes over writes to etcd before it is promoted: a raft leader that goes in that moment would cost it an
- * election. And clients are led here until each kube-proxy knows the successor, a second later: as long as this
- * node has its address they are refused at once, and try again; then they would wait for an answer. */
-static bool succession_is_new(const struct view *view)
+/*
+ * A former primary delays its exit for two reasons. The successor writes to etcd before its
+ * promotion, and losing the raft leader at that moment would delay it by an election. Also,
+ * kube-proxy routes clients here for about another second. While this node has its address, they
+ * are refused at once and can retry; afterwards their connections would hang.
+ */
+static bool takeover_is_recent(const struct view *view)
 {
     bool may_have_led = view->pg.was_primary || view->pg.dir == DATA_DIR_UNKNOWN;
-    return may_have_led && mono_diff(view->now, view->pg.state_since) < SUCCESSION_MS &&
+    return may_have_led && mono_diff(view->now, view->pg.state_since) < EXIT_DELAY_MS &&
            (view->store.leader_exists || view_ready_successor(view) != NULL);
 }
 
@@ -48,7 +54,7 @@ bool rule_stopped(const struct view *view, struct decision *decision)
         return false;
     if (view->memory.handed_over)
         return say(decision, ACT_WAIT, "stopped");
-    if (succession_is_new(view))
+    if (takeover_is_recent(view))
         return say(decision, ACT_WAIT,
                    "PostgreSQL is down; delaying exit while clients may still be routed here");
     return say(decision, ACT_STOPPED,

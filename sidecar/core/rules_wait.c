@@ -1,4 +1,4 @@
-/* Reasons to do nothing now, each said in words that a person finds in REST and log. */
+/* Rules that mostly wait. Their reasons are shown in the REST API and the log. */
 #include <string.h>
 
 #include "sidecar/core/cascade.h"
@@ -9,16 +9,18 @@
 #include "sidecar/core/sync.h"
 #include "sidecar/core/vote.h"
 
-/* A stop that no plan watches any more (the process that began it is no more) is ended after this. */
+/* A shutdown that no plan supervises, as after a sidecar restart, is ended by a kill after this. */
 enum { STOPPING_MAX_MS = 30000 };
-/* A start without the leader's WAL is given this long before it is told of the leader. */
+/* A starting standby gets this long before its upstream is changed by a reload. */
 enum { STARTING_FOLLOW_MS = 1000 };
 
-/* After a backend crash, PostgreSQL gets this long to recover before a synchronous standby takes over.
- * The postmaster alone can wait 5 s for a child to exit, and replay can take minutes. */
+/*
+ * After a backend crash, PostgreSQL gets this long to recover before a synchronous standby takes
+ * over. The postmaster alone can wait 5 s for a child to exit, and replay can take minutes.
+ */
 enum { CRASH_RESTART_MS = 2000 };
 
-/* A5: observe always, act only with a clear head. */
+/* After a process stall or clock jump, observe for one cycle and start nothing new. */
 bool rule_dizzy(const struct view *view, struct decision *decision)
 {
     if (view->clear_head)
@@ -67,7 +69,7 @@ bool rule_store_away(const struct view *view, struct decision *decision)
                "responds");
 }
 
-static bool everybody_shows_pause(const struct view *view)
+static bool all_members_show_pause(const struct view *view)
 {
     for (size_t i = 0; i < view->store.n_peers; i++)
         if (view->store.peers[i].has_key && !view->store.peers[i].member.pause)
@@ -75,22 +77,27 @@ static bool everybody_shows_pause(const struct view *view)
     return view->store.self_paused;
 }
 
-/* L8: "the guard's deadline is lifted only after every member's key has shown `pause: true`". The
- * holder record says so first: it outlives the key. */
+/*
+ * L8: the guard's deadline is suspended only after every member key shows `pause: true`. The
+ * suspension is first written to the holder record, which outlives the leader key.
+ */
 bool rule_lift(const struct view *view, struct decision *decision)
 {
     if (!view->policy.pause || !view_is_primary(view) || view->pg.state != PG_UP ||
         !view_self_leads(view) || !view_holds_lease(view))
         return false;
-    if (view->guard.lifted || !everybody_shows_pause(view))
+    if (view->guard.lifted || !all_members_show_pause(view))
         return false;
     return say(decision, ACT_LIFT,
                "every member has acknowledged the pause; the primary will keep running even "
                "if etcd fails");
 }
 
-/* The one that ran without a deadline is down, and this is its data directory, or its very process. */
-static bool was_lifted_here(const struct view *view)
+/*
+ * The primary whose fencing was suspended is down, and it ran under this sidecar process or on this
+ * data directory.
+ */
+static bool suspended_primary_stopped_here(const struct view *view)
 {
     const struct lease_holder *holder = &view->store.holder;
     if (!pause_may_clear_mark(view) || view_other_leads(view))
@@ -101,14 +108,17 @@ static bool was_lifted_here(const struct view *view)
                             view->pg.dir == DATA_DIR_VALID);
 }
 
-/* L8: until the last leader itself has seen the pause end, nobody takes the key. The mark of a server that is
- * down is cleared before the guard starts one, which would change what the data directory last ran as. */
+/*
+ * L8: no member acquires the key until the last leader itself has seen the pause end. If its server
+ * is down, the flag in the holder record is cleared before the next start, which would change the
+ * role in the control file.
+ */
 bool rule_lift_over(const struct view *view, struct decision *decision)
 {
     const struct lease_holder *holder = &view->store.holder;
     if (!holder->exists || !holder->lifted || holder->released)
         return false;
-    if (was_lifted_here(view))
+    if (suspended_primary_stopped_here(view))
         return say(decision, ACT_UNLIFT, "the primary whose fencing was suspended is down");
     if (view->policy.pause || !view_self_leads(view))
         return false;
@@ -116,7 +126,7 @@ bool rule_lift_over(const struct view *view, struct decision *decision)
                "the pause has ended; the primary requires a valid lease again");
 }
 
-/* Part 6: a wrong system identifier keeps out, says why, and deletes nothing. */
+/* A member with the wrong system identifier does not join. It reports why and keeps its data. */
 bool rule_foreign_system(const struct view *view, struct decision *decision)
 {
     if (view->store.initialize == 0 || view->pg.system_id == 0 ||
@@ -133,7 +143,7 @@ bool rule_foreign_system(const struct view *view, struct decision *decision)
                view->self);
 }
 
-/* G1: nothing is decided about a tree that is on its way out until the guard says that it is gone. */
+/* G1: while PostgreSQL is stopping, wait until the guard reports that all processes are gone. */
 bool rule_stopping(const struct view *view, struct decision *decision)
 {
     if (!view->guard.tree_alive || view->pg.state != PG_STOPPING)
@@ -147,15 +157,15 @@ bool rule_stopping(const struct view *view, struct decision *decision)
     return say(decision, ACT_WAIT, "PostgreSQL is stopping");
 }
 
-/* A standby that is not consistent yet needs WAL that only the leader of now may have. */
-static bool starts_behind_another(const struct view *view)
+/* A standby that is not consistent yet needs WAL that only the current leader may have. */
+static bool starts_with_wrong_upstream(const struct view *view)
 {
     return view->pg.in_recovery && !view->lease.owns_key && view_other_leads(view) &&
            view_peer(view, view->store.leader) != NULL &&
            strcmp(view->pg.upstream, cascade_own_upstream(view)) != 0;
 }
 
-static bool wal_is_missing(const struct view *view, struct decision *decision)
+static bool report_missing_wal(const struct view *view, struct decision *decision)
 {
     if (!view_other_leads(view) || !view->pg.wal_missing)
         return false;
@@ -172,43 +182,52 @@ static bool wal_is_missing(const struct view *view, struct decision *decision)
                history_room_note(view), view->self);
 }
 
-/* It would wait for ever for the WAL up to the end that pg_rewind, or a backup, says it must reach. */
-static bool starts_in_vain(const struct view *view, struct decision *decision)
+/*
+ * Handles a standby that would wait forever for the WAL that it needs to become consistent after
+ * pg_rewind or a base backup.
+ */
+static bool handle_hopeless_start(const struct view *view, struct decision *decision)
 {
-    bool may_mend = view_other_leads(view) && !view->policy.pause;
-    if (may_mend && view->pg.in_recovery && view_leader_is_primary(view) &&
+    bool may_repair = view_other_leads(view) && !view->policy.pause;
+    if (may_repair && view->pg.in_recovery && view_leader_is_primary(view) &&
         history_against_leader(view) == HISTORY_DIVERGED)
         return history_mend(view, decision, HISTORY_DIVERGED);
-    return (may_mend && history_wal_missing(view, decision)) || wal_is_missing(view, decision);
+    return (may_repair && history_wal_missing(view, decision)) ||
+           report_missing_wal(view, decision);
 }
 
-/* pg_hba.conf may be what keeps our probe out. /sync cannot shrink without a probe, so a primary does not
- * reload a file that has lost the names of its standbys (S2). */
+/*
+ * The probe may be rejected because of pg_hba.conf, which a reload can fix. No standby can be
+ * removed from /sync without a probe, so a primary does not reload a file that no longer names its
+ * standbys (S2).
+ */
 static bool reloads_without_session(const struct view *view)
 {
     return view->pg.pending_reload && (view->pg.in_recovery || view->store.sync.standbys.n == 0 ||
                                        view->pg.ssn_disk == SSN_NAMES);
 }
 
-static int64_t start_patience_ms(const struct view *view)
+static int64_t start_timeout_ms(const struct view *view)
 {
     int64_t timeout_ms = view->policy.primary_start_timeout_ms;
     bool replaceable = view->pg.crashed && sync_in_force(&view->store.sync) && !view->policy.pause;
     return replaceable && CRASH_RESTART_MS < timeout_ms ? CRASH_RESTART_MS : timeout_ms;
 }
 
-/* A start may take as long as crash recovery takes; only where another node could lead at once is it
- * cut short after primary_start_timeout. */
+/*
+ * A start may take as long as crash recovery needs. It is aborted after primary_start_timeout only
+ * if another member can take over at once.
+ */
 bool rule_starting(const struct view *view, struct decision *decision)
 {
     if (!view->guard.tree_alive || view->pg.state != PG_STARTING)
         return false;
     int64_t for_ms = mono_diff(view->now, view->pg.state_since);
-    if (view->lease.owns_key && !view->pg.in_recovery && for_ms > start_patience_ms(view) &&
+    if (view->lease.owns_key && !view->pg.in_recovery && for_ms > start_timeout_ms(view) &&
         view_ready_successor(view) != NULL && vote_can_elect(view))
         return say(decision, ACT_RELEASE, "the primary has been starting for %d s and %s is ready",
                    (int)(for_ms / 1000), view_ready_successor(view)->member.name);
-    if (starts_behind_another(view) && for_ms > STARTING_FOLLOW_MS) {
+    if (starts_with_wrong_upstream(view) && for_ms > STARTING_FOLLOW_MS) {
         text_into(decision->peer, cascade_own_upstream(view));
         return say(decision, ACT_FOLLOW,
                    "the standby is starting but is not configured to follow leader %s",
@@ -217,7 +236,7 @@ bool rule_starting(const struct view *view, struct decision *decision)
     if (reloads_without_session(view))
         return say(decision, ACT_RELOAD,
                    "the configuration changed while PostgreSQL cannot be queried");
-    if (starts_in_vain(view, decision))
+    if (handle_hopeless_start(view, decision))
         return true;
     return say(decision, ACT_WAIT, "PostgreSQL is starting");
 }
@@ -229,8 +248,10 @@ bool rule_data_unknown(const struct view *view, struct decision *decision)
     return say(decision, ACT_WAIT, "PostgreSQL is down; inspecting the data directory");
 }
 
-/* S5: "Acknowledging with one copy is visible at once"; strict mode blocks, and says so. */
-static bool lead(const struct view *view, struct decision *decision)
+/*
+ * S5: the reason shows at once if there is no synchronous standby, or strict mode blocks commits.
+ */
+static bool report_primary_status(const struct view *view, struct decision *decision)
 {
     char why[LIMIT_REASON];
     if (view->pg.ssn == SSN_NOBODY)
@@ -257,8 +278,8 @@ static bool lead(const struct view *view, struct decision *decision)
 bool rule_idle(const struct view *view, struct decision *decision)
 {
     if (view_is_primary(view))
-        return lead(view, decision);
-    if (wal_is_missing(view, decision))
+        return report_primary_status(view, decision);
+    if (report_missing_wal(view, decision))
         return true;
     const char *upstream = cascade_own_upstream(view);
     if (upstream[0] != '\0' && !view->pg.streaming && view->pg.replay_wait == REPLAY_DELAYED)

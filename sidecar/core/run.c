@@ -66,7 +66,7 @@ void run_interrupt(struct run *run, const struct view *view, struct effects *eff
     end_plan(run, OUTCOME_INTERRUPTED, effects);
 }
 
-static enum run_outcome judge_step(struct run *run, const struct view *view)
+static enum run_outcome step_outcome(struct run *run, const struct view *view)
 {
     const struct step *step = &run->plan.steps[run->at];
     if (run->phase == RUN_BROKEN)
@@ -87,7 +87,7 @@ static enum run_outcome judge_step(struct run *run, const struct view *view)
 void run_advance(struct run *run, const struct view *view, struct effects *effects)
 {
     assert(run->running);
-    enum run_outcome outcome = judge_step(run, view);
+    enum run_outcome outcome = step_outcome(run, view);
     if (outcome == OUTCOME_NONE)
         return;
     end_step(run, view, outcome, effects);
@@ -111,7 +111,7 @@ void run_operation_ended(struct run *run, enum err_code code, const struct err *
         err_set(&run->failure, code, "%s", err != NULL ? err->text : err_code_name(code));
 }
 
-/* A plan that begins with a condition waits for the next regular cycle: it could spin otherwise. */
+/* If the first step is only a condition, wait for the next regular cycle to avoid a busy loop. */
 void run_no_operation(struct run *run, struct effects *effects)
 {
     run->phase = RUN_AWAITING;

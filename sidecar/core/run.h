@@ -1,7 +1,9 @@
 #pragma once
-/* Runs one plan at a time, step by step: the operation, then the condition on the newest view. A step
- * that fails or whose deadline passes ends the plan, unless it is optional. Part of core/machine.h,
- * which alone calls the functions that change a run. */
+/*
+ * Runs one plan at a time, step by step: the operation, then the condition on the newest view. A
+ * step that fails or whose deadline passes ends the plan, unless it is optional. Part of
+ * core/machine.h, which alone calls the functions that change a run.
+ */
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -11,9 +13,9 @@
 #include "sidecar/core/plan.h"
 
 enum run_phase {
-    RUN_OPERATING, /* the operation of the step is under way */
-    RUN_AWAITING,  /* it has succeeded; the condition does not hold yet */
-    RUN_BROKEN,    /* it has failed */
+    RUN_OPERATING, /* the step's operation is in progress */
+    RUN_AWAITING,  /* the operation succeeded; the condition does not hold yet */
+    RUN_BROKEN,    /* the operation failed */
 };
 
 struct run {
@@ -41,5 +43,5 @@ void run_interrupt(struct run *run, const struct view *view, struct effects *eff
 /* `err` may be NULL. */
 void run_operation_ended(struct run *run, enum err_code code, const struct err *err,
                          struct effects *effects);
-/* The step is only a condition. */
+/* Reports that the current step has no operation, only a condition. */
 void run_no_operation(struct run *run, struct effects *effects);

@@ -15,8 +15,8 @@ struct slot_usage {
 struct storage_usage {
     struct volume data, wal;
     unsigned set_aside;       /* old data directories */
-    uint64_t archive_pending; /* files */
-    uint64_t archive_lag_s;   /* age of the oldest of them in pg_wal */
+    uint64_t archive_pending; /* number of files */
+    uint64_t archive_lag_s;   /* age of the oldest file in pg_wal that awaits archiving */
     size_t n_slots;
     struct slot_usage *slots; /* borrowed */
 };
@@ -26,8 +26,8 @@ bool space_is_low(struct volume volume, bool was_low);
 
 enum slot_pressure {
     SLOT_FINE,
-    SLOT_WARN,    /* it retains more than half as much WAL as there is free space */
-    SLOT_RELEASE, /* it retains more WAL than there is free space */
+    SLOT_WARN,    /* the slot retains more than half as much WAL as there is free space */
+    SLOT_RELEASE, /* the slot retains more WAL than there is free space */
 };
 /* `kept_anyway` is wal_keep_size: releasing a slot that retains less frees nothing. */
 enum slot_pressure space_slot_pressure(struct volume wal, uint64_t retained, uint64_t kept_anyway);

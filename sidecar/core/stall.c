@@ -6,7 +6,7 @@
 
 enum {
     TEST_WRITE_SYNCS = 7, /* calls of fsync in PostgreSQL's test write */
-    VERIFIED_MS = 2000,   /* how long a passed test counts */
+    VERIFIED_MS = 2000,   /* how long a passed self-test stays valid */
     TAKEOVER_MS = 2000,   /* from the kill to the end of renewals, plus a promotion */
 };
 
@@ -17,8 +17,8 @@ int64_t stall_test_interval_ms(const struct policy *policy)
 
 /* ---- finding a stall ---- */
 
-static void consider(struct stall_verdict *found, const struct view *view,
-                     struct stall_verdict stall, int64_t after_ms)
+static void consider_stall(struct stall_verdict *found, const struct view *view,
+                           struct stall_verdict stall, int64_t after_ms)
 {
     if (!mono_is_so_for(stall.since, view->now, after_ms))
         return;
@@ -27,23 +27,26 @@ static void consider(struct stall_verdict *found, const struct view *view,
         *found = stall;
 }
 
-/* A primary can commit for a long time without its data volume, if WAL is on another. */
-static void consider_disk(struct stall_verdict *found, const struct view *view, struct mono since,
-                          int64_t after_ms, int syncs)
+/* A primary can keep committing while its data volume hangs, if WAL is on another volume. */
+static void consider_disk_stall(struct stall_verdict *found, const struct view *view,
+                                struct mono since, int64_t after_ms, int syncs)
 {
     const struct pg_view *pg = &view->pg;
     bool starts = pg->state == PG_STARTING && pg->timeline.tli == 0; /* it has never answered */
-    consider(found, view, (struct stall_verdict){ STALL_DISK, since, pg->in_recovery || starts },
-             after_ms);
+    consider_stall(found, view,
+                   (struct stall_verdict){ STALL_DISK, since, pg->in_recovery || starts },
+                   after_ms);
     if (since.ms != 0 && pg->stall.clients_since.ms != 0 && !pg->in_recovery)
-        consider(
+        consider_stall(
             found, view,
             (struct stall_verdict){ STALL_DISK, mono_max(since, pg->stall.clients_since), true },
             syncs * view->policy.ttl_ms * 7 / 10);
 }
 
-/* PostgreSQL's test write calls fsync seven times, which a slow disk makes long. Only a standby that is about
- * to be promoted must be quick. */
+/*
+ * PostgreSQL's test write calls fsync seven times, so it takes long on a slow disk. Only a standby
+ * that is about to be promoted gets a short limit.
+ */
 static int64_t fsync_limit_ms(const struct view *view)
 {
     bool is_next =
@@ -51,26 +54,29 @@ static int64_t fsync_limit_ms(const struct view *view)
     return is_next ? view->policy.ttl_ms / 2 : stall_patience_ms(view, STALL_WAL);
 }
 
-/* Each threshold is what remains of one ttl after the time that it takes to notice that cause. */
+/* Each threshold is one ttl minus the time that it takes to notice that cause. */
 struct stall_verdict stall_find(const struct view *view)
 {
     const struct stall_facts *facts = &view->pg.stall;
     int64_t ttl_ms = view->policy.ttl_ms;
     struct stall_verdict found = { .cause = STALL_NONE };
-    consider(&found, view, (struct stall_verdict){ STALL_KILLED, facts->killed_since, true },
-             ttl_ms / 2);
+    consider_stall(&found, view, (struct stall_verdict){ STALL_KILLED, facts->killed_since, true },
+                   ttl_ms / 2);
     if (view->pg.state == PG_UP)
-        consider(&found, view,
-                 (struct stall_verdict){ STALL_SHUTDOWN, facts->shutdown_since, true }, ttl_ms / 4);
+        consider_stall(&found, view,
+                       (struct stall_verdict){ STALL_SHUTDOWN, facts->shutdown_since, true },
+                       ttl_ms / 4);
     if (found.cause != STALL_NONE)
         return found;
-    consider(&found, view, (struct stall_verdict){ STALL_WAL, facts->wal_since, true },
-             ttl_ms * 7 / 10);
-    consider(&found, view, (struct stall_verdict){ STALL_CONNECT, facts->connect_since, true },
-             ttl_ms * 11 / 20);
-    consider(&found, view, (struct stall_verdict){ STALL_STREAM, facts->stream_since, true }, 0);
-    consider_disk(&found, view, facts->disk_since, ttl_ms / 2, 1);
-    consider_disk(&found, view, facts->fsync_since, fsync_limit_ms(view), TEST_WRITE_SYNCS);
+    consider_stall(&found, view, (struct stall_verdict){ STALL_WAL, facts->wal_since, true },
+                   ttl_ms * 7 / 10);
+    consider_stall(&found, view,
+                   (struct stall_verdict){ STALL_CONNECT, facts->connect_since, true },
+                   ttl_ms * 11 / 20);
+    consider_stall(&found, view, (struct stall_verdict){ STALL_STREAM, facts->stream_since, true },
+                   0);
+    consider_disk_stall(&found, view, facts->disk_since, ttl_ms / 2, 1);
+    consider_disk_stall(&found, view, facts->fsync_since, fsync_limit_ms(view), TEST_WRITE_SYNCS);
     return found;
 }
 
@@ -108,7 +114,10 @@ bool stall_wants_verification(const struct view *view)
            leader != NULL && leader->member.stalled;
 }
 
-/* After a stall of both members, the leader gets its full time again: it may be about to recover too. */
+/*
+ * If both members were stalled, the leader gets the full timeout again, because it may be about to
+ * recover too.
+ */
 bool stall_is_verified(const struct view *view)
 {
     const struct stall_facts *facts = &view->pg.stall;
@@ -119,7 +128,7 @@ bool stall_is_verified(const struct view *view)
     return stall_wants_verification(view) && passed && steady && !stall_is_suspected(view);
 }
 
-/* S4: once /sync has been reset, nobody else could be promoted. */
+/* S4: once the promotion has reset /sync, no other member could be promoted. */
 bool stall_bars_promotion(const struct view *view)
 {
     return view->pg.in_recovery && stall_find(view).blocks &&
@@ -136,14 +145,16 @@ void stall_show(const struct view *view, struct member *member)
 
 /* ---- the successor ---- */
 
-/* Its key could be the last one of a sidecar that has died since, so it must also respond. */
-static bool works(const struct peer *peer)
+/* The member key may be left over from a sidecar that has died, so the peer must also respond. */
+static bool peer_is_verified(const struct peer *peer)
 {
     return peer->has_key && peer->member.verified && peer->answered;
 }
 
-/* S1. A leader that is in recovery has acknowledged nothing. One that does not answer may have been
- * promoted since, if it has a deadline (L4). */
+/*
+ * S1. A leader in recovery has acknowledged no commits. If it does not answer queries and has a
+ * deadline, it may have been promoted since (L4).
+ */
 bool stall_standbys_have_all(const struct view *view)
 {
     if (!sync_in_force(&view->store.sync))
@@ -152,27 +163,28 @@ bool stall_standbys_have_all(const struct view *view)
 }
 
 /* S9: a voter has to write its configuration in order to vote. */
-static bool enough_voters_work(const struct view *view)
+static bool enough_voters_verified(const struct view *view)
 {
     const struct sync_state *sync = &view->store.sync;
     int working = 0;
     for (size_t i = 0; i < view->store.n_peers; i++) {
         const struct peer *peer = &view->store.peers[i];
-        working += works(peer) && names_has(&sync->standbys, peer->member.name);
+        working += peer_is_verified(peer) && names_has(&sync->standbys, peer->member.name);
     }
     return sync->quorum == 0 || working > sync->quorum;
 }
 
-static const struct peer *working_successor(const struct view *view)
+static const struct peer *verified_successor(const struct view *view)
 {
     for (size_t i = 0; i < view->store.n_peers; i++)
-        if (works(&view->store.peers[i]) && view_peer_is_ready(view, &view->store.peers[i]))
+        if (peer_is_verified(&view->store.peers[i]) &&
+            view_peer_is_ready(view, &view->store.peers[i]))
             return &view->store.peers[i];
     return NULL;
 }
 
-/* Why a stalled leader stays; NULL: it can be replaced. */
-static const char *why_it_stays(const struct view *view)
+/* Returns the reason why a stalled leader is not replaced, or NULL if it can be. */
+static const char *replacement_obstacle(const struct view *view)
 {
     if (view->policy.pause)
         return "the cluster is paused; to replace it, run \"pgvigilctl failover\"";
@@ -184,12 +196,12 @@ static const char *why_it_stays(const struct view *view)
     if (sync_in_force(&view->store.sync) && view->store.sync.standbys.n == 0)
         return "there is no synchronous standby; to accept the loss of commits, stop this member "
                "and run \"pgvigilctl failover\"";
-    if (working_successor(view) == NULL || !enough_voters_work(view))
+    if (verified_successor(view) == NULL || !enough_voters_verified(view))
         return "the standbys have not shown yet that they can take over";
     return NULL;
 }
 
-/* ---- words ---- */
+/* ---- messages ---- */
 
 static const char *const cause_texts[] = {
     [STALL_NONE] = "the checkpoint makes no progress",
@@ -216,7 +228,7 @@ void stall_raise_alarm(struct alarms *alarms, const struct view *view)
         (void)snprintf(outlook, sizeof(outlook), "%s",
                        "Run \"pg_ctl stop -m fast\" or \"pgvigilctl restart\"");
     } else if (stall.cause != STALL_KILLED && stall_of_leader(view)) {
-        const char *why = why_it_stays(view);
+        const char *why = replacement_obstacle(view);
         (void)snprintf(outlook, sizeof(outlook), "This leader %s%s",
                        why != NULL ? "is not replaced: " : "is replaced unless it recovers",
                        why != NULL ? why : "");
@@ -227,5 +239,5 @@ void stall_raise_alarm(struct alarms *alarms, const struct view *view)
 
 const struct peer *stall_successor(const struct view *view)
 {
-    return why_it_stays(view) == NULL ? working_successor(view) : NULL;
+    return replacement_obstacle(view) == NULL ? verified_successor(view) : NULL;
 }

@@ -1,6 +1,8 @@
 #pragma once
-/* A PostgreSQL that runs but makes no progress: when that is reported, and when a leader is replaced for
- * it (design H1). Pure. The rule is rule_stalled. */
+/*
+ * H1: decides when a PostgreSQL that runs but makes no progress is reported, and when such a leader
+ * is replaced. The functions are pure. The rule is rule_stalled.
+ */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -11,7 +13,7 @@ enum { STALL_SUSPECT_MS = 400 }; /* below SYNC_RETURN_MS */
 
 enum stall_cause {
     STALL_NONE,
-    STALL_WAL,      /* nothing is committed, or flushed by a standby */
+    STALL_WAL,      /* no WAL is flushed although a commit or the WAL receiver waits */
     STALL_CONNECT,  /* the postmaster accepts no connection */
     STALL_DISK,     /* a volume completes no write */
     STALL_STREAM,   /* a WAL sender or receiver does not run */
@@ -22,21 +24,24 @@ enum stall_cause {
 struct stall_verdict {
     enum stall_cause cause;
     struct mono since;
-    bool
-        blocks; /* the member cannot serve; otherwise a disk hangs, and clients do not wait for it yet */
+    /* The member cannot serve clients. False if a disk hangs but no client waits for it yet. */
+    bool blocks;
 };
 
-/* The stall that has lasted long enough to be reported. Of several, the oldest that blocks. */
+/*
+ * Returns the stall that has lasted long enough to be reported. Of several, the oldest blocking one
+ * is chosen.
+ */
 struct stall_verdict stall_find(const struct view *view);
 
-/* There are first signs. Commits that wait then say nothing about the standbys. */
+/* There are early signs of a stall. Waiting commits are then no evidence against the standbys. */
 bool stall_is_suspected(const struct view *view);
 
 /* This member leads and is stalled. Its member key reports it, so the standbys test themselves. */
 bool stall_of_leader(const struct view *view);
-/* This member is a standby that is asked to. */
+/* This member is a standby, and the stalled leader asks for a self-test. */
 bool stall_wants_verification(const struct view *view);
-/* It has just passed that test, and has not been stalled itself lately. */
+/* This standby has just passed the self-test, and has not been stalled itself recently. */
 bool stall_is_verified(const struct view *view);
 
 /* This member is stalled, and must leave a promotion to others. */
@@ -46,13 +51,13 @@ bool stall_bars_promotion(const struct view *view);
 bool stall_standbys_have_all(const struct view *view);
 /* The standby that can replace this stalled leader without a request; NULL: the leader stays. */
 const struct peer *stall_successor(const struct view *view);
-/* How long a stall is endured before that. */
+/* How long a stall must last before the leader is replaced. */
 int64_t stall_patience_ms(const struct view *view, enum stall_cause cause);
 
 const char *stall_text(enum stall_cause cause);
-/* Sets the marks of the member key, and nofailover on a stalled standby. */
+/* Sets the stalled and verified flags in the member key, and nofailover on a stalled standby. */
 void stall_show(const struct view *view, struct member *member);
 void stall_raise_alarm(struct alarms *alarms, const struct view *view);
 
-/* The pause between two test connections, and between two test writes. */
+/* The interval between two test connections, and between two test writes. */
 int64_t stall_test_interval_ms(const struct policy *policy);

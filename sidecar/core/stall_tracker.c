@@ -4,8 +4,10 @@
 
 #include "sidecar/core/stall.h"
 
-/* A working WAL sender or receiver exits when its peer is silent. One that is still there later is not
- * running, so the fault is on this member. */
+/*
+ * A working WAL sender or receiver exits when its peer is silent. One that is still there later is
+ * not running, so the fault is on this member.
+ */
 static void track_stream(struct stall_tracker *tracker, struct stall_facts *facts,
                          const struct stall_sample *sample, struct mono at, int64_t ttl_ms)
 {
@@ -19,10 +21,10 @@ static void track_stream(struct stall_tracker *tracker, struct stall_facts *fact
 void stall_track(struct stall_tracker *tracker, struct stall_facts *facts,
                  const struct stall_sample *sample, struct mono at, int64_t ttl_ms)
 {
-    bool stands = sample->position == tracker->last.position;
-    mono_keep_since(&facts->wal_since, stands && sample->wal_waits, at);
-    mono_keep_since(&facts->clients_since, stands && sample->clients_wait, at);
-    mono_keep_since(&tracker->io_since, stands && sample->io_waits, at);
+    bool unchanged = sample->position == tracker->last.position;
+    mono_keep_since(&facts->wal_since, unchanged && sample->wal_waits, at);
+    mono_keep_since(&facts->clients_since, unchanged && sample->clients_wait, at);
+    mono_keep_since(&tracker->io_since, unchanged && sample->io_waits, at);
     mono_keep_since(&facts->checkpoint_ignored_since, sample->checkpoint_ignored, at);
     mono_keep_since(&tracker->sync_since, sample->checkpoint_syncs, at);
     mono_keep_since(&facts->shutdown_since, sample->shuts_down, at);

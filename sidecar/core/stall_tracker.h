@@ -1,5 +1,5 @@
 #pragma once
-/* Turns the probe's samples into the stall facts that SQL can show (design H1). Pure. */
+/* Derives from the probe's samples the stall facts that are visible in SQL (H1). Pure. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -14,23 +14,28 @@ struct stall_sample {
     bool checkpoint_ignored; /* see struct stall_facts */
     bool checkpoint_syncs;
     bool shuts_down;
-    /* Identifies the last message of the synchronous WAL senders while commits wait for them, or of a
-     * standby's idle WAL receiver; 0: there is no such process. */
+    /*
+     * Identifies the last message of the synchronous WAL senders while commits wait for them, or of
+     * a standby's idle WAL receiver; 0: there is no such process.
+     */
     int64_t stream;
-    int64_t stream_timeout_ms; /* after which a working one exits; 0: never */
+    int64_t stream_timeout_ms; /* a working process exits after this much silence; 0: never */
 };
 
 struct stall_tracker {
     struct stall_sample last;
     struct mono io_since;     /* processes wait for I/O, and the position is the same */
     struct mono sync_since;   /* the checkpointer is in fsync */
-    struct mono stream_since; /* `stream` is the same */
+    struct mono stream_since; /* the sample's `stream` is unchanged */
 };
 
 void stall_track(struct stall_tracker *tracker, struct stall_facts *facts,
                  const struct stall_sample *sample, struct mono at, int64_t ttl_ms);
 /* There was progress, or the server is shutting down: earlier samples no longer count. */
 void stall_track_reset(struct stall_tracker *tracker, struct stall_facts *facts);
-/* The sidecar did not run until `resumed_at`, and could not have seen a test finish: every wait begins again.
- * A suspicion stays, because it keeps the leader from removing its synchronous standby. */
+/*
+ * Restarts the timing of every wait, because the sidecar did not run until `resumed_at` and could
+ * not have seen a test finish. A suspected stall stays suspected, which keeps the leader from
+ * removing its synchronous standby.
+ */
 void stall_facts_discount(struct stall_facts *facts, struct mono resumed_at);

@@ -1,18 +1,20 @@
 #pragma once
-/* How a step is carried out. A step is an operation (may be absent) and then a condition
- * (core/await.h). The operation half of each kind lives in steps_store.c or steps_postgres.c. */
+/*
+ * The interface for carrying out a step of a plan. A step is an optional operation followed by a
+ * condition (core/await.h). The operations are in act/steps_store.c and postgres/steps/.
+ */
 #include <stdbool.h>
 
 #include "base/err.h"
 #include "sidecar/core/await.h"
 #include "sidecar/core/plan.h"
 
-/* One operation under way. Freeing it cancels what can be cancelled; `done` is not called then. */
+/* An operation in progress. Freeing it cancels it as far as possible, and `done` is not called. */
 struct step_op {
     void (*free)(struct step_op *op);
 };
 
-/* Runs exactly once, from the loop, never from inside the start. */
+/* Called exactly once, from the event loop, and never by the function that starts the operation. */
 typedef void step_done_fn(void *arg, enum err_code code, const struct err *err);
 
 struct step_call {

@@ -8,7 +8,7 @@
 
 enum { STEP_MS = 3000 }; /* the longest that a step may take */
 
-/* What a step is built from, and into. */
+/* The inputs and outputs of the functions that build a step's transaction. */
 struct build {
     struct store_step *op;
     struct txn *txn;
@@ -16,7 +16,7 @@ struct build {
     const struct lease *lease;
     const struct store_step_input *in;
     const struct view *view;
-    const struct store_view *store;
+    const struct store_view *dcs;
     struct err *err;
 };
 
@@ -25,8 +25,8 @@ static enum err_code refuse(const struct build *b, const char *why)
     return err_set(b->err, ERR_REFUSED, "%s", why);
 }
 
-/* L8: whoever rewrites the holder record while fencing is suspended says so there. */
-static enum txn_mark current_mark(const struct build *b)
+/* L8: a rewrite of the holder record must keep its flag while fencing is suspended. */
+static enum txn_mark current_holder_flag(const struct build *b)
 {
     return b->view->guard.lifted ? TXN_LIFTED : TXN_UNMARKED;
 }
@@ -37,12 +37,14 @@ static void expect_leadership(const struct build *b)
     txn_expect(b->txn, TXN_LEADER, TXN_MOD_REVISION, b->lease->mod_revision);
 }
 
-/* S3: "Every write of /sync compares its mod_revision and the leader key's mod_revision." As of the
- * plan's own last write, otherwise of the view. */
+/*
+ * S3: the mod_revision that a write of /sync compares. It comes from the plan's own last write, or
+ * else from the view.
+ */
 static int64_t sync_revision(const struct build *b)
 {
     int64_t own = b->in->memory->sync_mod_revision;
-    return own != 0 ? own : b->store->sync.mod_revision;
+    return own != 0 ? own : b->dcs->sync.mod_revision;
 }
 
 static void put_sync(const struct build *b, const struct names *standbys)
@@ -60,7 +62,9 @@ static bool is_bootstrapping(const struct build *b)
     return value != NULL && value[0] == '\0' && b->in->initialize.lease == b->op->lease;
 }
 
-/* Part 6: "one node wins `initialize` (held under its lease while empty)". */
+/*
+ * One member creates /initialize. While the value is empty, it is attached to that member's lease.
+ */
 static enum err_code create_initialize(const struct build *b)
 {
     if (b->op->lease == 0)
@@ -90,12 +94,14 @@ static enum err_code write_initialize(const struct build *b)
     return ERR_OK;
 }
 
-/* S1: other members may already be up and lack commits that this one has. This server is down and cannot
- * report its position, so /sync says from the start whose data count. */
-static enum err_code claim(const struct build *b)
+/*
+ * S1: other members may already be up and lack commits that this one has. This server is down and
+ * cannot report its position, so the same transaction writes a /sync that names only this member.
+ */
+static enum err_code claim_cluster(const struct build *b)
 {
     enum err_code code = write_initialize(b);
-    if (b->txn->n_writes > 0 && !sync_in_force(&b->store->sync))
+    if (b->txn->n_writes > 0 && !sync_in_force(&b->dcs->sync))
         put_sync(b, &(struct names){ .n = 0 });
     return code;
 }
@@ -103,7 +109,7 @@ static enum err_code claim(const struct build *b)
 static enum err_code write_config(const struct build *b)
 {
     if (b->in->config_exists)
-        return ERR_OK; /* an operator wrote it first */
+        return ERR_OK; /* an administrator created /config first */
     if (!b->in->has_value)
         return refuse(b, "could not build the initial dynamic configuration");
     txn_expect(b->txn, TXN_CONFIG, TXN_CREATE_REVISION, 0);
@@ -113,40 +119,45 @@ static enum err_code write_config(const struct build *b)
 
 /* --- the leader key --- */
 
-/* L6, L7, L8: "The transaction that takes the key also writes the holder record". It compares that the
- * key is absent, that the holder record, /sync, config and /failsafe are those that the decision was
- * based on, and that nobody has renewed since the last trace that we know of: a lagging watch must not
- * end another member's holding early (I1). */
-static enum err_code take_key(const struct build *b)
+/*
+ * L6, L7, L8: acquires the leader key and writes the holder record. The transaction requires that
+ * the key is absent, and that the holder record, /sync, /config and /failsafe are those that the
+ * decision was based on. The renewal record must also be unchanged, so that a lagging watch cannot
+ * end another member's ownership early (I1).
+ */
+static enum err_code acquire_key(const struct build *b)
 {
-    const struct store_view *store = b->store;
+    const struct store_view *dcs = b->dcs;
     if (b->op->lease == 0)
         return refuse(b, "this member has no etcd lease yet");
-    bool retake = view_may_retake(b->view);
-    if (b->lease->owns_key && !retake)
+    bool reacquire = view_may_retake(b->view);
+    if (b->lease->owns_key && !reacquire)
         return refuse(b, "this member already holds the leader key");
-    if (!retake && !lease_may_take(&store->holder, b->op->lease))
+    if (!reacquire && !lease_may_take(&dcs->holder, b->op->lease))
         return refuse(b, "the previous leader's lease may not have expired yet");
     int64_t config = b->in->memory->config_mod_revision;
     if (config == 0)
-        config = store->config_mod_revision;
+        config = dcs->config_mod_revision;
     txn_expect(b->txn, TXN_LEADER, TXN_CREATE_REVISION, 0);
-    txn_expect(b->txn, TXN_HOLDER, TXN_MOD_REVISION, store->holder.mod_revision);
+    txn_expect(b->txn, TXN_HOLDER, TXN_MOD_REVISION, dcs->holder.mod_revision);
     txn_expect(b->txn, TXN_SYNC, TXN_MOD_REVISION, sync_revision(b));
     txn_expect(b->txn, TXN_CONFIG, TXN_MOD_REVISION, config);
-    txn_expect(b->txn, TXN_FAILSAFE, TXN_MOD_REVISION, store->failsafe_mod_revision);
-    if (!retake) /* otherwise the trace is our own */
-        txn_expect(b->txn, TXN_RENEWED, TXN_MOD_REVISION, store->renewed_mod_revision);
+    txn_expect(b->txn, TXN_FAILSAFE, TXN_MOD_REVISION, dcs->failsafe_mod_revision);
+    if (!reacquire) /* when reacquiring, the renewal record is our own */
+        txn_expect(b->txn, TXN_RENEWED, TXN_MOD_REVISION, dcs->renewed_mod_revision);
     txn_put(b->txn, TXN_LEADER, b->op->lease);
-    txn_put_holder(b->txn, b->op->lease, current_mark(b));
+    txn_put_holder(b->txn, b->op->lease, current_holder_flag(b));
     keeper_tries(b->keeper);
-    txn_put_trace(b->txn, b->lease, b->in->now); /* the take may count as a renewal (lease_take) */
+    /* Acquiring the key may count as a renewal (lease_take). */
+    txn_put_trace(b->txn, b->lease, b->in->now);
     return ERR_OK;
 }
 
-/* L7: "a new sidecar adopts the key only if cookie and key agree, and adopting rewrites the key, so
- * that its mod_revision changes and a late release of the former process fails". We adopt our own key
- * again if its renewal came too late and PostgreSQL is down. */
+/*
+ * L7: a new sidecar adopts the leader key only if it matches the guard's cookie. Adoption rewrites
+ * the key, which changes its mod_revision, so that a delayed release by the previous process fails.
+ * A process also adopts its own key again if a renewal came too late and PostgreSQL is down.
+ */
 static enum err_code adopt_key(const struct build *b)
 {
     const struct guard_view *guard = &b->view->guard;
@@ -164,36 +175,41 @@ static enum err_code adopt_key(const struct build *b)
     op->lease = op->adoption.lease_id;
     txn_expect(b->txn, TXN_LEADER, TXN_CREATE_REVISION, op->adoption.create_revision);
     txn_expect(b->txn, TXN_LEADER, TXN_LEASE, op->lease);
-    /* A delayed attempt of our own must not move the key past the revision that we know. */
-    txn_expect(b->txn, TXN_LEADER, TXN_MOD_REVISION, b->store->leader_mod_revision);
+    /* A delayed earlier attempt must not change the key after this one has applied. */
+    txn_expect(b->txn, TXN_LEADER, TXN_MOD_REVISION, b->dcs->leader_mod_revision);
     txn_put(b->txn, TXN_LEADER, op->lease);
-    txn_put_holder(b->txn, op->lease, current_mark(b));
+    txn_put_holder(b->txn, op->lease, current_holder_flag(b));
     return ERR_OK;
 }
 
-/* L8. Written even if the mark is there: the new revision fails a delayed end of an earlier suspension.
- * Without the key, the record keeps the lease that the other members would wait for (L7). */
-static enum err_code mark_lifted(const struct build *b)
+/*
+ * L8. The record is written even if the flag is set already, so that a delayed attempt to clear an
+ * earlier suspension fails. Without the leader key, the record keeps the lease that the other
+ * members would wait for (L7).
+ */
+static enum err_code set_suspended_flag(const struct build *b)
 {
-    const struct store_view *store = b->store;
+    const struct store_view *dcs = b->dcs;
     bool leads = b->lease->owns_key;
-    if (!leads && (b->view->guard.tree_alive || !store->holder.exists || view_other_leads(b->view)))
+    if (!leads && (b->view->guard.tree_alive || !dcs->holder.exists || view_other_leads(b->view)))
         return refuse(b, "this member does not hold the leader key");
     if (leads)
         expect_leadership(b);
     else
-        txn_expect(b->txn, TXN_LEADER, TXN_CREATE_REVISION, store->leader_create_revision);
-    txn_expect(b->txn, TXN_HOLDER, TXN_MOD_REVISION, store->holder.mod_revision);
-    txn_expect(b->txn, TXN_CONFIG, TXN_MOD_REVISION, store->config_mod_revision);
-    txn_put_holder(b->txn, leads ? b->op->lease : store->holder.lease_id, TXN_LIFTED);
+        txn_expect(b->txn, TXN_LEADER, TXN_CREATE_REVISION, dcs->leader_create_revision);
+    txn_expect(b->txn, TXN_HOLDER, TXN_MOD_REVISION, dcs->holder.mod_revision);
+    txn_expect(b->txn, TXN_CONFIG, TXN_MOD_REVISION, dcs->config_mod_revision);
+    txn_put_holder(b->txn, leads ? b->op->lease : dcs->holder.lease_id, TXN_LIFTED);
     return ERR_OK;
 }
 
-/* L8: the last leader has seen the pause end. If the key is not this process's, its PostgreSQL is down,
- * and the others then wait only for the lease in the record (L7). */
-static enum err_code clear_lifted(const struct build *b)
+/*
+ * L8: the last leader has seen the pause end. If the key is not this process's, its PostgreSQL is
+ * down, and the others then wait only for the lease in the record (L7).
+ */
+static enum err_code clear_suspended_flag(const struct build *b)
 {
-    const struct lease_holder *holder = &b->store->holder;
+    const struct lease_holder *holder = &b->dcs->holder;
     bool leads = b->lease->owns_key;
     if (!holder->exists || !holder->lifted)
         return ERR_OK;
@@ -206,8 +222,10 @@ static enum err_code clear_lifted(const struct build *b)
     return ERR_OK;
 }
 
-/* L7: "A release also compares mod_revision"; "a release that was sent ends the holding, whatever
- * the reply". */
+/*
+ * L7: a release also compares the key's mod_revision. Sending it ends ownership of the key,
+ * whatever the reply.
+ */
 static enum err_code release_key(const struct build *b)
 {
     expect_leadership(b);
@@ -221,15 +239,18 @@ static enum err_code release_key(const struct build *b)
     return ERR_OK;
 }
 
-/* L7: "A holder whose key vanished gives that lease up as soon as its Postgres is down." If the holder
- * record still names the lease, it is marked first, so that nobody waits for a holding that is over. */
+/*
+ * L7: a leader whose key has disappeared revokes its lease as soon as PostgreSQL is down. If the
+ * holder record still names the lease, it is first marked as released, so that no member waits for
+ * the lease to expire.
+ */
 static enum err_code revoke_lease(const struct build *b)
 {
-    const struct lease_holder *holder = &b->store->holder;
+    const struct lease_holder *holder = &b->dcs->holder;
     if (b->op->lease == 0)
         return refuse(b, "this member has no lease");
     b->op->revokes = true;
-    if (b->store->leader_exists || !holder->exists || holder->lease_id != b->op->lease ||
+    if (b->dcs->leader_exists || !holder->exists || holder->lease_id != b->op->lease ||
         holder->released)
         return ERR_OK;
     txn_expect(b->txn, TXN_LEADER, TXN_CREATE_REVISION, 0);
@@ -239,7 +260,7 @@ static enum err_code revoke_lease(const struct build *b)
     return ERR_OK;
 }
 
-/* L4: the deadline that the guard has to acknowledge. */
+/* L4: sends the deadline to the guard again, which must acknowledge it. */
 static enum err_code repeat_deadline(const struct build *b)
 {
     keeper_repeat(b->keeper, b->in->now);
@@ -248,8 +269,10 @@ static enum err_code repeat_deadline(const struct build *b)
 
 /* --- /sync --- */
 
-/* S2: "the /sync write that adds a member compares that id": the member's data must be what it was
- * before anybody looked at its walsender. */
+/*
+ * S2: a write of /sync compares each standby's data ID. The standby's data must not have been
+ * replaced since its WAL sender was checked.
+ */
 static void expect_data_id(const struct build *b, size_t standby)
 {
     struct txn_compare compare = { .key = TXN_DATA_ID,
@@ -277,9 +300,9 @@ static enum err_code write_sync(const struct build *b)
 static enum err_code narrow_sync(const struct build *b)
 {
     struct names complete = await_complete_standbys(b->view);
-    /* In pause no other member would take the key, so the candidate has to stay a voter. */
+    /* During a pause only the candidate may acquire the key, so it has to stay a voter. */
     if (complete.n == 0 ||
-        (b->view->policy.pause && !names_has(&complete, b->store->failover.candidate)))
+        (b->view->policy.pause && !names_has(&complete, b->dcs->failover.candidate)))
         return ERR_OK;
     expect_leadership(b);
     put_sync(b, &complete);
@@ -296,18 +319,18 @@ static enum err_code delete_sync(const struct build *b)
     return ERR_OK;
 }
 
-/* S2: "A member clones only while /sync does not name it, and writes a new data id first". */
+/* S2: a member clones only while /sync does not name it, and first writes a new data ID. */
 static enum err_code write_data_id(const struct build *b)
 {
-    if (sync_names(&b->store->sync, b->txn->self))
+    if (sync_names(&b->dcs->sync, b->txn->self))
         return refuse(b, "cannot replace the data while /sync names this member");
     b->txn->data_id = b->in->data_id;
-    txn_expect(b->txn, TXN_SYNC, TXN_MOD_REVISION, b->store->sync.mod_revision);
+    txn_expect(b->txn, TXN_SYNC, TXN_MOD_REVISION, b->dcs->sync.mod_revision);
     txn_put(b->txn, TXN_DATA_ID, 0);
     return ERR_OK;
 }
 
-static enum err_code ask_out(const struct build *b)
+static enum err_code request_sync_removal(const struct build *b)
 {
     b->op->asks_out = true;
     return ERR_OK;
@@ -315,10 +338,13 @@ static enum err_code ask_out(const struct build *b)
 
 /* --- other keys --- */
 
-/* S7: a manual failover gave up what the new leader lacks, so no other member is to be measured by it. */
+/*
+ * S7: a manual failover gave up the WAL that the new leader lacks, so the confirmed position no
+ * longer applies to any member.
+ */
 static enum err_code drop_confirmed(const struct build *b)
 {
-    if (!b->store->confirmed_exists)
+    if (!b->dcs->confirmed_exists)
         return ERR_OK;
     expect_leadership(b);
     txn_delete(b->txn, TXN_CONFIRMED);
@@ -327,9 +353,9 @@ static enum err_code drop_confirmed(const struct build *b)
 
 static enum err_code clear_failover(const struct build *b)
 {
-    if (!b->store->failover.exists)
+    if (!b->dcs->failover.exists)
         return ERR_OK;
-    txn_expect(b->txn, TXN_FAILOVER, TXN_MOD_REVISION, b->store->failover.mod_revision);
+    txn_expect(b->txn, TXN_FAILOVER, TXN_MOD_REVISION, b->dcs->failover.mod_revision);
     txn_put(b->txn, TXN_FAILOVER, 0);
     return ERR_OK;
 }
@@ -349,13 +375,13 @@ static const struct {
 } builders[STEP_MAX] = {
     [STEP_CREATE_INITIALIZE] = { create_initialize, false },
     [STEP_WRITE_INITIALIZE] = { write_initialize, false },
-    [STEP_CLAIM] = { claim, false },
+    [STEP_CLAIM] = { claim_cluster, false },
     [STEP_WRITE_CONFIG] = { write_config, false },
-    [STEP_TAKE_KEY] = { take_key, false },
+    [STEP_TAKE_KEY] = { acquire_key, false },
     [STEP_GUARD_DEADLINE] = { repeat_deadline, false },
     [STEP_ADOPT_KEY] = { adopt_key, false },
-    [STEP_MARK_LIFTED] = { mark_lifted, false },
-    [STEP_CLEAR_LIFTED] = { clear_lifted, false },
+    [STEP_MARK_LIFTED] = { set_suspended_flag, false },
+    [STEP_CLEAR_LIFTED] = { clear_suspended_flag, false },
     [STEP_RELEASE_KEY] = { release_key, true },
     [STEP_REVOKE_LEASE] = { revoke_lease, false },
     [STEP_WRITE_SYNC] = { write_sync, true },
@@ -364,7 +390,7 @@ static const struct {
     [STEP_DROP_CONFIRMED] = { drop_confirmed, true },
     [STEP_CLEAR_FAILOVER] = { clear_failover, false },
     [STEP_WRITE_DATA_ID] = { write_data_id, false },
-    [STEP_ASK_OUT] = { ask_out, false },
+    [STEP_ASK_OUT] = { request_sync_removal, false },
     [STEP_WRITE_HISTORY] = { write_history, true },
 };
 
@@ -388,7 +414,7 @@ enum err_code store_step_begin(struct store_step *op, struct keeper *keeper,
                                  .lease = &keeper->lease,
                                  .in = input,
                                  .view = input->view,
-                                 .store = &input->view->store,
+                                 .dcs = &input->view->store,
                                  .err = err };
     if (builders[op->kind].needs_key && !keeper->lease.owns_key)
         return refuse(&build, "this member does not hold the leader key");
@@ -420,14 +446,17 @@ void store_step_failed(const struct store_step *op, struct keeper *keeper, enum 
 {
     if (keeper->lease.id != op->lease)
         return;
-    /* L7: after a failed release the lease is no longer renewed, so the key ends in any case. It is not
-     * revoked: another process of our name may have adopted the key under it. */
+    /*
+     * L7: after a failed release the lease is no longer renewed, so the key expires in any case.
+     * The lease is not revoked, because another process with this member's name may have adopted
+     * the key under it.
+     */
     if (op->kind == STEP_RELEASE_KEY)
         keeper_forget(keeper, now);
     else if (code == ERR_NOT_FOUND)
         keeper_missed(keeper, op->lease, now);
     else if (code == ERR_TIMEOUT && op->kind == STEP_TAKE_KEY)
-        keeper_give_up(keeper, now); /* a key that may be ours goes with the lease */
+        keeper_give_up(keeper, now); /* If the key was acquired, it ends with the lease. */
 }
 
 /* The lease may end at any time from now on, whatever the reply, so it is not used again. */

@@ -1,7 +1,9 @@
 #pragma once
-/* The steps that write to etcd (core/plan.h): what each one compares and writes, and what its result
- * means for the lease and the plan. act/steps_store.c and the simulation send the requests. Every call
- * here may leave effects in the keeper. */
+/*
+ * The steps that write to etcd (core/plan.h): the comparisons and writes of each one, and the
+ * effect of its result on the lease and the plan. act/steps_store.c and the simulation send the
+ * requests. Every call here may leave effects in the keeper.
+ */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -31,23 +33,28 @@ struct store_step_input {
     uint64_t data_id; /* WRITE_DATA_ID: a random number */
 };
 
-/* The caller sends `txn` if it has writes, then revokes or asks to leave /sync if told to. A step with
- * none of these is complete. */
+/*
+ * The caller sends `txn` if it has writes. It then revokes the lease or asks to leave /sync if the
+ * flags below are set. A step with none of these is complete.
+ */
 struct store_step {
     enum step_kind kind;
     struct mono deadline;
     int64_t lease; /* the lease that the step acts under */
     struct txn txn;
-    bool revokes;  /* `lease`, whatever became of the transaction */
+    bool revokes;  /* revoke `lease`, whatever the result of the transaction */
     bool asks_out; /* publish nosync in the member key and wait until it is written (S5) */
     struct lease_adoption adoption;
 };
 
 bool store_step_handles(enum step_kind kind);
-/* Errors: ERR_REFUSED, ERR_CONFLICT. Nothing is to be sent then. */
+/* Builds the step. On ERR_REFUSED or ERR_CONFLICT, nothing must be sent. */
 enum err_code store_step_begin(struct store_step *op, struct keeper *keeper,
                                const struct store_step_input *input, struct err *err);
-/* The transaction applied at applied->revision. Error: ERR_CONFLICT, the lease was lost meanwhile. */
+/*
+ * Reports that the transaction was applied at applied->revision. Returns ERR_CONFLICT if the lease
+ * was lost meanwhile.
+ */
 enum err_code store_step_applied(const struct store_step *op, struct keeper *keeper,
                                  struct plan_memory *memory, const struct lease_taken *applied,
                                  struct err *err);
@@ -55,5 +62,5 @@ enum err_code store_step_applied(const struct store_step *op, struct keeper *kee
  * while its transaction is under way. ERR_NOT_FOUND: the lease of a put is gone. */
 void store_step_failed(const struct store_step *op, struct keeper *keeper, enum err_code code,
                        struct mono now);
-/* The revocation was sent. */
+/* Reports that the request to revoke the lease was sent. */
 void store_step_revoking(const struct store_step *op, struct keeper *keeper, struct mono now);

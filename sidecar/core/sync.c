@@ -7,16 +7,18 @@
 #include "sidecar/core/cascade.h"
 
 static const struct peer *best_joiner(const struct view *view, const struct names *present);
-static const struct late *find_late(const struct memory *memory, const char *name);
+static const struct late *find_backoff(const struct memory *memory, const char *name);
 
-/* S5: commits wait, and the position that they wait for (flush, or replay with remote_apply) has not
- * advanced for ttl. */
-static bool silent(const struct view *view, const struct peer *peer)
+/*
+ * S5: commits wait, and the position that they wait for (flush, or replay with remote_apply) has
+ * not advanced for ttl.
+ */
+static bool is_silent(const struct view *view, const struct peer *peer)
 {
     return view->pg.waiters > 0 && mono_diff(view->now, peer->progress_at) > view->policy.ttl_ms;
 }
 
-static bool stopped_in_order(const struct peer *peer)
+static bool reports_stopped(const struct peer *peer)
 {
     return peer->member.state == MEMBER_STOPPED || peer->member.state == MEMBER_STOPPING ||
            peer->member.state == MEMBER_CRASHED || peer->member.state == MEMBER_CREATING_REPLICA;
@@ -25,35 +27,38 @@ static bool stopped_in_order(const struct peer *peer)
 bool sync_lags(const struct view *view, const struct peer *peer)
 {
     const struct walsender *sender = view_walsender(view, peer->member.name);
-    int64_t most = view->policy.max_lag_on_syncnode;
-    if (most <= 0 || sender == NULL)
+    int64_t max_lag = view->policy.max_lag_on_syncnode;
+    if (max_lag <= 0 || sender == NULL)
         return false;
     bool in_replay = view->policy.remote_apply || peer->replay_owed;
     lsn_t position = in_replay ? sender->replay : sender->flush;
-    return position != LSN_NONE && position + (lsn_t)most < view->pg.position;
+    return position != LSN_NONE && position + (lsn_t)max_lag < view->pg.position;
 }
 
-/* It will not lead, or nobody hears it. */
-static bool is_unfit(const struct peer *peer)
+/* The peer is tagged nofailover or has no member key. */
+static bool cannot_lead(const struct peer *peer)
 {
     return peer != NULL && (peer->member.tags.nofailover || !peer->has_key);
 }
 
-/* Who is in /sync is who may lead next (S4): one that could not keeps no place there from one that could; nor
- * does it leave for one that has just failed to confirm, or several for one. */
-static bool makes_room(const struct view *view, const struct peer *peer)
+/*
+ * Only members of /sync may lead next (S4), so a standby that cannot lead is replaced by one that
+ * can. It is not replaced by a standby that recently failed to confirm WAL, and only one standby is
+ * removed at a time.
+ */
+static bool yields_to_candidate(const struct view *view, const struct peer *peer)
 {
     const struct names *present = &view->store.sync.standbys;
-    if (!is_unfit(peer) || (int)present->n < view->policy.sync_count)
+    if (!cannot_lead(peer) || (int)present->n < view->policy.sync_count)
         return false;
     const struct peer *joiner = best_joiner(view, present);
-    if (joiner == NULL || is_unfit(joiner))
+    if (joiner == NULL || cannot_lead(joiner))
         return false;
-    const struct late *late = find_late(&view->memory, joiner->member.name);
+    const struct late *late = find_backoff(&view->memory, joiner->member.name);
     if (late != NULL && mono_diff(view->now, late->retry_at) < SYNC_LATE_MAX_MS)
         return false;
     size_t first = 0;
-    while (!is_unfit(view_peer(view, present->name[first])))
+    while (!cannot_lead(view_peer(view, present->name[first])))
         first++;
     return strcmp(present->name[first], peer->member.name) == 0;
 }
@@ -68,17 +73,17 @@ const char *sync_fault(const struct view *view, const char *name)
     if (!cascade_is_direct(view, name))
         return "is tagged nostream or replicatefrom";
     bool gone = view_walsender(view, name) == NULL;
-    if (gone && stopped_in_order(peer))
+    if (gone && reports_stopped(peer))
         return "has stopped";
     if (gone && mono_diff(view->now, peer->walsender_gone) > SYNC_RETURN_MS)
         return "disconnected and did not reconnect";
-    if (silent(view, peer))
+    if (is_silent(view, peer))
         return "has not confirmed WAL for one ttl while commits are waiting";
     return NULL;
 }
 
-/* Why this member must leave /sync; NULL: it stays. */
-static const char *leaves(const struct view *view, const char *name)
+/* Returns the reason why this member must leave /sync, or NULL if it stays. */
+static const char *removal_reason(const struct view *view, const char *name)
 {
     const char *fault = sync_fault(view, name);
     if (fault != NULL)
@@ -86,19 +91,19 @@ static const char *leaves(const struct view *view, const char *name)
     const struct peer *peer = view_peer(view, name);
     if (sync_lags(view, peer) && sync_has_joiner(view))
         return "lags more than maximum_lag_on_syncnode, and another standby can replace it";
-    if (makes_room(view, peer))
+    if (yields_to_candidate(view, peer))
         return "is not a failover candidate, and another standby can replace it";
     return NULL;
 }
 
 static bool outranks(const struct peer *a, const struct peer *b)
 {
-    if (is_unfit(a) != is_unfit(b))
-        return is_unfit(b);
+    if (cannot_lead(a) != cannot_lead(b))
+        return cannot_lead(b);
     return a->member.tags.sync_priority > b->member.tags.sync_priority;
 }
 
-/* The first of `names` to give up its place; among equals, the last name. All of them are peers. */
+/* Returns the standby to remove first; among equals, the last one. Every name must be a peer. */
 static const struct peer *lowest_ranked(const struct view *view, const struct names *names)
 {
     const struct peer *lowest = view_peer(view, names->name[0]);
@@ -116,7 +121,7 @@ struct names sync_keep(const struct view *view, char ret_why[LIMIT_REASON])
     struct names keep = { .n = 0 };
     ret_why[0] = '\0';
     for (size_t i = 0; i < now->n; i++) {
-        const char *why = leaves(view, now->name[i]);
+        const char *why = removal_reason(view, now->name[i]);
         if (why == NULL)
             names_add(&keep, now->name[i]);
         else
@@ -154,14 +159,14 @@ bool sync_on_probation(const struct view *view, const char *name)
     return false;
 }
 
-/* A failure during the probation is the same one. A long time without any clears the record. */
+/* Failures during a probation count as one. The count restarts after a long time without any. */
 static void note_failure(struct memory *memory, struct mono now, const char *name)
 {
     size_t at = 0;
     while (at < memory->n_failed && strcmp(memory->failed[at].name, name) != 0)
         at++;
     if (at == LIMIT_MEMBERS)
-        at = memory->n_failed = 0; /* members have come and gone under new names */
+        at = memory->n_failed = 0; /* The table is full of former members' names. */
     struct late *failed = &memory->failed[at];
     if (at == memory->n_failed) {
         memory->n_failed++;
@@ -188,7 +193,7 @@ void sync_note_failures(struct view *view)
 
 /* ---- members that did not confirm in time ---- */
 
-static const struct late *find_late(const struct memory *memory, const char *name)
+static const struct late *find_backoff(const struct memory *memory, const char *name)
 {
     for (size_t i = 0; i < memory->n_late; i++)
         if (strcmp(memory->late[i].name, name) == 0)
@@ -196,48 +201,49 @@ static const struct late *find_late(const struct memory *memory, const char *nam
     return NULL;
 }
 
-static void forget_late(struct memory *memory, const char *name)
+static void clear_backoff(struct memory *memory, const char *name)
 {
     for (size_t i = 0; i < memory->n_late; i++)
         if (strcmp(memory->late[i].name, name) == 0)
             memory->late[i] = memory->late[--memory->n_late];
 }
 
-static bool owes(const struct late *late, const struct walsender *sender)
+static bool is_below_goal(const struct late *late, const struct walsender *sender)
 {
     return late != NULL && sender->flush < late->goal;
 }
 
-static bool held_back(const struct view *view, const struct walsender *sender)
+static bool is_in_backoff(const struct view *view, const struct walsender *sender)
 {
-    const struct late *late = find_late(&view->memory, sender->name);
+    const struct late *late = find_backoff(&view->memory, sender->name);
     bool commits_wait_anyway = view->policy.sync_strict && view->store.sync.standbys.n == 0;
-    return owes(late, sender) && mono_before(view->now, late->retry_at) && !commits_wait_anyway;
+    return is_below_goal(late, sender) && mono_before(view->now, late->retry_at) &&
+           !commits_wait_anyway;
 }
 
 const struct late *sync_late(const struct view *view)
 {
     for (size_t i = 0; i < view->pg.n_walsenders; i++)
-        if (held_back(view, &view->pg.walsenders[i]))
-            return find_late(&view->memory, view->pg.walsenders[i].name);
+        if (is_in_backoff(view, &view->pg.walsenders[i]))
+            return find_backoff(&view->memory, view->pg.walsenders[i].name);
     return NULL;
 }
 
-/* A voter is in /sync before commits have to wait for it. */
-static void note_late(struct memory *memory, const struct view *view, const char *name)
+/* Skips members of /sync, except in quorum mode: a voter is in /sync before commits wait for it. */
+static void start_backoff(struct memory *memory, const struct view *view, const char *name)
 {
     const struct walsender *sender = view_walsender(view, name);
     if (sender == NULL ||
         (names_has(&view->store.sync.standbys, name) && !view->policy.sync_quorum))
         return;
-    const struct late *former = find_late(memory, name);
+    const struct late *former = find_backoff(memory, name);
     struct late late = { .times = 1, .goal = view->pg.position };
-    if (owes(former, sender))
+    if (is_below_goal(former, sender))
         late.times = former->times + 1;
     late.retry_at = retry_time(view->now, late.times);
     note_failure(memory, view->now, name);
     (void)text_copy(late.name, LIMIT_NAME, name);
-    forget_late(memory, name);
+    clear_backoff(memory, name);
     if (memory->n_late < LIMIT_MEMBERS)
         memory->late[memory->n_late++] = late;
 }
@@ -249,13 +255,13 @@ void sync_note_growth(struct memory *memory, const struct view *view, const stru
         memory->grow_failed_at = view->now;
     for (size_t i = 0; i < step->names.n; i++) {
         if (completed)
-            forget_late(memory, step->names.name[i]);
+            clear_backoff(memory, step->names.name[i]);
         else if (step->kind == STEP_AWAIT_SYNC)
-            note_late(memory, view, step->names.name[i]);
+            start_backoff(memory, view, step->names.name[i]);
     }
 }
 
-/* ---- who joins ---- */
+/* ---- choosing standbys to add ---- */
 
 bool sync_may_join(const struct view *view, const struct peer *peer)
 {
@@ -264,19 +270,19 @@ bool sync_may_join(const struct view *view, const struct peer *peer)
         return false;
     if (!cascade_is_direct(view, peer->member.name))
         return false;
-    /* L6: who may race must be asked: /failsafe first, then /sync. */
+    /* L6: a member must be in /failsafe before it joins /sync, which allows it to race. */
     if (view->policy.failsafe && !names_has(&view->store.failsafe, peer->member.name))
         return false;
     if (sender == NULL || !sender->streaming || !sender->only_one || !sender->holds_slot)
         return false;
-    if (held_back(view, sender) || peer->replay_owed || sync_lags(view, peer))
+    if (is_in_backoff(view, sender) || peer->replay_owed || sync_lags(view, peer))
         return false;
     return sender->flush != LSN_NONE &&
            sender->flush + (lsn_t)catch_up_limit(view) >= view->pg.position;
 }
 
-/* The better one joins: who may fail over, then sync_priority, then the flush position, then name. */
-static bool joins_before(const struct view *view, const struct peer *a, const struct peer *b)
+/* Ranks failover candidates first, then by sync_priority, flush position and name. */
+static bool is_better_joiner(const struct view *view, const struct peer *a, const struct peer *b)
 {
     if (a->member.tags.nofailover != b->member.tags.nofailover)
         return b->member.tags.nofailover;
@@ -296,7 +302,7 @@ static const struct peer *best_joiner(const struct view *view, const struct name
         const struct peer *peer = &view->store.peers[i];
         if (names_has(present, peer->member.name) || !sync_may_join(view, peer))
             continue;
-        if (best == NULL || joins_before(view, peer, best))
+        if (best == NULL || is_better_joiner(view, peer, best))
             best = peer;
     }
     return best;
@@ -318,36 +324,38 @@ bool sync_expects_joiner(const struct view *view)
     return false;
 }
 
-/* A member with a higher sync_priority joins a full set, and sync_keep then removes the lowest ranked.
- * In that order, no commit is acknowledged with fewer copies than synchronous_node_count. */
-static void add_preferred(const struct view *view, struct names *grown)
+/*
+ * A member with a higher sync_priority joins a full set, and sync_keep then removes the lowest
+ * ranked. In that order, no commit is acknowledged with fewer copies than synchronous_node_count.
+ */
+static void add_preferred(const struct view *view, struct names *expanded)
 {
     char why[LIMIT_REASON];
-    struct names passed_over = *grown;
+    struct names passed_over = *expanded;
     for (size_t i = 0; i < view->store.n_peers; i++)
         if (sync_on_probation(view, view->store.peers[i].member.name))
             names_add(&passed_over, view->store.peers[i].member.name);
     const struct peer *joiner = best_joiner(view, &passed_over);
-    if (joiner == NULL || sync_keep(view, why).n != grown->n)
+    if (joiner == NULL || sync_keep(view, why).n != expanded->n)
         return;
-    const struct peer *lowest = lowest_ranked(view, grown);
+    const struct peer *lowest = lowest_ranked(view, expanded);
     if (outranks(joiner, lowest) &&
         joiner->member.tags.sync_priority > lowest->member.tags.sync_priority)
-        names_add(grown, joiner->member.name);
+        names_add(expanded, joiner->member.name);
 }
 
 struct names sync_grown(const struct view *view)
 {
-    struct names grown = view->store.sync.standbys;
-    if ((int)grown.n == view->policy.sync_count)
-        add_preferred(view, &grown);
-    while ((int)grown.n < view->policy.sync_count && !names_full(&grown)) {
-        const struct peer *joiner = best_joiner(view, &grown);
+    struct names expanded = view->store.sync.standbys;
+    if ((int)expanded.n == view->policy.sync_count)
+        add_preferred(view, &expanded);
+    while ((int)expanded.n < view->policy.sync_count && !names_full(&expanded)) {
+        const struct peer *joiner = best_joiner(view, &expanded);
         if (joiner == NULL)
             break;
-        names_add(&grown, joiner->member.name);
+        names_add(&expanded, joiner->member.name);
     }
-    return grown;
+    return expanded;
 }
 
 enum ssn_kind sync_ssn_for(const struct view *view, const struct names *standbys)
@@ -359,17 +367,19 @@ enum ssn_kind sync_ssn_for(const struct view *view, const struct names *standbys
 
 bool sync_is_covered(const struct view *view)
 {
-    const struct commit_rule promised = sync_rule(&view->store.sync);
+    const struct commit_rule recorded = sync_rule(&view->store.sync);
     const struct commit_rule enforced = ssn_rule(&view->pg.ssn_names, view->pg.ssn_any);
-    if (promised.needed == 0)
-        return promised.names.n == 0;
+    if (recorded.needed == 0)
+        return recorded.names.n == 0;
     return view->pg.ssn == SSN_NOBODY ||
-           (view->pg.ssn == SSN_NAMES && commit_rule_implies(&enforced, &promised));
+           (view->pg.ssn == SSN_NAMES && commit_rule_implies(&enforced, &recorded));
 }
 
-/* While the voters change, /sync also names those that leave (S8). What only they have must not bar the
- * others later, so only voters that commits wait for count. */
-static lsn_t confirmed_by(const struct view *view, const char *name)
+/*
+ * While the voters change, /sync also names those that are leaving (S8). WAL that only they have
+ * must not bar the others from promotion later, so only voters that commits wait for are counted.
+ */
+static lsn_t confirmed_flush_lsn(const struct view *view, const char *name)
 {
     const struct walsender *sender = view_walsender(view, name);
     bool counts = sender != NULL && (sender->sync || view->store.sync.quorum == 0);
@@ -384,10 +394,10 @@ lsn_t sync_confirmed(const struct view *view)
         rule.needed = enforced;
     lsn_t confirmed = LSN_NONE;
     for (size_t i = 0; i < rule.names.n; i++) {
-        lsn_t flush = confirmed_by(view, rule.names.name[i]);
+        lsn_t flush = confirmed_flush_lsn(view, rule.names.name[i]);
         int having = 0;
         for (size_t other = 0; other < rule.names.n; other++)
-            having += confirmed_by(view, rule.names.name[other]) >= flush;
+            having += confirmed_flush_lsn(view, rule.names.name[other]) >= flush;
         if (having >= rule.needed && flush > confirmed)
             confirmed = flush;
     }

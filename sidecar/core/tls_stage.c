@@ -62,7 +62,7 @@ static enum tls_stage next_stage(const struct tls_state *state, const struct tls
     return is_ready(view) ? TLS_STAGE_OFFERED : TLS_STAGE_PLAIN;
 }
 
-/* Of the others. */
+/* How many other members publish an https URL, and how many are able to use HTTPS. */
 struct rest_count {
     size_t https, able;
 };
@@ -141,15 +141,16 @@ static void raise_waiting(const struct tls_view *view, struct alarms *alarms)
 void tls_alarms(const struct tls_state *state, const struct tls_view *view, struct alarms *alarms)
 {
     bool wanted = view->require || state->stage >= TLS_STAGE_VERIFIED;
-    const char *stranger = state->stage == TLS_STAGE_OFFERED ? first_with_other_ca(view) : NULL;
+    const char *other_ca_member =
+        state->stage == TLS_STAGE_OFFERED ? first_with_other_ca(view) : NULL;
     if (wanted && !is_valid(view))
         alarm_raise(alarms, ALARM_TLS_REFUSED, "cannot use TLS: %s. Replace the certificate",
                     view->problem);
-    else if (stranger != NULL)
+    else if (other_ca_member != NULL)
         alarm_raise(
             alarms, ALARM_TLS_REFUSED,
             "cannot turn TLS on: %s trusts a different CA. Give all members the same CA file",
-            stranger);
+            other_ca_member);
     if (state->stage == TLS_STAGE_ON || !view->loaded || view->new_cluster)
         return;
     if (wanted)

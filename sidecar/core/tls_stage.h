@@ -1,6 +1,9 @@
 #pragma once
-/* When a member takes the next step in turning TLS on (design E6), from what all members publish. Each
- * step is taken only when every member can follow it, so the order of restarts does not matter. */
+/*
+ * E6: decides from the reports of all members when this member takes the next step in turning TLS
+ * on. Each step is taken only when every member can follow it, so the order of restarts does not
+ * matter.
+ */
 #include <stddef.h>
 
 #include "base/instant.h"
@@ -10,12 +13,14 @@
 
 enum { TLS_STEADY_MS = 3000 /* for PostgreSQL to reload, and for others to read a new api_url */ };
 
-/* Of a REST API that has a certificate, in order. */
+/* The stages of a REST API that has a certificate, in order. */
 enum tls_rest {
-    TLS_REST_UNKNOWN, /* etcd has not been read: publishes http, which may only read */
-    TLS_REST_HTTP,    /* accepts both; publishes http, since some member cannot use HTTPS */
-    TLS_REST_HTTPS,   /* accepts both; publishes https */
-    TLS_REST_CLOSED,  /* refuses plaintext */
+    /* Etcd has not been read yet; publishes http, and plaintext requests may only read. */
+    TLS_REST_UNKNOWN,
+    /* Accepts HTTP and HTTPS; publishes http, because some member cannot use HTTPS. */
+    TLS_REST_HTTP,
+    TLS_REST_HTTPS,  /* accepts HTTP and HTTPS; publishes https */
+    TLS_REST_CLOSED, /* refuses plaintext */
 };
 
 struct tls_other {
@@ -26,14 +31,14 @@ struct tls_other {
 struct tls_view {
     struct mono now;
     bool require;            /* pgvigil.tls.mode */
-    const char *problem;     /* with our certificate; "": none */
-    char ca[TLS_DIGEST_MAX]; /* of our CA file */
+    const char *problem;     /* why our certificate is unusable; "" if it is valid */
+    char ca[TLS_DIGEST_MAX]; /* digest of our CA file */
     bool rest;               /* our REST API has a certificate */
     bool external;           /* etcd is not managed */
     bool etcd_accepts;       /* our etcd member accepts TLS, or we have none */
     bool etcd_secure;        /* managed etcd refuses plaintext */
-    bool loaded;             /* the rest was read from etcd */
-    bool new_cluster;        /* it has not been initialized */
+    bool loaded;             /* the fields below were read from etcd */
+    bool new_cluster;        /* the cluster has not been initialized */
     bool in_settings;        /* /config turns ssl on with our certificate's path, for all members */
     const char *absent;      /* a member without a key; NULL: none */
     size_t n_others;
@@ -43,8 +48,8 @@ struct tls_view {
 struct tls_state {
     enum tls_stage stage;
     enum tls_rest rest;
-    struct mono offered_since; /* by all members; 0: not */
-    struct mono https_since;   /* in all keys; 0: not */
+    struct mono offered_since; /* since when all members offer TLS; 0: they do not */
+    struct mono https_since;   /* since when all member keys have an https URL; 0: they do not */
 };
 
 struct tls_state tls_step(struct tls_state state, const struct tls_view *view);

@@ -37,11 +37,11 @@ void txn_delete(struct txn *txn, enum txn_key key)
     add_write(txn, (struct txn_write){ .key = key, .deletes = true });
 }
 
-void txn_put_holder(struct txn *txn, int64_t lease_id, enum txn_mark mark)
+void txn_put_holder(struct txn *txn, int64_t lease_id, enum txn_mark flag)
 {
     txn->holder = (struct lease_holder){ .lease_id = lease_id,
-                                         .released = mark == TXN_RELEASED,
-                                         .lifted = mark == TXN_LIFTED };
+                                         .released = flag == TXN_RELEASED,
+                                         .lifted = flag == TXN_LIFTED };
     (void)text_copy(txn->holder.name, sizeof(txn->holder.name), txn->self);
     txn_put(txn, TXN_HOLDER, 0);
 }

@@ -1,6 +1,8 @@
 #pragma once
-/* An etcd transaction as data: comparisons, and writes that apply if all of them hold. The sidecar
- * encodes it for etcd (act/txn_wire.h); the simulated store evaluates it directly. */
+/*
+ * An etcd transaction as data: comparisons, and writes that apply if all of them hold. The sidecar
+ * encodes it for etcd (act/txn_wire.h); the simulated etcd evaluates it directly.
+ */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -14,11 +16,11 @@
 enum txn_key {
     TXN_LEADER,     /* self */
     TXN_HOLDER,     /* holder */
-    TXN_RENEWED,    /* trace */
+    TXN_RENEWED,    /* the renewal record */
     TXN_SYNC,       /* self, standbys and quorum */
     TXN_INITIALIZE, /* system_id; empty while that is 0 */
     TXN_FAILOVER,   /* self and candidate; cleared if there is no candidate */
-    TXN_DATA_ID,    /* data_id. A write is to our own key, a comparison on a standby's */
+    TXN_DATA_ID,    /* data_id; writes use this member's key, comparisons a standby's */
     /* The sender supplies the value of these. A transaction writes at most one of them. */
     TXN_CONFIG,
     TXN_FAILSAFE,
@@ -30,8 +32,8 @@ enum txn_field { TXN_CREATE_REVISION, TXN_MOD_REVISION, TXN_LEASE };
 
 struct txn_compare {
     enum txn_key key;
-    enum txn_field field; /* 0 for an absent key */
-    bool at_most;         /* otherwise equal */
+    enum txn_field field; /* an absent key compares as 0 */
+    bool at_most;         /* compare with <= instead of == */
     size_t standby;       /* TXN_DATA_ID: index into txn.standbys */
     int64_t number;
 };
@@ -71,12 +73,15 @@ void txn_put(struct txn *txn, enum txn_key key, int64_t lease);
 void txn_delete(struct txn *txn, enum txn_key key);
 
 enum txn_mark { TXN_UNMARKED, TXN_RELEASED, TXN_LIFTED };
-/* L7, L8: the holder record names this member and `lease_id`. */
-void txn_put_holder(struct txn *txn, int64_t lease_id, enum txn_mark mark);
-/* I1: everything that counts as a renewal leaves a trace that the others see before the key can vanish.
- * A lease may end early: a Raft leader that was frozen for longer than the ttl revokes leases that its
- * successor has renewed (measured with etcd 3.5.16: 3 of 25 times). A member that finds the key gone
- * therefore waits until ttl after the last trace. After a normal expiry that time has already passed. */
+/* L7, L8: adds a write of the holder record, with this member's name and `lease_id`. */
+void txn_put_holder(struct txn *txn, int64_t lease_id, enum txn_mark flag);
+/*
+ * I1: adds a write of the renewal record. Every renewal writes it, and the other members see it
+ * before the leader key can disappear. A lease may end early: a raft leader that was frozen for
+ * longer than ttl revokes leases that its successor has renewed (in 3 of 25 trials with etcd
+ * 3.5.16). A member that finds the key gone therefore waits until ttl after the record last
+ * changed. After a normal expiry, that time has already passed.
+ */
 void txn_put_trace(struct txn *txn, const struct lease *lease, struct mono now);
 
 /* Adds the last request of a renewal (L1) by the holder of the leader key. */
@@ -84,6 +89,8 @@ void txn_renew(struct txn *txn, const struct lease *lease, struct mono now);
 /* S7: adds the confirmed position to a renewal. It was computed with /sync at `sync_revision`, and
  * replaces the one at `confirmed_revision`, so that a delayed request cannot move it back. */
 void txn_confirm(struct txn *txn, int64_t sync_revision, int64_t confirmed_revision);
-/* L6: adds the leader's write of /failsafe over `failsafe_revision`. A delayed request must not undo a
- * later one, nor apply after another process has adopted the key (L7). */
+/*
+ * L6: adds the leader's write of /failsafe over `failsafe_revision`. A delayed request must not
+ * undo a later one, nor apply after another process has adopted the key (L7).
+ */
 void txn_name_failsafe(struct txn *txn, const struct lease *lease, int64_t failsafe_revision);

@@ -1,7 +1,9 @@
 #pragma once
-/* What the replies to a transaction mean. A request without a reply is sent again until the deadline.
- * That is safe: once one attempt has applied, the comparisons fail every other one, and the keys that
- * come back with the failure show that our own write is there. */
+/*
+ * Interprets the replies to a transaction. A request without a reply is sent again until the
+ * deadline. That is safe: once one attempt has applied, the comparisons fail every other one, and
+ * the keys that come back with the failure show that our own write is there.
+ */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -29,7 +31,9 @@ struct txn_found {
     int64_t mod_revision;
 };
 
-/* After a failed comparison: the revision at which an earlier attempt applied all `n` writes. 0: none
- * did, and the result is ERR_CONFLICT. */
+/*
+ * After a failed comparison: the revision at which an earlier attempt applied all `n` writes. 0:
+ * none did, and the result is ERR_CONFLICT.
+ */
 int64_t txn_applied_at(const struct txn_attempts *attempts, const struct txn_found *found,
                        size_t n);

@@ -4,14 +4,15 @@
 
 #include "sidecar/core/archive_need.h"
 
-enum { FRESH_PRIMARY_MS = 500, RESTORE_PATIENCE_MS = 10000 };
+enum { JUST_PROMOTED_MS = 500, RESTORE_TIMEOUT_MS = 10000 };
 
 void memory_forget_leader(struct memory *memory)
 {
     memory->rewind_failed = memory->rewind_checked = memory->clone_unproven = false;
     memory->n_late = memory->n_failed = 0;
     memory->rewinds = 0;
-    memory->replay.since = (struct mono){ 0 }; /* a stall stays, but a new one is timed from now */
+    /* Keep a known stall, but time a new one from now. */
+    memory->replay.since = (struct mono){ 0 };
 }
 
 bool view_holds_lease(const struct view *view)
@@ -31,7 +32,9 @@ bool view_may_retake(const struct view *view)
                               (view->lease.tried != 0 && holder->lease_id == view->lease.tried));
 }
 
-/* L8: a suspension of the deadline ends only with the last process, and must not outlast the key. */
+/*
+ * L8: a suspension of the deadline ends only with the last process, and must not outlast the key.
+ */
 bool view_is_inert(const struct view *view)
 {
     return view->guard.tree_alive && !view->guard.lifted &&
@@ -98,49 +101,51 @@ const struct walsender *view_walsender(const struct view *view, const char *name
 
 bool view_distrusts_store(const struct view *view)
 {
-    const struct store_view *store = &view->store;
-    return store->loaded && !store->same_cluster && !store->recording && !view->accept_restored;
+    const struct store_view *dcs = &view->store;
+    return dcs->loaded && !dcs->same_cluster && !dcs->recording && !view->accept_restored;
 }
 
-/* A key that no leader has renewed for LIMIT_TIMELINES promotions lies before the entries that are kept. /history
- * then shows whether this member has taken the cluster's way since. */
+/*
+ * If no leader has updated the confirmed position for LIMIT_TIMELINES promotions, it is older than
+ * the history entries that are kept. It then counts as contained if the local history has the last
+ * entry of /history.
+ */
 static bool confirmed_precedes_history(const struct view *view)
 {
     const struct timeline *own = &view->pg.timeline;
-    const struct store_view *store = &view->store;
-    if (own->n < LIMIT_TIMELINES || store->confirmed.tli == 0 ||
-        store->confirmed.tli > own->entries[0].tli ||
-        store->confirmed_lsn > own->entries[0].switch_at)
+    const struct store_view *dcs = &view->store;
+    if (own->n < LIMIT_TIMELINES || dcs->confirmed.tli == 0 ||
+        dcs->confirmed.tli > own->entries[0].tli || dcs->confirmed_lsn > own->entries[0].switch_at)
         return false;
     for (uint32_t i = 0; i < own->n; i++)
-        if (own->entries[i].tli == store->history_end.tli &&
-            own->entries[i].switch_at == store->history_end.switch_at)
+        if (own->entries[i].tli == dcs->history_end.tli &&
+            own->entries[i].switch_at == dcs->history_end.switch_at)
             return true;
     return false;
 }
 
-static bool on_the_way(const struct view *view)
+static bool history_contains_confirmed(const struct view *view)
 {
     return timeline_contains(&view->pg.timeline, &view->store.confirmed,
                              view->store.confirmed_lsn) ||
            confirmed_precedes_history(view);
 }
 
-/* S7: "Nobody promotes, and nobody restarts as primary, whose history does not contain it." */
+/* S7: a member whose history lacks the confirmed position must not become primary. */
 bool view_has_confirmed(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     if (!view->store.confirmed_exists)
         return true;
     lsn_t end = pg->state == PG_DOWN && pg->wal_whole > pg->position ? pg->wal_whole : pg->position;
-    return end >= view->store.confirmed_lsn && on_the_way(view);
+    return end >= view->store.confirmed_lsn && history_contains_confirmed(view);
 }
 
 bool view_may_have_confirmed(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     return !view_has_confirmed(view) && pg->state == PG_DOWN && pg->was_primary && !pg->wal_read &&
-           on_the_way(view);
+           history_contains_confirmed(view);
 }
 
 bool view_leader_is_primary(const struct view *view)
@@ -158,7 +163,7 @@ bool view_pre_promote_failed(const struct view *view)
 
 int64_t view_fresh_for_ms(const struct view *view)
 {
-    int64_t left_ms = FRESH_PRIMARY_MS - mono_diff(view->now, view->memory.promoted_at);
+    int64_t left_ms = JUST_PROMOTED_MS - mono_diff(view->now, view->memory.promoted_at);
     bool promoted = view->pg.state == PG_UP && !view->pg.in_recovery && !view->pg.checkpointed;
     return promoted && left_ms > 0 ? left_ms : 0;
 }
@@ -177,7 +182,10 @@ bool view_peer_is_ready(const struct view *view, const struct peer *peer)
         return false;
     if (sync_in_force(&view->store.sync))
         return names_has(&view->store.sync.standbys, member->name);
-    /* A handover must lose nothing. Nobody can stream from a server that is still starting. */
+    /*
+     * A handover must lose no commits. Streaming is not required while the primary is starting,
+     * because it is impossible then.
+     */
     if (view_is_primary(view) && view->pg.state != PG_STARTING && !member->streaming)
         return false;
     return view->store.optime == LSN_NONE ||
@@ -199,7 +207,7 @@ static bool is_lagging_voter(const struct view *view, const struct peer *peer)
 }
 
 /* A cascading standby receives the last WAL of a handover later than its upstream does. */
-static bool succeeds_before(const struct view *view, const struct peer *a, const struct peer *b)
+static bool is_better_successor(const struct view *view, const struct peer *a, const struct peer *b)
 {
     bool a_cascades = view_peer(view, a->member.tags.replicatefrom) != NULL;
     bool b_cascades = view_peer(view, b->member.tags.replicatefrom) != NULL;
@@ -219,7 +227,7 @@ const struct peer *view_ready_successor(const struct view *view)
         const struct peer *peer = &view->store.peers[i];
         if (!view_peer_is_ready(view, peer))
             continue;
-        if (best == NULL || succeeds_before(view, peer, best))
+        if (best == NULL || is_better_successor(view, peer, best))
             best = peer;
     }
     return best;
@@ -231,6 +239,6 @@ bool view_restore_stalled(const struct view *view)
         return false;
     if (view->lease.owns_key && !view->policy.standby_cluster)
         return view->pg.restore_stalled_ms > view->policy.ttl_ms / 3;
-    return view->pg.restore_stalled_ms > RESTORE_PATIENCE_MS && !view->policy.pause &&
+    return view->pg.restore_stalled_ms > RESTORE_TIMEOUT_MS && !view->policy.pause &&
            !view->tags.nostream;
 }

@@ -1,17 +1,19 @@
 #pragma once
-/* In the view (core/view.h): what a standby leader that is to be promoted knows about WAL that it lacks
- * (core/promotion.h). The zero values mean "not observed". */
+/*
+ * Part of the view (core/view.h): the WAL that a standby leader may still lack before its promotion
+ * (core/promotion.h). The zero values mean "not observed".
+ */
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "cluster/lsn.h"
 
-/* Of several hosts, the last of these that applies to any. */
+/* If the remote has several hosts, the highest value among them is used. */
 enum remote_answer {
     REMOTE_UNASKED,
-    REMOTE_UNREACHABLE, /* or has nothing of this cluster's history */
+    REMOTE_UNREACHABLE, /* or it shares no history with this cluster */
     REMOTE_IS_STANDBY,
-    REMOTE_REFUSES, /* it runs, and its position is not known */
+    REMOTE_REFUSES, /* it is running, but its position is unknown */
     REMOTE_IS_PRIMARY,
 };
 
@@ -20,7 +22,7 @@ enum archive_verdict {
     ARCHIVE_HAS_MORE,
     ARCHIVE_HAS_GAP,
     ARCHIVE_FAILS,
-    ARCHIVE_UNPROVEN, /* it delivers no file at all */
+    ARCHIVE_UNPROVEN, /* the archive delivers no file at all */
     ARCHIVE_ENDS,
 };
 
@@ -28,12 +30,13 @@ struct drain_view {
     enum remote_answer remote;
     lsn_t remote_end; /* the remote's position when it first answered */
     enum archive_verdict archive;
-    int64_t idle_ms;    /* since this member's position last changed */
-    int64_t stalled_ms; /* since then, or since a check last got further */
+    int64_t idle_ms;    /* time since this member's position last changed */
+    int64_t stalled_ms; /* time since the position changed or a check made progress */
 };
 
 struct promotion_memory {
     int64_t cleared_for; /* create_revision of the leader key under which the wait ended; 0: none */
-    bool complete;       /* it ended with proof that no archive has more WAL */
-    bool outside_sync;   /* at the last leader race, /sync did not vouch for this member's WAL */
+    bool complete;       /* the wait ended with proof that no archive has more WAL */
+    /* At the last leader race, /sync did not guarantee that this member had all commits. */
+    bool outside_sync;
 };

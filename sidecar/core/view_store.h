@@ -1,5 +1,5 @@
 #pragma once
-/* The cluster in the view (core/view.h): what the store tells, and what peers answer. */
+/* Part of the view (core/view.h): the cluster's keys in etcd, and the peers' responses. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -11,52 +11,59 @@
 #include "cluster/sync_state.h"
 #include "cluster/timeline.h"
 
-/* S9: a voter has confirmed nothing beyond `position`, and will not in the race that `revision` identifies. */
+/*
+ * S9: a voter has confirmed nothing beyond `position`, and will not in the race that `revision`
+ * identifies.
+ */
 struct vote {
     int64_t revision;
     lsn_t position; /* LSN_NONE: no vote */
 };
-enum { VOTE_OF_PATRONI = -1 }; /* the revision: Patroni reports only a position */
+/* Value of vote.revision for Patroni, which reports only a position. */
+enum { VOTE_OF_PATRONI = -1 };
 
-/* A member as others see it. */
+/* Another member of the cluster. */
 struct peer {
-    struct member member;     /* from its key */
-    bool has_key;             /* its key exists: its lease lives */
+    struct member member;     /* from its member key */
+    bool has_key;             /* its member key exists, so its lease is alive */
     int64_t data_id_revision; /* mod_revision of pgvigil/data/<name> (S2); 0: none */
-    struct mono
-        walsender_gone; /* as primary: since when no walsender of it is seen; MONO_NEVER: is seen */
-    struct mono
-        progress_at; /* as primary: when it had last flushed more, or all, or nobody waited */
-    bool
-        replay_owed; /* as primary: it has not replayed a commit that waited for it (remote_apply) */
+    /* On the primary: when its WAL sender disappeared; MONO_NEVER while there is one. */
+    struct mono walsender_gone;
+    /* On the primary: the last time that it advanced, was caught up, or no commit waited. */
+    struct mono progress_at;
+    /* On the primary: it has not replayed a remote_apply commit that waited for it. */
+    bool replay_owed;
 
-    bool asked;    /* its REST API was asked for this race */
-    bool answered; /* and answered: the rest is fresh */
+    bool asked;    /* its REST API was queried for this leader race */
+    bool answered; /* it responded, so the fields below are current */
     bool in_recovery;
     lsn_t position;           /* max(received, replayed), or the primary's location */
-    struct timeline timeline; /* its number; entries only where we know them */
+    struct timeline timeline; /* the timeline ID, and the history entries if they are known */
     struct vote vote;
 };
 
-/* A person's (or a switchover's) wish: the key /failover. */
+/* A switchover or failover request: the key /failover. */
 struct failover_request {
     bool exists;
     char leader[LIMIT_NAME];    /* "" when not named */
     char candidate[LIMIT_NAME]; /* "" when not named */
     bool scheduled;
     bool due;   /* not scheduled, or its time has come */
-    bool stale; /* scheduled, and its time has passed without it: to be cleared */
+    bool stale; /* its scheduled time was missed, so it must be cleared */
     int64_t mod_revision;
-    int64_t age_ms;         /* since we saw it first */
-    bool after_leader_loss; /* written after the leader key vanished (design part 4) */
+    int64_t age_ms;         /* time since this process first saw it */
+    bool after_leader_loss; /* written after the leader key disappeared */
 };
 
 struct store_view {
     bool reachable;    /* a linearizable answer came within ttl/2 */
     bool loaded;       /* the keys below were read at least once */
-    bool same_cluster; /* S6: etcd's id and the revision of /sync agree with our volume's memory */
-    bool recording; /* S6: not yet, but nothing is wrong: the newest /sync is being written there */
-    int64_t age_ms; /* since the last word of the watch or a read */
+    bool same_cluster; /* S6: etcd's cluster ID and the revision of /sync match the state file */
+    /*
+     * S6: etcd is trusted, but the newest revision of /sync is still being saved to the state file.
+     */
+    bool recording;
+    int64_t age_ms; /* time since the last response to a watch or read */
 
     bool leader_exists;
     char leader[LIMIT_NAME];
@@ -70,21 +77,21 @@ struct store_view {
     bool initialize_exists;
     int64_t initialize_create_revision;
     int64_t initialize_lease; /* 0: none */
-    uint64_t initialize;      /* system id; 0 while a bootstrap runs */
+    uint64_t initialize;      /* system identifier; 0 during a bootstrap */
 
     bool config_exists;
     int64_t config_mod_revision;
 
-    struct names failsafe; /* L6: /failsafe; nobody: absent or empty */
+    struct names failsafe; /* L6: members in /failsafe; empty if the key is absent */
     int64_t failsafe_mod_revision;
-    bool failsafe_committed; /* no write of it by this process is in doubt */
-    int64_t renewed_ttl_ms;  /* the ttl of the last renewal that anybody left a trace of; 0: none */
-    int64_t renewed_mod_revision; /* of that trace */
-    bool self_paused;             /* our own member key shows `pause` (L8) */
+    bool failsafe_committed; /* this process has no write of /failsafe with an unknown outcome */
+    int64_t renewed_ttl_ms;  /* the ttl in the renewal record (L7); 0: no record */
+    int64_t renewed_mod_revision; /* of the renewal record */
+    bool self_paused;             /* this member's own key shows `pause` (L8) */
 
     struct failover_request failover;
 
-    lsn_t optime; /* /status: the last flush position that the leader told */
+    lsn_t optime; /* /status: the last flush position that the leader published */
 
     struct timeline_entry history_end; /* the last entry of /history; tli 0: none */
 
@@ -92,11 +99,13 @@ struct store_view {
     struct timeline confirmed;
     lsn_t confirmed_lsn;
 
-    /* Managed etcd, by the word of the configured members' sidecars: one that has a data directory, one that
-     * does not say; "": none. */
+    /*
+     * With managed etcd, from the reports of the configured members' sidecars: a member that has a
+     * data directory, and a member that has not reported. "" if there is none.
+     */
     char with_data[LIMIT_NAME];
     char unsaid[LIMIT_NAME];
 
-    size_t n_peers; /* everyone but self */
+    size_t n_peers; /* all members except this one */
     struct peer peers[LIMIT_MEMBERS];
 };

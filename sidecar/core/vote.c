@@ -2,12 +2,14 @@
 
 #include <string.h>
 
-/* Identifies a race. Whoever takes the key or changes the voters changes it, and the transaction that
- * takes the key compares both revisions, so a vote cannot be used after its race. */
-static int64_t race_revision(const struct store_view *store)
+/*
+ * Identifies a leader race. Acquiring the key or changing the voters changes this number, and the
+ * acquiring transaction compares both revisions, so a vote cannot be used after its race.
+ */
+static int64_t race_revision(const struct store_view *dcs)
 {
-    int64_t holder = store->holder.mod_revision;
-    return holder > store->sync.mod_revision ? holder : store->sync.mod_revision;
+    int64_t holder = dcs->holder.mod_revision;
+    return holder > dcs->sync.mod_revision ? holder : dcs->sync.mod_revision;
 }
 
 bool vote_is_wanted(const struct view *view)
@@ -25,7 +27,7 @@ struct vote vote_cast(const struct view *view)
     return (struct vote){ .revision = race_revision(&view->store), .position = pg->final_position };
 }
 
-static bool supports_us(const struct view *view, const struct peer *peer)
+static bool vote_supports_self(const struct view *view, const struct peer *peer)
 {
     const struct vote *vote = &peer->vote;
     bool of_this_race =
@@ -43,7 +45,7 @@ int vote_missing(const struct view *view)
     int missing = sync->quorum;
     for (size_t i = 0; i < view->store.n_peers && missing > 0; i++) {
         const struct peer *peer = &view->store.peers[i];
-        if (!supports_us(view, peer))
+        if (!vote_supports_self(view, peer))
             continue;
         if (strcmp(sync->leader, peer->member.name) == 0)
             return 0;

@@ -1,6 +1,8 @@
 #pragma once
-/* The leader race when /sync has a quorum above 0 (design part 5, S9). No single voter is then known to have
- * every acknowledged commit, so a candidate needs votes: the final WAL positions of other voters. */
+/*
+ * S9: the leader race when /sync has a quorum above 0. No single voter is then known to have every
+ * acknowledged commit, so a candidate needs votes: the final WAL positions of other voters.
+ */
 #include <stdbool.h>
 
 #include "sidecar/core/view.h"
@@ -11,7 +13,7 @@ bool vote_is_wanted(const struct view *view);
 /* This member's vote; its position is LSN_NONE if it has none to give. */
 struct vote vote_cast(const struct view *view);
 
-/* How many more votes this member needs before it may take the leader key. */
+/* How many more votes this member needs before it may acquire the leader key. */
 int vote_missing(const struct view *view);
 
 /* So many voters did not answer that this member cannot get its votes. */

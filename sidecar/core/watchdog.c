@@ -16,7 +16,10 @@ int watchdog_slack_ms(const struct policy *policy)
     return (int)lease_margin_ms(policy->ttl_ms, policy->cpu_limited) - RESET_MS;
 }
 
-/* A primary that nobody can replace stays: the guard still fences it (L3). candidate_fit covers a standby. */
+/*
+ * A primary without a successor keeps running, because the guard still fences it (L3). Standbys are
+ * handled by candidate_fit.
+ */
 static bool hand_over(const struct view *view, struct decision *decision)
 {
     const struct peer *successor = view_ready_successor(view);

@@ -1,5 +1,5 @@
 #pragma once
-/* G4: the times of the watchdog device. Its rule is rule_watchdog_failed. */
+/* G4: the timeouts of the watchdog device. The related rule is rule_watchdog_failed. */
 #include <stdint.h>
 
 #include "sidecar/core/view.h"

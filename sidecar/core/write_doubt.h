@@ -1,6 +1,8 @@
 #pragma once
-/* L6: a conditional write that got no response may still be applied, until the key has another revision than
- * the one that it compared. */
+/*
+ * L6: a conditional write that got no response may still be applied, until the key's revision
+ * differs from the one that the write compared.
+ */
 #include <stdbool.h>
 #include <stdint.h>
 
