@@ -21,7 +21,7 @@ struct slot_fetch {
     struct source *timer, *work;
     struct session *session, *anchor;
     void (*tick)(struct slot_fetch *fetch);
-    struct mono until; /* of the present wait */
+    struct mono until; /* deadline of the current wait */
     struct err err;
     bool replacing; /* the local slot of this name is being dropped */
 
@@ -77,8 +77,8 @@ static void begin_wait(struct slot_fetch *fetch, void (*tick)(struct slot_fetch 
     source_arm_in(fetch->timer, 0);
 }
 
-/* False: the wait is over. */
-static bool look_again_soon(struct slot_fetch *fetch)
+/* Schedules another poll. Returns false if the wait has timed out. */
+static bool poll_again(struct slot_fetch *fetch)
 {
     if (!mono_before(loop_now(fetch->pg->parts.loop), fetch->until))
         return false;
@@ -94,7 +94,7 @@ static void await_ready(struct slot_fetch *fetch)
     const struct pg_slot_fact *slot = slots_find(facts_of(fetch), fetch->spec.slot.name);
     if (slot != NULL && slot->synced)
         fetch->spec.done(fetch->spec.arg, NULL, NULL);
-    else if (!look_again_soon(fetch))
+    else if (!poll_again(fetch))
         fail(fetch, fetch->err.code != ERR_OK
                         ? fetch->err.text
                         : "PostgreSQL has not synchronized it yet; see the server log");
@@ -107,13 +107,13 @@ static void on_synchronized(void *arg, const struct session_answer *answer)
 {
     struct slot_fetch *fetch = arg;
     const struct pg_slot_fact *slot = slots_find(facts_of(fetch), fetch->spec.slot.name);
-    bool in_the_way = slot != NULL && !slot->synced && strcmp(answer->sqlstate, "55000") == 0;
+    bool name_taken = slot != NULL && !slot->synced && strcmp(answer->sqlstate, "55000") == 0;
     fetch->err = *answer->err;
     if (text_starts_with(answer->sqlstate, "08")) {
         err_wrap(&fetch->err, "pg_hba.conf on the primary must admit the replication role to "
                               "postgresql.database");
         fail(fetch, fetch->err.text);
-    } else if (in_the_way && !fetch->replacing && strstr(answer->err->text, "same name") != NULL) {
+    } else if (name_taken && !fetch->replacing && strstr(answer->err->text, "same name") != NULL) {
         fetch->replacing = true;
         synchronize(fetch);
     } else {
@@ -121,8 +121,8 @@ static void on_synchronized(void *arg, const struct session_answer *answer)
     }
 }
 
-/* The worker's temporary slot has the old horizon and goes with it. Either the function or a new worker then
- * starts over. */
+/* Terminates the slot sync worker, whose temporary slot has the old horizon and is dropped with it.
+ * Either pg_sync_replication_slots() or a new worker then starts over. */
 static void synchronize(struct slot_fetch *fetch)
 {
     auto_text struct text sql = text_new(1024);
@@ -136,7 +136,7 @@ static void synchronize(struct slot_fetch *fetch)
     query(fetch, fetch->session, text_str(&sql), on_synchronized);
 }
 
-/* ---- the anchor ---- */
+/* ---- the anchor: a temporary physical slot that lowers the horizon ---- */
 
 static void on_anchored(void *arg, const struct session_answer *answer)
 {
@@ -152,8 +152,8 @@ static void put_number(unsigned char *to, uint64_t number, size_t bytes)
         to[i] = (unsigned char)(number >> (8 * (bytes - 1 - i)));
 }
 
-/* A physical slot takes its restart_lsn from a status update, and its catalog_xmin from a hot standby
- * feedback message. */
+/* A physical slot takes its restart_lsn from a status update, and its catalog_xmin from a hot
+ * standby feedback message. */
 static void on_anchor_created(void *arg, const struct session_answer *answer)
 {
     struct slot_fetch *fetch = arg;
@@ -178,7 +178,7 @@ static void on_anchor_created(void *arg, const struct session_answer *answer)
 /* ---- the snapshot ---- */
 
 struct snapshot_job {
-    struct slot_fetch *fetch; /* for the loop only */
+    struct slot_fetch *fetch; /* not to be used in the worker thread */
     bool seed;
     char directory[LIMIT_PATH], slot[LIMIT_NAME];
     lsn_t lsn;
@@ -212,7 +212,8 @@ static void on_snapshot(void *arg)
 }
 
 /* Without the primary's snapshot, decoding may not become consistent before the confirmed position.
- * PostgreSQL then does not synchronize the slot, and a copy of it skips changes without an error. */
+ * PostgreSQL then does not synchronize the slot, and a copy of it skips changes without an
+ * error. */
 static void save_snapshot(struct slot_fetch *fetch)
 {
     struct snapshot_job *job = mem_struct(struct snapshot_job);
@@ -229,8 +230,9 @@ static void save_snapshot(struct slot_fetch *fetch)
 
 /* ---- the copy ---- */
 
-/* NULL: the state file and the snapshot make a slot that decodes every change. */
-static const char *copy_obstacle(struct slot_fetch *fetch)
+/* Returns why the slot cannot be copied, or NULL if the state file and the snapshot give a slot
+ * that decodes every change. */
+static const char *check_copy(struct slot_fetch *fetch)
 {
     struct slot_file *file = &fetch->file;
     if (!slot_file_is_intact(file) ||
@@ -246,16 +248,16 @@ static const char *copy_obstacle(struct slot_fetch *fetch)
 
 static void begin_copy(struct slot_fetch *fetch)
 {
-    const char *obstacle = copy_obstacle(fetch);
+    const char *error = check_copy(fetch);
     text_copy(fetch->file.name, sizeof(fetch->file.name), fetch->spec.slot.name);
     fetch->file.has_snapshot = fetch->len > 0;
-    if (obstacle != NULL)
-        fail(fetch, obstacle);
+    if (error != NULL)
+        fail(fetch, error);
     else
         save_snapshot(fetch);
 }
 
-/* ---- what the standby must have ---- */
+/* ---- preconditions on the standby ---- */
 
 static void on_checked(void *arg, const struct session_answer *answer)
 {
@@ -296,7 +298,7 @@ static void await_replay(struct slot_fetch *fetch)
 {
     if (facts_of(fetch)->replayed >= fetch->confirmed_lsn)
         check_standby(fetch);
-    else if (!look_again_soon(fetch))
+    else if (!poll_again(fetch))
         fail(fetch, "this standby's replay is behind the slot's consumer");
 }
 
@@ -309,15 +311,15 @@ static bool read_lsn(const json_t *row, const char *key, lsn_t *ret_lsn)
 }
 
 /* Leaves the length at 0 if the file does not exist. False: it does not fit. */
-static bool read_file(const json_t *row, const char *key, unsigned char *to, size_t size,
-                      size_t *ret_len)
+static bool decode_hex_file(const json_t *row, const char *key, unsigned char *to, size_t size,
+                            size_t *ret_len)
 {
     const char *hex = json_string_value(json_object_get(row, key));
     return hex == NULL ||
            (strlen(hex) <= 2 * size && OPENSSL_hexstr2buf_ex(to, size, ret_len, hex, '\0') == 1);
 }
 
-static bool read_answer(struct slot_fetch *fetch, const char *output)
+static bool parse_primary_result(struct slot_fetch *fetch, const char *output)
 {
     const char *start = strchr(output, '{');
     auto_json json_t *row = start != NULL ? json_loads(start, JSON_DISABLE_EOF_CHECK, NULL) : NULL;
@@ -326,20 +328,20 @@ static bool read_answer(struct slot_fetch *fetch, const char *output)
     fetch->catalog_xmin = next_xid + (uint64_t)(int64_t)(int32_t)(xmin - (uint32_t)next_xid);
     fetch->synced = json_is_true(json_object_get(row, "synced"));
     fetch->snapshot_too_large =
-        !read_file(row, "snapshot", fetch->bytes, sizeof(fetch->bytes), &fetch->len);
-    return read_file(row, "state", fetch->file.bytes, sizeof(fetch->file.bytes),
-                     &fetch->file.len) &&
+        !decode_hex_file(row, "snapshot", fetch->bytes, sizeof(fetch->bytes), &fetch->len);
+    return decode_hex_file(row, "state", fetch->file.bytes, sizeof(fetch->file.bytes),
+                           &fetch->file.len) &&
            read_lsn(row, "restart_lsn", &fetch->restart_lsn) &&
            read_lsn(row, "confirmed_flush_lsn", &fetch->confirmed_lsn);
 }
 
-static void on_told(void *arg, const struct tool_result *result)
+static void on_primary_result(void *arg, const struct tool_result *result)
 {
     struct slot_fetch *fetch = arg;
     struct err err = { .code = ERR_OK };
     if (tool_verdict(result, "psql", &err) != ERR_OK)
         err_wrap(&err, "cannot read it from the primary");
-    else if (!read_answer(fetch, result->output))
+    else if (!parse_primary_result(fetch, result->output))
         err_set(&err, ERR_NOT_FOUND, "the primary has no usable slot of this name; see its alarms");
     fetch->tool = tool_call_free(fetch->tool);
     if (err.code == ERR_OK)
@@ -348,8 +350,9 @@ static void on_told(void *arg, const struct tool_result *result)
         fail(fetch, err.text);
 }
 
-/* The rewind role may call pg_read_binary_file. A slot that has never moved has no snapshot, and needs none. */
-static void write_question(const struct slot_fetch *fetch, struct text *sql)
+/* The rewind role may call pg_read_binary_file. A slot that has never moved has no snapshot, and
+ * needs none. */
+static void build_primary_query(const struct slot_fetch *fetch, struct text *sql)
 {
     const struct slot_spec *slot = &fetch->spec.slot;
     auto_free char *database = session_quote_literal(slot->database);
@@ -369,12 +372,12 @@ static void write_question(const struct slot_fetch *fetch, struct text *sql)
               fetch->spec.seed ? " AND failover" : "");
 }
 
-static void lacks_address(struct slot_fetch *fetch)
+static void fail_no_address(struct slot_fetch *fetch)
 {
     fail(fetch, "the leader's member key has no valid conn_url");
 }
 
-static void ask_primary(struct slot_fetch *fetch, const char *host, int port)
+static void query_primary(struct slot_fetch *fetch, const char *host, int port)
 {
     struct postgres *postgres = fetch->pg;
     const struct config_postgresql *pg = &postgres->parts.config->postgresql;
@@ -391,13 +394,13 @@ static void ask_primary(struct slot_fetch *fetch, const char *host, int port)
         .version = postgres_version(postgres),
     };
     conf_conninfo(&postgres->place, &target, &conninfo);
-    write_question(fetch, &sql);
+    build_primary_query(fetch, &sql);
     arguments_add_question(&arguments, text_str(&conninfo), text_str(&sql));
     const struct tool_spec spec = {
         .program = "psql",
         .args = (const char *const *)arguments.item,
         .deadline = mono_add(loop_now(postgres->parts.loop), ASK_MS),
-        .done = on_told,
+        .done = on_primary_result,
         .arg = fetch,
     };
     fetch->tool = tools_run(postgres->tools, &spec);
@@ -415,9 +418,9 @@ struct slot_fetch *slot_fetch_start(struct postgres *postgres, const struct slot
     fetch->session = upkeep_session(postgres, "-c statement_timeout=10000");
     fetch->anchor = upkeep_session_to(postgres, NULL, true, NULL);
     if (conf_parse_url(spec->conn_url, host, &port))
-        ask_primary(fetch, host, port);
+        query_primary(fetch, host, port);
     else
-        begin_wait(fetch, lacks_address, 0);
+        begin_wait(fetch, fail_no_address, 0);
     return fetch;
 }
 

@@ -1,12 +1,13 @@
 #pragma once
-/* Brings a logical slot of the primary to this standby, at the primary's position.
+/* Transfers a logical slot from the primary to this standby, at the primary's position.
  *
- *   ask the primary -> await replay -> check the WAL -> snapshot -> (copy) done, with the state file
- *                                                                -> (seed) anchor -> synchronize -> done
+ * The fetch queries the primary, waits for replay, checks that this standby has the slot's WAL, and
+ * saves the decoding snapshot. A copy then returns the slot's state file. A seed instead creates a
+ * temporary physical slot, the anchor, and has PostgreSQL synchronize the logical slot.
  *
- * Left alone, PostgreSQL synchronizes a new slot only once its consumer has passed the standby's own horizon,
- * which an idle consumer never does. The primary's slot has protected the older catalog rows all along, so
- * seeding lowers that horizon with a temporary slot, the anchor. */
+ * PostgreSQL by itself synchronizes a new slot only once its consumer has passed the standby's own
+ * horizon, which an idle consumer never does. The anchor lowers that horizon. This is safe because
+ * the primary's slot has protected the older catalog rows all along. */
 #include "settings/slots.h"
 #include "sidecar/postgres/slots/slot_files.h"
 
@@ -20,7 +21,7 @@ struct slot_fetch_spec {
     struct slot_spec slot;
     bool seed;
     const char *conn_url; /* the primary's */
-    size_t reserved;      /* free slots that other copies will take */
+    size_t reserved;      /* number of free slots reserved for copies that are already staged */
     slot_fetch_done_fn *done;
     void *arg;
 };

@@ -7,7 +7,8 @@
 #include "base/clean.h"
 #include "sidecar/postgres/datadir/files.h"
 
-/* PostgreSQL's ReplicationSlotOnDisk. It is the same in all versions up to restart_lsn. */
+/* Offsets in PostgreSQL's ReplicationSlotOnDisk. The fields up to restart_lsn are the same in all
+ * versions. */
 enum { AT_CHECKSUM = 4, AT_VERSION = 8, AT_LENGTH = 12, HEADER = 16, MAGIC = 0x1051CA1 };
 enum { AT_RESTART_LSN = HEADER + 80 };
 enum { V5_SIZE = 200, V5_AT_PLUGIN = HEADER + 113, V5_AT_SYNCED = V5_AT_PLUGIN + 64 };
@@ -18,11 +19,11 @@ void slot_files_done(struct slot_files *files)
     *files = (struct slot_files){ .n = 0 };
 }
 
-static uint32_t word_at(const struct slot_file *file, size_t offset)
+static uint32_t read_uint32(const struct slot_file *file, size_t offset)
 {
-    uint32_t word;
-    memcpy(&word, file->bytes + offset, sizeof(word));
-    return word;
+    uint32_t value;
+    memcpy(&value, file->bytes + offset, sizeof(value));
+    return value;
 }
 
 /* CRC-32C */
@@ -39,9 +40,9 @@ static uint32_t checksum_of(const struct slot_file *file)
 
 bool slot_file_is_intact(const struct slot_file *file)
 {
-    return file->len > HEADER && word_at(file, 0) == MAGIC &&
-           word_at(file, AT_LENGTH) == file->len - HEADER &&
-           word_at(file, AT_CHECKSUM) == checksum_of(file);
+    return file->len > HEADER && read_uint32(file, 0) == MAGIC &&
+           read_uint32(file, AT_LENGTH) == file->len - HEADER &&
+           read_uint32(file, AT_CHECKSUM) == checksum_of(file);
 }
 
 lsn_t slot_file_restart_lsn(const struct slot_file *file)
@@ -53,7 +54,7 @@ lsn_t slot_file_restart_lsn(const struct slot_file *file)
 
 bool slot_file_clear_synced(struct slot_file *file, const char *plugin)
 {
-    if (file->len != V5_SIZE || word_at(file, AT_VERSION) != 5 ||
+    if (file->len != V5_SIZE || read_uint32(file, AT_VERSION) != 5 ||
         strncmp((const char *)file->bytes + V5_AT_PLUGIN, plugin, LIMIT_NAME) != 0)
         return false;
     file->bytes[V5_AT_SYNCED] = 0;
@@ -63,7 +64,8 @@ bool slot_file_clear_synced(struct slot_file *file, const char *plugin)
 }
 
 /* The server removes directories named *.tmp when it starts. */
-static enum err_code write_one(const char *data_dir, const struct slot_file *file, struct err *err)
+static enum err_code write_slot_dir(const char *data_dir, const struct slot_file *file,
+                                    struct err *err)
 {
     char path[LIMIT_PATH + 128], temporary[LIMIT_PATH + 160], state[LIMIT_PATH + 192];
     snprintf(path, sizeof(path), "%s/pg_replslot/%s", data_dir, file->name);
@@ -116,7 +118,7 @@ enum err_code slot_files_write(const char *data_dir, const char *state_dir,
         if (files->item[i].has_snapshot)
             code = install_snapshot(data_dir, state_dir, &files->item[i], err);
         if (code == ERR_OK)
-            code = write_one(data_dir, &files->item[i], err);
+            code = write_slot_dir(data_dir, &files->item[i], err);
     }
     return code;
 }

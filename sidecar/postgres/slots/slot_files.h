@@ -1,5 +1,6 @@
 #pragma once
-/* Files of logical slots that a standby takes from the primary. The functions that write may block. */
+/* Files of logical slots that a standby copies from the primary. The functions that write may
+ * block. */
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -12,10 +13,10 @@ struct slot_file {
     char name[LIMIT_NAME];
     size_t len; /* 0: the slot is to be removed */
     unsigned char bytes[LIMIT_SLOT_STATE];
-    bool has_snapshot; /* the one at its restart_lsn is staged */
+    bool has_snapshot; /* the decoding snapshot at its restart_lsn is staged */
 };
 
-/* Owns its list; all zero is empty. */
+/* Owns its array. A zero-initialized struct is an empty list. */
 struct slot_files {
     size_t n, room;
     struct slot_file *item;
@@ -26,17 +27,17 @@ void slot_files_done(struct slot_files *files);
 /* A damaged state file would keep the server from starting. */
 bool slot_file_is_intact(const struct slot_file *file);
 lsn_t slot_file_restart_lsn(const struct slot_file *file);
-/* A promoted standby's slots stay marked as synchronized, and a standby cannot advance such a slot. False:
- * the format is not that of PostgreSQL 17 and 18, and nothing was changed. */
+/* Clears the `synced` flag: a promoted standby's slots keep it, and a standby cannot advance such a
+ * slot. Returns false and changes nothing if the format is not that of PostgreSQL 17 and 18. */
 bool slot_file_clear_synced(struct slot_file *file, const char *plugin);
 
 /* Only while no server runs. A crash leaves the old slot, the new one or none. */
 enum err_code slot_files_write(const char *data_dir, const char *state_dir,
                                const struct slot_files *files, struct err *err);
-/* Keeps a slot's decoding snapshot for slot_files_write. In the data directory, a restartpoint would remove it
- * before the server knows the slot. */
+/* Saves a slot's decoding snapshot in the state directory for slot_files_write(). In the data
+ * directory, a restartpoint would remove it before the server has loaded the slot. */
 enum err_code slot_snapshot_stage(const char *state_dir, const char *slot,
                                   const unsigned char *bytes, size_t len, struct err *err);
-/* The decoding snapshot at `lsn`, unless the server has one already. */
+/* Writes the decoding snapshot for `lsn`, unless the server already has one. */
 enum err_code slot_snapshot_write(const char *data_dir, lsn_t lsn, const unsigned char *bytes,
                                   size_t len, struct err *err);

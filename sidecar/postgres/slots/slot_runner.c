@@ -28,30 +28,30 @@ enum {
     BATCH_BYTES = 1024 + PHYSICAL_BATCH * (LIMIT_NAME + 48),
 };
 
-/* How a slot's task has gone so far. */
-struct note {
+/* Retry and error state of one slot's task. */
+struct task_state {
     char name[LIMIT_NAME];
     enum slot_act act;
     bool planned; /* in this cycle */
     bool permanent;
-    bool alone;     /* its batch has failed, and the error may be this slot's */
-    lsn_t stuck_at; /* WAKE */
+    bool unbatched; /* its batch failed, possibly because of this slot, so it runs unbatched */
+    lsn_t stuck_at; /* SLOT_WAKE: the position at which synchronization is stuck */
     int64_t retry_ms;
     struct mono not_before;
     struct mono restart_not_before;
-    struct mono trouble_since; /* 0: none */
-    char trouble[ERR_TEXT_MAX];
+    struct mono error_since; /* 0: none */
+    char error[ERR_TEXT_MAX];
 };
 
-struct notes {
+struct task_states {
     size_t n, room;
-    struct note *item; /* sorted by name */
+    struct task_state *item; /* sorted by name */
 };
 
 struct lane {
     struct slot_runner *runner;
     struct session *session;
-    struct slot_tasks batch; /* the last that began: tasks of one kind, in one database */
+    struct slot_tasks batch; /* the batch last started: tasks of one kind, in one database */
     bool backlog;            /* more tasks are due */
     struct mono used_at;
 };
@@ -61,10 +61,10 @@ struct slot_runner {
     struct lane physical, logical;
     struct slot_fetch *fetch; /* in the logical lane */
     struct slot_files files;
-    struct mono files_at; /* of the first one */
+    struct mono files_at; /* when the first file was staged */
     bool collecting;      /* more files are due, and may share the restart */
     /* A slot may be advanced while another task for it is retried. */
-    struct notes advances, others;
+    struct task_states advances, others;
 };
 
 static struct mono now_of(const struct slot_runner *runner)
@@ -72,55 +72,55 @@ static struct mono now_of(const struct slot_runner *runner)
     return loop_now(runner->pg->parts.loop);
 }
 
-/* ---- notes ---- */
+/* ---- task states ---- */
 
-static const struct slot_task *first_of(const struct lane *lane)
+static const struct slot_task *first_task(const struct lane *lane)
 {
     return &lane->batch.item[0];
 }
 
-/* Valid until the next call. */
-static struct note *note_of(struct slot_runner *runner, const struct slot_task *task)
+/* Finds or adds the task's state. The pointer is valid until the next call. */
+static struct task_state *state_of(struct slot_runner *runner, const struct slot_task *task)
 {
-    struct notes *notes = task->act == SLOT_ADVANCE ? &runner->advances : &runner->others;
-    size_t before = notes->n;
-    struct note *note = named_add(notes->item, notes->n, notes->room, task->slot.name);
-    if (notes->n != before)
-        note->act = SLOT_COMPLAIN; /* any other task is fresh */
-    return note;
+    struct task_states *states = task->act == SLOT_ADVANCE ? &runner->advances : &runner->others;
+    size_t before = states->n;
+    struct task_state *state = named_add(states->item, states->n, states->room, task->slot.name);
+    if (states->n != before)
+        state->act = SLOT_COMPLAIN; /* so that any other action is seen as a new task */
+    return state;
 }
 
-static void set_trouble(struct note *note, const char *trouble, struct mono now)
+static void set_error(struct task_state *state, const char *error, struct mono now)
 {
-    mono_keep_since(&note->trouble_since, true, now);
-    text_copy(note->trouble, sizeof(note->trouble), trouble);
+    mono_keep_since(&state->error_since, true, now);
+    text_copy(state->error, sizeof(state->error), error);
 }
 
-static void back_off(struct note *note, struct mono now)
+static void back_off(struct task_state *state, struct mono now)
 {
-    note->retry_ms = note->retry_ms == 0 ? RETRY_MS : 2 * note->retry_ms;
-    if (note->retry_ms > RETRY_MAX_MS)
-        note->retry_ms = RETRY_MAX_MS;
-    note->not_before = mono_add(now, note->retry_ms);
+    state->retry_ms = state->retry_ms == 0 ? RETRY_MS : 2 * state->retry_ms;
+    if (state->retry_ms > RETRY_MAX_MS)
+        state->retry_ms = RETRY_MAX_MS;
+    state->not_before = mono_add(now, state->retry_ms);
 }
 
-/* `trouble` NULL: it has succeeded. The advances of a batch that has failed are repeated one by one, so that
- * an error belongs to its slot and holds up no other. */
-static void end_batch(struct lane *lane, const char *trouble)
+/* `error` is NULL on success. The advances of a failed batch are repeated one by one, so that an
+ * error is attributed to its slot and delays no other. */
+static void end_batch(struct lane *lane, const char *error)
 {
     struct slot_runner *runner = lane->runner;
-    bool advances = first_of(lane)->act == SLOT_ADVANCE;
+    bool advances = first_task(lane)->act == SLOT_ADVANCE;
     for (size_t i = 0; i < lane->batch.n; i++) {
-        struct note *note = note_of(runner, &lane->batch.item[i]);
-        note->alone = advances && trouble != NULL;
-        if (trouble == NULL) {
-            note->trouble_since = (struct mono){ 0 };
-            note->trouble[0] = '\0';
+        struct task_state *state = state_of(runner, &lane->batch.item[i]);
+        state->unbatched = advances && error != NULL;
+        if (error == NULL) {
+            state->error_since = (struct mono){ 0 };
+            state->error[0] = '\0';
         } else if (!advances || lane->batch.n == 1) {
-            if (i == 0 && !text_equal_ignoring_numbers(note->trouble, trouble))
-                log_warn("replication slot %s: %s", note->name, trouble);
-            set_trouble(note, trouble, now_of(runner));
-            back_off(note, now_of(runner));
+            if (i == 0 && !text_equal_ignoring_numbers(state->error, error))
+                log_warn("replication slot %s: %s", state->name, error);
+            set_error(state, error, now_of(runner));
+            back_off(state, now_of(runner));
         }
     }
     if (!advances)
@@ -129,61 +129,63 @@ static void end_batch(struct lane *lane, const char *trouble)
         postgres_changed(runner->pg);
 }
 
-static void forget_finished(struct notes *notes, struct mono now)
+static void forget_finished(struct task_states *states, struct mono now)
 {
     size_t kept = 0;
-    for (size_t i = 0; i < notes->n; i++) {
-        struct note *note = &notes->item[i];
-        if (!note->planned &&
-            !mono_before(now, mono_max(note->not_before, note->restart_not_before)))
+    for (size_t i = 0; i < states->n; i++) {
+        struct task_state *state = &states->item[i];
+        if (!state->planned &&
+            !mono_before(now, mono_max(state->not_before, state->restart_not_before)))
             continue;
-        note->planned = false;
+        state->planned = false;
         if (kept != i)
-            notes->item[kept] = *note;
+            states->item[kept] = *state;
         kept++;
     }
-    notes->n = kept;
+    states->n = kept;
 }
 
-/* Also finds the first of them. */
-static size_t count_failing(const struct notes *notes, struct mono now, const struct note **first)
+/* Counts the permanent slots whose task keeps failing, and sets *first to the first one if it is
+ * NULL. */
+static size_t count_failing(const struct task_states *states, struct mono now,
+                            const struct task_state **first)
 {
     size_t n = 0;
-    for (size_t i = 0; i < notes->n; i++) {
-        const struct note *note = &notes->item[i];
-        if (!note->planned || !note->permanent ||
-            !mono_is_so_for(note->trouble_since, now, ALARM_AFTER_MS))
+    for (size_t i = 0; i < states->n; i++) {
+        const struct task_state *state = &states->item[i];
+        if (!state->planned || !state->permanent ||
+            !mono_is_so_for(state->error_since, now, ALARM_AFTER_MS))
             continue;
         if (*first == NULL)
-            *first = note;
+            *first = state;
         n++;
     }
     return n;
 }
 
-static void review_notes(struct slot_runner *runner, struct mono now)
+static void update_alarm_and_prune(struct slot_runner *runner, struct mono now)
 {
     struct alarms *alarms = &runner->pg->alarms;
-    const struct note *first = NULL;
+    const struct task_state *first = NULL;
     size_t n = count_failing(&runner->others, now, &first);
     n += count_failing(&runner->advances, now, &first);
     if (first == NULL)
         alarm_clear(alarms, ALARM_SLOT_FAILING);
     else if (n == 1)
         alarm_raise(alarms, ALARM_SLOT_FAILING, "replication slot %s: %s", first->name,
-                    first->trouble);
+                    first->error);
     else
         alarm_raise(alarms, ALARM_SLOT_FAILING, "replication slot %s (and %zu more): %s",
-                    first->name, n - 1, first->trouble);
+                    first->name, n - 1, first->error);
     forget_finished(&runner->others, now);
     forget_finished(&runner->advances, now);
 }
 
-static void retry_now(struct notes *notes)
+static void retry_now(struct task_states *states)
 {
-    for (size_t i = 0; i < notes->n; i++) {
-        notes->item[i].retry_ms = 0;
-        notes->item[i].not_before = (struct mono){ 0 };
+    for (size_t i = 0; i < states->n; i++) {
+        states->item[i].retry_ms = 0;
+        states->item[i].not_before = (struct mono){ 0 };
     }
 }
 
@@ -195,14 +197,14 @@ void slot_runner_retry(struct slot_runner *runner)
 
 /* ---- statements ---- */
 
-static bool decodes(const struct slot_task *task)
+static bool needs_decoding(const struct slot_task *task)
 {
     return task->slot.logical && (task->act == SLOT_CREATE || task->act == SLOT_ADVANCE);
 }
 
 static void send_sql(struct lane *lane, const char *sql, session_done_fn *done)
 {
-    bool slow = lane == &lane->runner->logical && decodes(first_of(lane));
+    bool slow = lane == &lane->runner->logical && needs_decoding(first_task(lane));
     lane->used_at = now_of(lane->runner);
     const struct session_query query = {
         .sql = sql,
@@ -226,7 +228,7 @@ static void on_disconnected(void *arg, const struct session_answer *answer)
 {
     struct lane *lane = arg;
     auto_text struct text sql = text_new(256);
-    slot_sql_adopt(&sql, first_of(lane)->slot.name);
+    slot_sql_adopt(&sql, first_task(lane)->slot.name);
     if (answer->code != ERR_OK || PQntuples(answer->result) == 0) {
         on_answered(lane, answer);
         return;
@@ -248,8 +250,8 @@ static void log_task(const struct slot_task *task)
 static void run_sql(struct lane *lane, const struct pg_facts *facts)
 {
     auto_text struct text sql = text_new(BATCH_BYTES);
-    const struct slot_task *task = first_of(lane);
-    bool slow = decodes(task);
+    const struct slot_task *task = first_task(lane);
+    bool slow = needs_decoding(task);
     slot_sql_add(&sql, &lane->batch, facts);
     if (task->slot.logical)
         lane->session = upkeep_session_to(
@@ -273,8 +275,8 @@ void slot_runner_end_sync(struct slot_runner *runner)
 
 /* ---- files ---- */
 
-static void stage(struct slot_runner *runner, const struct slot_task *task,
-                  const struct slot_file *file)
+static void stage_file(struct slot_runner *runner, const struct slot_task *task,
+                       const struct slot_file *file)
 {
     struct slot_files *files = &runner->files;
     log_info("replication slot %s is %s at the next start of PostgreSQL", file->name,
@@ -282,7 +284,7 @@ static void stage(struct slot_runner *runner, const struct slot_task *task,
     if (files->n == 0)
         runner->files_at = now_of(runner);
     *list_append(files->item, files->n, files->room) = *file;
-    note_of(runner, task)->restart_not_before = mono_add(now_of(runner), RESTART_MS);
+    state_of(runner, task)->restart_not_before = mono_add(now_of(runner), RESTART_MS);
 }
 
 static void stage_removals(struct slot_runner *runner, const struct slot_tasks *batch)
@@ -290,16 +292,16 @@ static void stage_removals(struct slot_runner *runner, const struct slot_tasks *
     for (size_t i = 0; i < batch->n; i++) {
         struct slot_file removal = { .len = 0 };
         text_copy(removal.name, sizeof(removal.name), batch->item[i].slot.name);
-        stage(runner, &batch->item[i], &removal);
+        stage_file(runner, &batch->item[i], &removal);
     }
 }
 
 static void on_fetched(void *arg, const struct err *err, const struct slot_file *file)
 {
     struct slot_runner *runner = arg;
-    const struct slot_task *task = first_of(&runner->logical);
+    const struct slot_task *task = first_task(&runner->logical);
     if (file != NULL)
-        stage(runner, task, file);
+        stage_file(runner, task, file);
     else if (err == NULL)
         log_info("replication slot %s is synchronized", task->slot.name);
     end_batch(&runner->logical, err != NULL ? err->text : NULL);
@@ -310,8 +312,8 @@ static void begin_fetch(struct slot_runner *runner, const struct view *view)
 {
     const struct peer *leader = view_peer(view, view->store.leader);
     const struct slot_fetch_spec spec = {
-        .slot = first_of(&runner->logical)->slot,
-        .seed = first_of(&runner->logical)->act == SLOT_SEED,
+        .slot = first_task(&runner->logical)->slot,
+        .seed = first_task(&runner->logical)->act == SLOT_SEED,
         .conn_url = leader != NULL ? leader->member.conn_url : "",
         .reserved = runner->files.n,
         .done = on_fetched,
@@ -338,29 +340,30 @@ static bool needs_restart(const struct slot_task *task)
     return task->act == SLOT_COPY || task->act == SLOT_UNLOAD;
 }
 
-static void note_task(struct note *note, const struct slot_task *task, struct mono now,
-                      bool restart_due)
+static void update_task_state(struct task_state *state, const struct slot_task *task,
+                              struct mono now, bool restart_due)
 {
-    bool fresh = note->act != task->act || (task->act == SLOT_WAKE && note->stuck_at != task->lsn);
-    note->planned = true;
-    note->permanent = task->permanent;
-    if (fresh) {
-        note->act = task->act;
-        note->stuck_at = task->lsn;
-        note->retry_ms = 0;
-        note->trouble_since = (struct mono){ 0 };
-        note->not_before = mono_add(now, task->act == SLOT_WAKE ? WAKE_AFTER_MS : 0);
+    bool is_new =
+        state->act != task->act || (task->act == SLOT_WAKE && state->stuck_at != task->lsn);
+    state->planned = true;
+    state->permanent = task->permanent;
+    if (is_new) {
+        state->act = task->act;
+        state->stuck_at = task->lsn;
+        state->retry_ms = 0;
+        state->error_since = (struct mono){ 0 };
+        state->not_before = mono_add(now, task->act == SLOT_WAKE ? WAKE_AFTER_MS : 0);
     }
     if (task->act == SLOT_COMPLAIN)
-        set_trouble(note, task->why, now);
-    else if (needs_restart(task) && !restart_due && mono_before(now, note->restart_not_before))
-        set_trouble(note, "its files are replaced at a restart, at most once in 5 minutes", now);
+        set_error(state, task->why, now);
+    else if (needs_restart(task) && !restart_due && mono_before(now, state->restart_not_before))
+        set_error(state, "its files are replaced at a restart, at most once in 5 minutes", now);
 }
 
-static bool is_due(const struct note *note, const struct slot_task *task, struct mono now)
+static bool is_due(const struct task_state *state, const struct slot_task *task, struct mono now)
 {
-    return task->act != SLOT_COMPLAIN && !mono_before(now, note->not_before) &&
-           !(needs_restart(task) && mono_before(now, note->restart_not_before));
+    return task->act != SLOT_COMPLAIN && !mono_before(now, state->not_before) &&
+           !(needs_restart(task) && mono_before(now, state->restart_not_before));
 }
 
 static bool is_in_lane(const struct lane *lane, const struct slot_task *task)
@@ -368,8 +371,8 @@ static bool is_in_lane(const struct lane *lane, const struct slot_task *task)
     return task->slot.logical == (lane == &lane->runner->logical);
 }
 
-/* The task that has been due for longest, so that none starves. While files wait for a restart, only tasks
- * that can share it begin. */
+/* Returns the task that has been due for longest, so that none starves. While files wait for a
+ * restart, only tasks that can share that restart are started. */
 static const struct slot_task *next_task(struct lane *lane, const struct slot_tasks *tasks,
                                          struct mono now)
 {
@@ -380,42 +383,43 @@ static const struct slot_task *next_task(struct lane *lane, const struct slot_ta
         const struct slot_task *task = &tasks->item[i];
         if (!is_in_lane(lane, task) || (runner->collecting && !needs_restart(task)))
             continue;
-        const struct note *note = note_of(runner, task);
-        if (is_due(note, task, now) && mono_before(note->not_before, since)) {
+        const struct task_state *state = state_of(runner, task);
+        if (is_due(state, task, now) && mono_before(state->not_before, since)) {
             next = task;
-            since = note->not_before;
+            since = state->not_before;
         }
     }
     return next;
 }
 
-/* Anything else runs alone, so that an error belongs to its slot. */
-static bool joins(struct lane *lane, const struct slot_task *task)
+/* Only advances, wake-ups and removals are batched. Other tasks run alone, so that an error is
+ * attributed to its slot. */
+static bool can_join_batch(struct lane *lane, const struct slot_task *task)
 {
-    const struct slot_task *first = first_of(lane);
+    const struct slot_task *first = first_task(lane);
     if (task->act != first->act)
         return false;
     if (task->act != SLOT_ADVANCE)
         return task->act == SLOT_WAKE || task->act == SLOT_UNLOAD;
     return lane->batch.n < (task->slot.logical ? LOGICAL_BATCH : PHYSICAL_BATCH) &&
            strcmp(task->slot.database, first->slot.database) == 0 &&
-           !note_of(lane->runner, first)->alone && !note_of(lane->runner, task)->alone;
+           !state_of(lane->runner, first)->unbatched && !state_of(lane->runner, task)->unbatched;
 }
 
 static void add_to_batch(struct lane *lane, const struct slot_task *task, struct mono now)
 {
-    struct note *note = note_of(lane->runner, task);
-    note->not_before = mono_add(now, task->act == SLOT_WAKE ? RETRY_MAX_MS : PACE_MS);
-    if (note->trouble_since.ms == 0)
+    struct task_state *state = state_of(lane->runner, task);
+    state->not_before = mono_add(now, task->act == SLOT_WAKE ? RETRY_MAX_MS : PACE_MS);
+    if (state->error_since.ms == 0)
         log_task(task);
     *list_append(lane->batch.item, lane->batch.n, lane->batch.room) = *task;
 }
 
-static void begin_batch(struct lane *lane, const struct slot_scene *scene,
+static void begin_batch(struct lane *lane, const struct slot_scene *input,
                         const struct slot_tasks *tasks)
 {
     struct slot_runner *runner = lane->runner;
-    struct mono now = scene->view->now;
+    struct mono now = input->view->now;
     const struct slot_task *first = next_task(lane, tasks, now);
     if (first == NULL)
         return;
@@ -424,9 +428,9 @@ static void begin_batch(struct lane *lane, const struct slot_scene *scene,
     add_to_batch(lane, first, now);
     for (size_t i = 0; i < tasks->n; i++) {
         const struct slot_task *task = &tasks->item[i];
-        if (!is_in_lane(lane, task) || !is_due(note_of(runner, task), task, now))
+        if (!is_in_lane(lane, task) || !is_due(state_of(runner, task), task, now))
             continue;
-        if (joins(lane, task))
+        if (can_join_batch(lane, task))
             add_to_batch(lane, task, now);
         else
             lane->backlog = true;
@@ -434,43 +438,43 @@ static void begin_batch(struct lane *lane, const struct slot_scene *scene,
     if (first->act == SLOT_UNLOAD)
         stage_removals(runner, &lane->batch);
     else if (first->act == SLOT_SEED || first->act == SLOT_COPY)
-        begin_fetch(runner, scene->view);
+        begin_fetch(runner, input->view);
     else
-        run_sql(lane, scene->facts);
+        run_sql(lane, input->facts);
 }
 
-static void drop_outdated_work(struct slot_runner *runner, const struct slot_scene *scene)
+static void drop_outdated_work(struct slot_runner *runner, const struct slot_scene *input)
 {
-    struct mono now = scene->view->now;
+    struct mono now = input->view->now;
     struct lane *lane = &runner->physical;
-    if (slot_role_of(scene) != SLOT_ROLE_STANDBY || !scene->facts->streaming)
+    if (slot_role_of(input) != SLOT_ROLE_STANDBY || !input->facts->streaming)
         runner->fetch = slot_fetch_free(runner->fetch);
-    if (mono_diff(now, runner->files_at) > FILES_MS || view_self_leads(scene->view))
+    if (mono_diff(now, runner->files_at) > FILES_MS || view_self_leads(input->view))
         runner->files.n = 0;
     if (!session_busy(lane->session) && session_backend_pid(lane->session) != 0 &&
         mono_diff(now, lane->used_at) > IDLE_MS)
         session_close(lane->session);
 }
 
-void slot_runner_run(struct slot_runner *runner, const struct slot_scene *scene,
+void slot_runner_run(struct slot_runner *runner, const struct slot_scene *input,
                      const struct slot_tasks *tasks)
 {
-    struct mono now = scene->view->now;
+    struct mono now = input->view->now;
     bool file_due = false;
-    drop_outdated_work(runner, scene);
+    drop_outdated_work(runner, input);
     for (size_t i = 0; i < tasks->n; i++) {
         const struct slot_task *task = &tasks->item[i];
-        struct note *note = note_of(runner, task);
-        note_task(note, task, now, runner->files.n > 0);
-        file_due |= needs_restart(task) && is_due(note, task, now);
+        struct task_state *state = state_of(runner, task);
+        update_task_state(state, task, now, runner->files.n > 0);
+        file_due |= needs_restart(task) && is_due(state, task, now);
     }
     bool staged = runner->files.n > 0;
     runner->collecting = staged && file_due && mono_diff(now, runner->files_at) < COLLECT_MS;
     if (!session_busy(runner->physical.session) && !staged) /* a copy needs its free slot */
-        begin_batch(&runner->physical, scene, tasks);
+        begin_batch(&runner->physical, input, tasks);
     if (runner->logical.session == NULL && runner->fetch == NULL && (!staged || runner->collecting))
-        begin_batch(&runner->logical, scene, tasks);
-    review_notes(runner, now);
+        begin_batch(&runner->logical, input, tasks);
+    update_alarm_and_prune(runner, now);
 }
 
 struct slot_runner *slot_runner_new(struct postgres *postgres)

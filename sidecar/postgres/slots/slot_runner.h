@@ -1,7 +1,8 @@
 #pragma once
-/* Carries out slot tasks beside the plans, so that none of them delays a takeover. Physical and logical slots
- * have a lane each, because creating or advancing a logical slot can take minutes. A task that fails is
- * retried with a growing delay, and raises ALARM_SLOT_FAILING if its slot is permanent. */
+/* Runs slot tasks outside the plans, so that none of them delays a failover. Physical and logical
+ * slots have separate lanes (one connection each), because creating or advancing a logical slot can
+ * take minutes. A task that fails is retried with a growing delay, and raises ALARM_SLOT_FAILING if
+ * its slot is permanent. */
 #include "sidecar/postgres/slots/rules/slot_rules.h"
 #include "sidecar/postgres/slots/slot_files.h"
 
@@ -11,15 +12,15 @@ struct slot_runner;
 struct slot_runner *slot_runner_new(struct postgres *postgres);
 struct slot_runner *slot_runner_free(struct slot_runner *runner);
 
-/* In every cycle, with everything that is left to do. */
-void slot_runner_run(struct slot_runner *runner, const struct slot_scene *scene,
+/* Call in every cycle, with all tasks that remain to be done. */
+void slot_runner_run(struct slot_runner *runner, const struct slot_scene *input,
                      const struct slot_tasks *tasks);
-/* Something has changed that may have been the cause of a failure. */
+/* Retries failed tasks without delay. Call it after a change that may have removed their cause. */
 void slot_runner_retry(struct slot_runner *runner);
-/* In every cycle of a promotion; see slot_sql_end_sync. */
+/* Stops slot synchronization. Call in every cycle of a promotion; see slot_sql_end_sync. */
 void slot_runner_end_sync(struct slot_runner *runner);
 
-/* Slot files wait for the next start. */
+/* True if staged slot files are ready to be installed by a restart of PostgreSQL. */
 bool slot_runner_wants_restart(const struct slot_runner *runner);
-/* Hands them over and forgets them. */
+/* Transfers ownership of the staged files to the caller. */
 void slot_runner_take_files(struct slot_runner *runner, struct slot_files *ret_files);

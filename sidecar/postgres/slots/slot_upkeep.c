@@ -9,7 +9,8 @@
 #include "sidecar/postgres/slots/rules/slot_tracking.h"
 #include "sidecar/postgres/slots/slot_runner.h"
 
-/* From the start of PostgreSQL, a new logical slot waits this long for members that are being cloned. */
+/* After PostgreSQL starts, a new logical slot waits at most this long for members that are being
+ * cloned. */
 enum { AWAIT_CLONES_MS = 30000 };
 
 struct slot_upkeep {
@@ -19,7 +20,7 @@ struct slot_upkeep {
     struct slot_specs specs;
     int64_t status_revision;
     int64_t postmaster_start_us;
-    struct status status; /* as read */
+    struct status status; /* as last read from /status or POST /failsafe */
     const struct status *acknowledged;
     struct status seen;
     struct status published;
@@ -79,20 +80,20 @@ void slot_upkeep_set_acknowledged(struct slot_upkeep *upkeep, const struct statu
     upkeep->acknowledged = positions;
 }
 
-static void track_slots(struct slot_upkeep *upkeep, const struct slot_scene *scene)
+static void track_slots(struct slot_upkeep *upkeep, const struct slot_scene *input)
 {
     const struct slot_records records = { upkeep->pg->slots, upkeep->managed, &upkeep->seen };
-    enum slot_role role = slot_role_of(scene);
-    slot_tracking_update(&records, scene);
+    enum slot_role role = slot_role_of(input);
+    slot_tracking_update(&records, input);
     if (role != SLOT_ROLE_NONE)
         slots_save(records.managed);
     if (role == SLOT_ROLE_STANDBY)
         slots_save(records.members);
 }
 
-static void update_parameters(struct postgres *postgres, const struct slot_scene *scene)
+static void update_parameters(struct postgres *postgres, const struct slot_scene *input)
 {
-    struct slot_parameters wanted = slot_rules_parameters(scene);
+    struct slot_parameters wanted = slot_rules_parameters(input);
     wanted.sync = wanted.sync && postgres_version(postgres) >= 170000;
     if (wanted.feedback == postgres->slot_feedback && wanted.sync == postgres->slot_sync)
         return;
@@ -105,7 +106,7 @@ void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
 {
     struct postgres *postgres = upkeep->pg;
     const struct settings *settings = postgres->parts.settings;
-    const struct slot_scene scene = {
+    const struct slot_scene input = {
         .view = view,
         .facts = &probe_state(postgres->probe)->facts,
         .queryable = probe_state(postgres->probe)->queryable,
@@ -124,13 +125,13 @@ void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
         .config_known = view->store.loaded && view->store.config_exists && settings->config != NULL,
         .await_clones = mono_diff(view->now, view->pg.state_since) < AWAIT_CLONES_MS,
     };
-    if (scene.facts->postmaster_start_us != upkeep->postmaster_start_us)
+    if (input.facts->postmaster_start_us != upkeep->postmaster_start_us)
         slot_runner_retry(upkeep->runner);
-    upkeep->postmaster_start_us = scene.facts->postmaster_start_us;
-    track_slots(upkeep, &scene);
-    update_parameters(postgres, &scene);
-    slot_rules_plan(&scene, &upkeep->tasks);
-    slot_runner_run(upkeep->runner, &scene, &upkeep->tasks);
+    upkeep->postmaster_start_us = input.facts->postmaster_start_us;
+    track_slots(upkeep, &input);
+    update_parameters(postgres, &input);
+    slot_rules_plan(&input, &upkeep->tasks);
+    slot_runner_run(upkeep->runner, &input, &upkeep->tasks);
     if (upkeep->specs.excess > 0)
         alarm_raise(
             &postgres->alarms, ALARM_SLOT_FAILING,
@@ -140,8 +141,8 @@ void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
     if (postgres->slot_sync && view->pg.state == PG_UP && view->pg.in_recovery &&
         view_self_leads(view))
         slot_runner_end_sync(upkeep->runner);
-    if (slot_role_of(&scene) == SLOT_ROLE_LEADER && settings->config != NULL)
-        slot_rules_status(&scene, &upkeep->published);
+    if (slot_role_of(&input) == SLOT_ROLE_LEADER && settings->config != NULL)
+        slot_rules_status(&input, &upkeep->published);
     else if (view_self_leads(view))
         status_copy(&upkeep->published, &upkeep->status); /* nothing is known to have changed */
     view->pg.slot_files_due = slot_runner_wants_restart(upkeep->runner);

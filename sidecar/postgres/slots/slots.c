@@ -1,4 +1,5 @@
-/* The file that records which slots are ours. The decisions are in rules/slot_owners.c. */
+/* Reads and writes the file that lists the slots which pgvigil manages. The decisions are in
+ * rules/slot_owners.c. */
 #include "sidecar/postgres/slots/slots.h"
 
 #include <stdlib.h>

@@ -14,15 +14,15 @@ static bool is_slot_name(const char *name)
     return name[0] != '\0' && name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_")] == '\0';
 }
 
-static struct owner *find(const struct slots *slots, const char *name)
+static struct owner *find_owner(const struct slots *slots, const char *name)
 {
     return named_find(slots->owners, slots->n, name);
 }
 
-/* The owner of that name, added if necessary. */
-static struct owner *owner_named(struct slots *slots, const char *name, struct mono now)
+/* Returns the entry for this slot name, and adds it if necessary. */
+static struct owner *find_or_add_owner(struct slots *slots, const char *name, struct mono now)
 {
-    struct owner *owner = find(slots, name);
+    struct owner *owner = find_owner(slots, name);
     if (owner != NULL)
         return owner;
     owner = named_add(slots->owners, slots->n, slots->room, name);
@@ -41,42 +41,43 @@ static bool is_expected(const struct owner *owner, struct mono now, int64_t ttl_
     return !owner->gone && mono_diff(now, owner->known_at) <= ttl_s * 1000;
 }
 
-static void see(struct slots *slots, const char *member, struct mono now)
+static void record_present(struct slots *slots, const char *member, struct mono now)
 {
     char name[LIMIT_NAME];
     member_slot_name(member, name);
-    struct owner *owner = owner_named(slots, name, now);
+    struct owner *owner = find_or_add_owner(slots, name, now);
     owner->known_at = now;
     owner->there = owner->seen = true;
     owner->gone = false;
 }
 
-static void see_no_need(struct slots *slots, const char *member)
+static void record_no_slot_needed(struct slots *slots, const char *member)
 {
     char name[LIMIT_NAME];
     member_slot_name(member, name);
-    struct owner *owner = find(slots, name);
+    struct owner *owner = find_owner(slots, name);
     if (owner != NULL)
         owner->gone = true;
 }
 
-/* After a power cut a successor may never have seen the key of who led until then; /sync still names it.
- * (With a slash: a /sync that cannot be read.) */
-static bool led_before(const struct view *view)
+/* After a power failure the new leader may never have seen the former leader's member key, but
+ * /sync still names it. A name with a slash stands for a /sync that could not be parsed. */
+static bool sync_key_has_other_leader(const struct view *view)
 {
     const char *leader = view->store.sync.leader;
     return sync_in_force(&view->store.sync) && strcmp(leader, view->self) != 0 &&
            strchr(leader, '/') == NULL;
 }
 
-/* The view is full of members with keys, so one that it lacks may be present. */
-static bool may_lack_members(const struct store_view *store)
+/* True if the view's member list is full, so that a member missing from it may still be present. */
+static bool may_lack_members(const struct store_view *dcs)
 {
-    return store->n_peers == LIMIT_MEMBERS && store->peers[LIMIT_MEMBERS - 1].has_key;
+    return dcs->n_peers == LIMIT_MEMBERS && dcs->peers[LIMIT_MEMBERS - 1].has_key;
 }
 
-/* member_slots_ttl does not run in pause, or while absence is not known. */
-static void begin_look(struct slots *slots, const struct view *view, int64_t ttl_s)
+/* Resets the per-cycle flags. member_slots_ttl does not elapse while the cluster is paused, or
+ * while absence cannot be established. */
+static void begin_cycle(struct slots *slots, const struct view *view, int64_t ttl_s)
 {
     for (size_t i = 0; i < slots->n; i++) {
         struct owner *owner = &slots->owners[i];
@@ -89,17 +90,17 @@ static void begin_look(struct slots *slots, const struct view *view, int64_t ttl
 
 void slots_see_members(struct slots *slots, const struct view *view, int64_t ttl_s)
 {
-    const struct store_view *store = &view->store;
+    const struct store_view *dcs = &view->store;
     slots->now = view->now;
-    begin_look(slots, view, ttl_s);
-    if (led_before(view))
-        see(slots, store->sync.leader, view->now);
-    for (size_t i = 0; i < store->n_peers; i++) {
-        const struct member *member = &store->peers[i].member;
-        if (store->peers[i].has_key && member->tags.nostream)
-            see_no_need(slots, member->name);
-        else if (store->peers[i].has_key)
-            see(slots, member->name, view->now);
+    begin_cycle(slots, view, ttl_s);
+    if (sync_key_has_other_leader(view))
+        record_present(slots, dcs->sync.leader, view->now);
+    for (size_t i = 0; i < dcs->n_peers; i++) {
+        const struct member *member = &dcs->peers[i].member;
+        if (dcs->peers[i].has_key && member->tags.nostream)
+            record_no_slot_needed(slots, member->name);
+        else if (dcs->peers[i].has_key)
+            record_present(slots, member->name, view->now);
     }
     for (size_t i = slots->n; i-- > 0;)
         if (!slots->owners[i].made && !is_expected(&slots->owners[i], view->now, ttl_s))
@@ -113,13 +114,13 @@ void slots_see_retained(struct slots *slots, const struct view *view, const stru
     for (size_t i = 0; i < status->n_retain; i++) {
         const char *name = status->retain[i];
         if (is_slot_name(name) && strcmp(name, own) != 0)
-            owner_named(slots, name, view->now)->seen = true;
+            find_or_add_owner(slots, name, view->now)->seen = true;
     }
 }
 
 void slots_pin(struct slots *slots, const char *name)
 {
-    struct owner *owner = find(slots, name);
+    struct owner *owner = find_owner(slots, name);
     if (owner != NULL)
         owner->pinned = true;
 }
@@ -141,12 +142,12 @@ bool slots_member_at(const struct slots *slots, size_t index, struct mono now, i
 void slot_owners_claim(struct slots *slots, const char *name, struct mono now)
 {
     if (is_slot_name(name))
-        owner_named(slots, name, now)->made = true;
+        find_or_add_owner(slots, name, now)->made = true;
 }
 
 bool slots_is_members(const struct slots *slots, const char *name)
 {
-    const struct owner *owner = find(slots, name);
+    const struct owner *owner = find_owner(slots, name);
     return owner != NULL && owner->made;
 }
 
@@ -158,7 +159,7 @@ void slots_mark(struct slots *slots, const char *name)
 
 void slots_forget(struct slots *slots, const char *name)
 {
-    struct owner *owner = find(slots, name);
+    struct owner *owner = find_owner(slots, name);
     if (owner == NULL)
         return;
     slots->unsaved |= owner->made;
@@ -169,13 +170,13 @@ void slots_forget(struct slots *slots, const char *name)
 
 bool slots_drop_soon(struct slots *slots, const char *name)
 {
-    struct owner *owner = find(slots, name);
+    struct owner *owner = find_owner(slots, name);
     if (owner != NULL)
         owner->gone = true;
     return owner != NULL && owner->made;
 }
 
-/* ---- what to do ---- */
+/* ---- planning ---- */
 
 const struct pg_slot_fact *slots_find(const struct pg_facts *facts, const char *name)
 {
@@ -220,14 +221,15 @@ static void add_drop(struct slot_plan *plan, const struct pg_slot_fact *slot)
         text_copy(plan->drop[plan->n_drop++], LIMIT_NAME, slot->name);
 }
 
-static void add_drop_of_member(struct slot_plan *plan, const struct pg_slot_fact *slot)
+static void add_drop_if_physical(struct slot_plan *plan, const struct pg_slot_fact *slot)
 {
     if (slot->physical)
         add_drop(plan, slot);
 }
 
-/* A lost slot retains no WAL and cannot be used, so it is dropped and the next round recreates it. It stays while
- * its member is absent: the WAL that the member needs is gone, and a new slot would fill the disk again. */
+/* A lost slot retains no WAL and cannot be used, so it is dropped and the next round recreates it.
+ * It stays while its member is absent: the WAL that the member needs is gone, and a new slot would
+ * fill the disk again. */
 void slots_plan(const struct slots *slots, struct mono now, const struct pg_facts *facts,
                 int64_t ttl_s, struct slot_plan *ret_plan)
 {
@@ -240,7 +242,7 @@ void slots_plan(const struct slots *slots, struct mono now, const struct pg_fact
             add_create(&plan, owner->name);
         else if (slot != NULL && owner->made &&
                  ((!expected && !owner->pinned) || (slot->lost && owner->there)))
-            add_drop_of_member(&plan, slot);
+            add_drop_if_physical(&plan, slot);
     }
     *ret_plan = plan;
 }

@@ -5,12 +5,13 @@
 /* A member, by its slot's name. */
 struct owner {
     char name[LIMIT_NAME];
-    bool made;            /* its slot was made here, or the member streams from it */
-    bool there;           /* the member is, now, */
-    bool seen;            /* … was since this process began, */
-    struct mono known_at; /* last at; not seen: its slot was found in our file then */
-    bool gone;            /* an administrator has declared it permanently lost */
-    bool pinned;          /* its slot is declared or ignored, and does not expire */
+    bool made;            /* the slot was created here, or the member streams from it */
+    bool there;           /* the member is present in this cycle */
+    bool seen;            /* this process has seen the member, or found it in retain_slots */
+    struct mono known_at; /* when the member was last present, or else when this entry was added */
+    /* An administrator has declared it permanently lost, or it is tagged nostream. */
+    bool gone;
+    bool pinned; /* its slot is declared or ignored, and does not expire */
 };
 
 struct slots {
@@ -18,7 +19,7 @@ struct slots {
     char *path;
     struct mono now; /* of the last slots_see_members */
     bool read;
-    bool unsaved; /* the file differs from `made` */
+    bool unsaved; /* the set of managed slots differs from the file */
     size_t n, room;
     struct owner *owners; /* sorted by name */
     struct source *work;
@@ -26,5 +27,5 @@ struct slots {
     void *arg;
 };
 
-/* The slot is ours. A name that is not valid for a slot is ignored. */
+/* Records the slot as managed. A name that is not valid for a slot is ignored. */
 void slot_owners_claim(struct slots *slots, const char *name, struct mono now);

@@ -6,31 +6,31 @@
 #include "base/text.h"
 #include "sidecar/core/cascade.h"
 
-enum { SYNC_SINCE = 170000 };
+enum { SLOT_SYNC_MIN_VERSION = 170000 };
 
 /* ---- facts ---- */
 
-enum slot_role slot_role_of(const struct slot_scene *scene)
+enum slot_role slot_role_of(const struct slot_scene *input)
 {
-    const struct view *view = scene->view;
-    if (view->pg.state != PG_UP || !scene->queryable)
+    const struct view *view = input->view;
+    if (view->pg.state != PG_UP || !input->queryable)
         return SLOT_ROLE_NONE;
     if (!view_self_leads(view))
         return view->pg.in_recovery ? SLOT_ROLE_STANDBY : SLOT_ROLE_NONE;
-    return view->pg.in_recovery == scene->standby_cluster ? SLOT_ROLE_LEADER : SLOT_ROLE_NONE;
+    return view->pg.in_recovery == input->standby_cluster ? SLOT_ROLE_LEADER : SLOT_ROLE_NONE;
 }
 
-static bool applies(const struct slot_scene *scene, const struct slot_spec *spec)
+static bool applies_to_cluster(const struct slot_scene *input, const struct slot_spec *spec)
 {
-    if (scene->standby_cluster)
+    if (input->standby_cluster)
         return !spec->logical && spec->cluster != SLOT_PRIMARY_CLUSTER;
     return spec->cluster != SLOT_STANDBY_CLUSTER;
 }
 
-const struct slot_spec *slot_declared(const struct slot_scene *scene, const char *name)
+const struct slot_spec *slot_declared(const struct slot_scene *input, const char *name)
 {
-    const struct slot_spec *spec = named_find(scene->specs->item, scene->specs->n, name);
-    return spec != NULL && applies(scene, spec) ? spec : NULL;
+    const struct slot_spec *spec = named_find(input->specs->item, input->specs->n, name);
+    return spec != NULL && applies_to_cluster(input, spec) ? spec : NULL;
 }
 
 bool slot_matches(const struct slot_spec *spec, const struct pg_slot_fact *slot)
@@ -48,10 +48,10 @@ static struct slot_spec spec_of(const struct pg_slot_fact *slot)
     return spec;
 }
 
-bool slot_fact_is_ignored(const struct slot_scene *scene, const struct pg_slot_fact *slot)
+bool slot_fact_is_ignored(const struct slot_scene *input, const struct pg_slot_fact *slot)
 {
     const struct slot_spec spec = spec_of(slot);
-    return slot_is_ignored(scene->ignored, &spec);
+    return slot_is_ignored(input->ignored, &spec);
 }
 
 static bool is_slot_of(const char *member, const char *name)
@@ -83,8 +83,9 @@ static bool is_downstream(const struct view *view, const struct member *member)
            strcmp(member->name, view->store.leader) != 0;
 }
 
-/* Feedback from behind an archive never reaches the primary, which then removes catalog rows. */
-static bool reaches_primary(const struct view *view)
+/* False if this member, or a member between it and the primary, reads only from the archive. Its
+ * hot standby feedback then never reaches the primary, which may remove catalog rows. */
+static bool feedback_reaches_primary(const struct view *view)
 {
     const struct tags *tags = &view->tags;
     for (size_t hops = 0; hops <= view->store.n_peers && !tags->nostream; hops++) {
@@ -96,28 +97,29 @@ static bool reaches_primary(const struct view *view)
     return !tags->nostream;
 }
 
-static bool keeps_logical(const struct slot_scene *scene)
+static bool keeps_logical_slots(const struct slot_scene *input)
 {
-    return !scene->view->tags.nofailover && reaches_primary(scene->view);
+    return !input->view->tags.nofailover && feedback_reaches_primary(input->view);
 }
 
-/* By the tags, not by the present upstream: changing the method takes a restart. */
-static bool can_synchronize(const struct slot_scene *scene)
+/* Decided by the tags, not by the current upstream, because changing the method needs a restart. */
+static bool can_synchronize(const struct slot_scene *input)
 {
-    const struct tags *tags = &scene->view->tags;
-    return scene->use_slots && !scene->standby_cluster && !tags->nostream &&
+    const struct tags *tags = &input->view->tags;
+    return input->use_slots && !input->standby_cluster && !tags->nostream &&
            tags->replicatefrom[0] == '\0';
 }
 
-static bool declares_logical(const struct slot_scene *scene)
+static bool declares_logical(const struct slot_scene *input)
 {
-    for (size_t i = 0; scene->use_slots && i < scene->specs->n; i++)
-        if (scene->specs->item[i].logical && applies(scene, &scene->specs->item[i]))
+    for (size_t i = 0; input->use_slots && i < input->specs->n; i++)
+        if (input->specs->item[i].logical && applies_to_cluster(input, &input->specs->item[i]))
             return true;
     return false;
 }
 
-/* The member's WAL has to begin before the slot's, or it cannot have a copy until the consumer moves on. */
+/* A new logical slot waits for clones. A member whose WAL begins after the slot's restart_lsn
+ * cannot have a copy of it until the consumer advances. */
 static bool member_is_cloning(const struct view *view)
 {
     for (size_t i = 0; i < view->store.n_peers; i++) {
@@ -132,306 +134,310 @@ static bool member_is_cloning(const struct view *view)
 /* ---- tasks ---- */
 
 struct planning {
-    const struct slot_scene *scene;
+    const struct slot_scene *input;
     const struct view *view;
     bool leads;
     struct slot_tasks *tasks;
 };
 
-static void add(struct planning *planning, struct slot_task task)
+static void add_task(struct planning *planning, struct slot_task task)
 {
-    task.permanent = slot_declared(planning->scene, task.slot.name) != NULL ||
-                     slots_is_members(planning->scene->managed, task.slot.name);
+    task.permanent = slot_declared(planning->input, task.slot.name) != NULL ||
+                     slots_is_members(planning->input->managed, task.slot.name);
     struct slot_tasks *tasks = planning->tasks;
     *list_append(tasks->item, tasks->n, tasks->room) = task;
 }
 
-static void add_act(struct planning *planning, enum slot_act act, const struct slot_spec *spec,
-                    lsn_t lsn)
+static void add_action(struct planning *planning, enum slot_act act, const struct slot_spec *spec,
+                       lsn_t lsn)
 {
-    add(planning, (struct slot_task){ .act = act, .slot = *spec, .lsn = lsn });
+    add_task(planning, (struct slot_task){ .act = act, .slot = *spec, .lsn = lsn });
 }
 
-static void complain(struct planning *planning, const struct slot_spec *spec, const char *why)
+static void plan_alarm(struct planning *planning, const struct slot_spec *spec, const char *why)
 {
-    add(planning, (struct slot_task){ .act = SLOT_COMPLAIN, .slot = *spec, .why = why });
+    add_task(planning, (struct slot_task){ .act = SLOT_COMPLAIN, .slot = *spec, .why = why });
 }
 
 /* In recovery, only the synchronization itself can drop a synchronized slot. */
-static void drop(struct planning *planning, const struct pg_slot_fact *slot, const char *why)
+static void plan_drop(struct planning *planning, const struct pg_slot_fact *slot, const char *why)
 {
     const struct slot_spec spec = spec_of(slot);
     if (slot->active || planning->view->policy.pause)
         return;
     if (!slot->synced || !planning->view->pg.in_recovery)
-        add(planning, (struct slot_task){ .act = SLOT_DROP, .slot = spec, .why = why });
+        add_task(planning, (struct slot_task){ .act = SLOT_DROP, .slot = spec, .why = why });
     else if (planning->leads)
-        complain(planning, &spec,
-                 "PostgreSQL cannot drop it during recovery, and it retains WAL. Switch over; this "
-                 "member then removes it");
-    else if (!can_synchronize(planning->scene))
-        add_act(planning, SLOT_UNLOAD, &spec, LSN_NONE);
+        plan_alarm(
+            planning, &spec,
+            "PostgreSQL cannot drop it during recovery, and it retains WAL. Switch over; this "
+            "member then removes it");
+    else if (!can_synchronize(planning->input))
+        add_action(planning, SLOT_UNLOAD, &spec, LSN_NONE);
 }
 
-static void advance(struct planning *planning, const struct pg_slot_fact *slot, lsn_t target)
+static void plan_advance(struct planning *planning, const struct pg_slot_fact *slot, lsn_t target)
 {
-    const struct pg_facts *facts = planning->scene->facts;
+    const struct pg_facts *facts = planning->input->facts;
     const struct slot_spec spec = spec_of(slot);
     lsn_t position = slot->physical ? slot->restart_lsn : slot->confirmed_lsn;
     lsn_t end = facts->in_recovery ? facts->replayed : facts->location;
     if (target > end)
         target = end;
     if (!slot->active && position != LSN_NONE && position < target)
-        add_act(planning, SLOT_ADVANCE, &spec, target);
+        add_action(planning, SLOT_ADVANCE, &spec, target);
 }
 
-/* A slot that its consumer uses elsewhere. Feedback from the time when it was used here would hold back
- * vacuum for ever, and only a new slot is rid of it. */
-static void follow_physical(struct planning *planning, const struct pg_slot_fact *slot,
-                            lsn_t target)
+/* Advances a slot whose consumer streams from another member. An xmin left from earlier use on this
+ * member would hold back vacuum forever, and only recreating the slot clears it. */
+static void plan_physical_advance(struct planning *planning, const struct pg_slot_fact *slot,
+                                  lsn_t target)
 {
     if (target == LSN_NONE)
         return;
     if (slot->lost || slot->restart_lsn == LSN_NONE)
-        drop(planning, slot, "it reserves no WAL, and is recreated");
-    else if (slot->has_xmin && (planning->leads || planning->scene->facts->streaming) &&
+        plan_drop(planning, slot, "it reserves no WAL, and is recreated");
+    else if (slot->has_xmin && (planning->leads || planning->input->facts->streaming) &&
              !planning->view->policy.pause)
-        drop(planning, slot, "it holds back vacuum, and is recreated");
+        plan_drop(planning, slot, "it holds back vacuum, and is recreated");
     else
-        advance(planning, slot, target);
+        plan_advance(planning, slot, target);
 }
 
 /* ---- on the leader ---- */
 
 /* Member keys are not updated while etcd is unreachable. */
-static lsn_t member_position(const struct slot_scene *scene, const struct member *member,
+static lsn_t member_position(const struct slot_scene *input, const struct member *member,
                              const char *slot)
 {
     lsn_t acknowledged =
-        scene->acknowledged != NULL ? status_slot_position(scene->acknowledged, slot) : LSN_NONE;
+        input->acknowledged != NULL ? status_slot_position(input->acknowledged, slot) : LSN_NONE;
     return acknowledged != LSN_NONE ? acknowledged : member->xlog_location;
 }
 
-static void follow_cascaded(struct planning *planning, const struct pg_slot_fact *slot)
+static void plan_cascaded_advance(struct planning *planning, const struct pg_slot_fact *slot)
 {
     const struct member *member = member_of(planning->view, slot->name);
     if (member != NULL && member->streaming && member->tags.replicatefrom[0] != '\0' &&
         !streams_from_self(planning->view, member))
-        follow_physical(planning, slot, member_position(planning->scene, member, slot->name));
+        plan_physical_advance(planning, slot, member_position(planning->input, member, slot->name));
 }
 
-static void lead_physical(struct planning *planning, const struct slot_spec *spec,
-                          const struct pg_slot_fact *slot)
+static void plan_leader_physical(struct planning *planning, const struct slot_spec *spec,
+                                 const struct pg_slot_fact *slot)
 {
     if (slot == NULL)
-        add_act(planning, SLOT_CREATE, spec, LSN_NONE);
+        add_action(planning, SLOT_CREATE, spec, LSN_NONE);
     else if (slot->lost)
-        drop(planning, slot, "it was invalidated, and is recreated");
+        plan_drop(planning, slot, "it was invalidated, and is recreated");
     else
-        follow_cascaded(planning, slot);
+        plan_cascaded_advance(planning, slot);
 }
 
-/* A new slot in place of a lost one would make its consumer skip changes without an error. */
-static bool was_left_behind(const struct slot_scene *scene, const char *name)
+/* True if /status lists the slot but this primary has never had it. A new slot in its place would
+ * make the consumer skip changes without an error. */
+static bool was_lost_in_failover(const struct slot_scene *input, const char *name)
 {
-    return status_slot_position(scene->status, name) != LSN_NONE &&
-           status_slot_position(scene->seen, name) == LSN_NONE;
+    return status_slot_position(input->status, name) != LSN_NONE &&
+           status_slot_position(input->seen, name) == LSN_NONE;
 }
 
-static void lead_logical(struct planning *planning, const struct slot_spec *spec,
-                         const struct pg_slot_fact *slot)
+static void plan_leader_logical(struct planning *planning, const struct slot_spec *spec,
+                                const struct pg_slot_fact *slot)
 {
-    const struct slot_scene *scene = planning->scene;
-    if (slot == NULL && was_left_behind(scene, spec->name))
-        complain(
+    const struct slot_scene *input = planning->input;
+    if (slot == NULL && was_lost_in_failover(input, spec->name))
+        plan_alarm(
             planning, spec,
             "this primary has no copy of it, and a new slot would skip changes. Switch over to "
             "a member that has it, or create it with pg_create_logical_replication_slot() and "
             "resynchronize its consumer");
-    else if (slot == NULL && !(scene->await_clones && member_is_cloning(planning->view)))
-        add_act(planning, SLOT_CREATE, spec, LSN_NONE);
+    else if (slot == NULL && !(input->await_clones && member_is_cloning(planning->view)))
+        add_action(planning, SLOT_CREATE, spec, LSN_NONE);
     else if (slot != NULL && slot->lost)
-        complain(planning, spec,
-                 "it was invalidated. Drop it with pg_drop_replication_slot(), which has it "
-                 "recreated, and resynchronize its consumer");
-    else if (slot != NULL && scene->facts->server_version >= SYNC_SINCE && !slot->failover &&
-             slot->confirmed_lsn != LSN_NONE && !planning->view->policy.pause)
-        add_act(planning, SLOT_ADOPT, spec, LSN_NONE);
+        plan_alarm(planning, spec,
+                   "it was invalidated. Drop it with pg_drop_replication_slot(), which has it "
+                   "recreated, and resynchronize its consumer");
+    else if (slot != NULL && input->facts->server_version >= SLOT_SYNC_MIN_VERSION &&
+             !slot->failover && slot->confirmed_lsn != LSN_NONE && !planning->view->policy.pause)
+        add_action(planning, SLOT_ADOPT, spec, LSN_NONE);
 }
 
 /* ---- on a standby ---- */
 
-/* `wanted`: in case this member is promoted. `ours`: an existing slot may be dropped. */
-static void keep_physical(struct planning *planning, const struct slot_spec *spec, bool wanted,
-                          bool ours)
+/* `wanted`: this member needs the slot in case it is promoted. `ours`: an existing slot may be
+ * dropped. */
+static void plan_standby_physical(struct planning *planning, const struct slot_spec *spec,
+                                  bool wanted, bool ours)
 {
-    const struct pg_slot_fact *slot = slots_find(planning->scene->facts, spec->name);
+    const struct pg_slot_fact *slot = slots_find(planning->input->facts, spec->name);
     const struct member *member = member_of(planning->view, spec->name);
-    lsn_t target = status_slot_position(planning->scene->status, spec->name);
-    bool downstream = planning->scene->use_slots && is_downstream(planning->view, member);
+    lsn_t target = status_slot_position(planning->input->status, spec->name);
+    bool downstream = planning->input->use_slots && is_downstream(planning->view, member);
     if (downstream && target == LSN_NONE)
         target = member->xlog_location;
     if (slot == NULL) {
         if (downstream || (wanted && target != LSN_NONE))
-            add_act(planning, SLOT_CREATE, spec, LSN_NONE);
+            add_action(planning, SLOT_CREATE, spec, LSN_NONE);
     } else if (!slot->physical || !ours) {
         return;
     } else if (!downstream && !wanted) {
-        drop(planning, slot, "this standby does not need it");
+        plan_drop(planning, slot, "this standby does not need it");
     } else if (slot->lost || !streams_from_self(planning->view, member)) {
-        follow_physical(planning, slot, target);
+        plan_physical_advance(planning, slot, target);
     }
 }
 
 static bool streams_from_primary(const struct planning *planning)
 {
-    return planning->scene->facts->streaming && view_leader_is_primary(planning->view);
+    return planning->input->facts->streaming && view_leader_is_primary(planning->view);
 }
 
-static void keep_synchronized(struct planning *planning, const struct slot_spec *spec,
-                              const struct pg_slot_fact *slot, lsn_t target)
+static void plan_slot_sync(struct planning *planning, const struct slot_spec *spec,
+                           const struct pg_slot_fact *slot, lsn_t target)
 {
     bool streaming = streams_from_primary(planning);
     if (slot != NULL && slot->synced) {
-        if (streaming && slot->confirmed_lsn < target && target <= planning->scene->facts->replayed)
-            add_act(planning, SLOT_WAKE, spec, slot->confirmed_lsn);
+        if (streaming && slot->confirmed_lsn < target && target <= planning->input->facts->replayed)
+            add_action(planning, SLOT_WAKE, spec, slot->confirmed_lsn);
         return;
     }
     if (streaming)
-        add_act(planning, SLOT_SEED, spec, LSN_NONE);
-    if (slot != NULL && !slot->lost) /* it serves until it is replaced */
-        advance(planning, slot, target);
+        add_action(planning, SLOT_SEED, spec, LSN_NONE);
+    if (slot != NULL && !slot->lost) /* keep the local slot usable until it is replaced */
+        plan_advance(planning, slot, target);
 }
 
-static void keep_copied(struct planning *planning, const struct slot_spec *spec,
-                        const struct pg_slot_fact *slot, lsn_t target)
+static void plan_slot_copy(struct planning *planning, const struct slot_spec *spec,
+                           const struct pg_slot_fact *slot, lsn_t target)
 {
     if (slot != NULL && !slot->synced && !slot->lost)
-        advance(planning, slot, target);
+        plan_advance(planning, slot, target);
     else if (streams_from_primary(planning) && !planning->view->policy.pause)
-        add_act(planning, SLOT_COPY, spec, LSN_NONE);
+        add_action(planning, SLOT_COPY, spec, LSN_NONE);
 }
 
-static void keep_logical(struct planning *planning, const struct slot_spec *spec,
-                         const struct pg_slot_fact *slot)
+static void plan_standby_logical(struct planning *planning, const struct slot_spec *spec,
+                                 const struct pg_slot_fact *slot)
 {
-    const struct slot_scene *scene = planning->scene;
-    lsn_t target = status_slot_position(scene->status, spec->name);
+    const struct slot_scene *input = planning->input;
+    lsn_t target = status_slot_position(input->status, spec->name);
     bool synced = slot != NULL && slot->synced;
-    if (target == LSN_NONE || !scene->wal_logical || (slot != NULL && slot->active))
+    if (target == LSN_NONE || !input->wal_logical || (slot != NULL && slot->active))
         return;
-    if (!keeps_logical(scene)) {
+    if (!keeps_logical_slots(input)) {
         if (slot != NULL && view_leader_is_primary(planning->view))
-            drop(planning, slot, "this standby keeps no logical slots");
-    } else if (can_synchronize(scene) && (synced || scene->status->slot_sync)) {
-        keep_synchronized(planning, spec, slot, target);
+            plan_drop(planning, slot, "this standby keeps no logical slots");
+    } else if (can_synchronize(input) && (synced || input->status->slot_sync)) {
+        plan_slot_sync(planning, spec, slot, target);
     } else {
-        keep_copied(planning, spec, slot, target);
+        plan_slot_copy(planning, spec, slot, target);
     }
 }
 
 /* ---- all slots ---- */
 
-static bool may_drop_undeclared(const struct slot_scene *scene)
+static bool may_drop_undeclared(const struct slot_scene *input)
 {
-    return scene->use_slots && scene->config_known && !scene->specs->incomplete;
+    return input->use_slots && input->config_known && !input->specs->incomplete;
 }
 
 static void plan_declared(struct planning *planning, const struct slot_spec *spec)
 {
-    const struct slot_scene *scene = planning->scene;
-    const struct pg_slot_fact *slot = slots_find(scene->facts, spec->name);
+    const struct slot_scene *input = planning->input;
+    const struct pg_slot_fact *slot = slots_find(input->facts, spec->name);
     if (!spec->logical && is_slot_of(planning->view->self, spec->name))
         return;
     if (spec->logical && member_of(planning->view, spec->name) != NULL)
-        complain(planning, spec,
-                 "a member's slot has this name; rename it in the setting \"slots\"");
+        plan_alarm(planning, spec,
+                   "a member's slot has this name; rename it in the setting \"slots\"");
     else if (slot != NULL && !slot_matches(spec, slot) &&
-             (!slots_is_members(scene->managed, spec->name) || slot_fact_is_ignored(scene, slot)))
-        complain(planning, spec,
-                 "a slot of this name exists with another type, database or plugin; drop it, or "
-                 "correct the setting \"slots\"");
+             (!slots_is_members(input->managed, spec->name) || slot_fact_is_ignored(input, slot)))
+        plan_alarm(planning, spec,
+                   "a slot of this name exists with another type, database or plugin; drop it, or "
+                   "correct the setting \"slots\"");
     else if (slot != NULL && !slot_matches(spec, slot)) {
-        if (scene->config_known)
-            drop(planning, slot, "its declaration has changed");
+        if (input->config_known)
+            plan_drop(planning, slot, "its declaration has changed");
     } else if (planning->leads && spec->logical)
-        lead_logical(planning, spec, slot);
+        plan_leader_logical(planning, spec, slot);
     else if (planning->leads)
-        lead_physical(planning, spec, slot);
+        plan_leader_physical(planning, spec, slot);
     else if (spec->logical)
-        keep_logical(planning, spec, slot);
+        plan_standby_logical(planning, spec, slot);
     else
-        keep_physical(planning, spec, !planning->view->tags.nofailover, true);
+        plan_standby_physical(planning, spec, !planning->view->tags.nofailover, true);
 }
 
 static void plan_member(struct planning *planning, const struct slot_member *member)
 {
-    const struct slot_scene *scene = planning->scene;
-    const struct pg_slot_fact *slot = slots_find(scene->facts, member->name);
+    const struct slot_scene *input = planning->input;
+    const struct pg_slot_fact *slot = slots_find(input->facts, member->name);
     struct slot_spec spec = { .logical = false };
     text_copy(spec.name, sizeof(spec.name), member->name);
     if (planning->leads) {
         if (slot != NULL && slot->physical && member->made)
-            follow_cascaded(planning, slot);
+            plan_cascaded_advance(planning, slot);
         return;
     }
-    /* The leader decides how long an absent member is waited for. */
-    bool wanted = scene->use_slots && scene->ttl_s > 0 && !planning->view->tags.nofailover &&
-                  status_slot_position(scene->status, member->name) != LSN_NONE;
-    bool ignored = slot != NULL && slot_fact_is_ignored(scene, slot);
-    keep_physical(planning, &spec, wanted,
-                  (member->made || member->expected) && (wanted || !ignored));
+    /* The leader decides how long an absent member's slot is kept. */
+    bool wanted = input->use_slots && input->ttl_s > 0 && !planning->view->tags.nofailover &&
+                  status_slot_position(input->status, member->name) != LSN_NONE;
+    bool ignored = slot != NULL && slot_fact_is_ignored(input, slot);
+    plan_standby_physical(planning, &spec, wanted,
+                          (member->made || member->expected) && (wanted || !ignored));
 }
 
 static void plan_undeclared(struct planning *planning, const struct pg_slot_fact *slot)
 {
-    const struct slot_scene *scene = planning->scene;
-    bool managed = slots_is_members(scene->managed, slot->name);
-    if ((!managed && !slot->stale) || slot_fact_is_ignored(scene, slot))
+    const struct slot_scene *input = planning->input;
+    bool managed = slots_is_members(input->managed, slot->name);
+    if ((!managed && !slot->stale) || slot_fact_is_ignored(input, slot))
         return;
     if (managed) {
-        if (may_drop_undeclared(scene))
-            drop(planning, slot, "it is no longer declared");
-    } else if (scene->facts->streaming && !planning->leads) {
-        /* Before it streams, this member may become primary again, and nobody else has the slot. */
-        drop(planning, slot,
-             "it is left from this member's time as primary, and blocks slot "
-             "synchronization");
+        if (may_drop_undeclared(input))
+            plan_drop(planning, slot, "it is no longer declared");
+    } else if (input->facts->streaming && !planning->leads) {
+        /* Until it streams, this member may become primary again, and no other member has the
+         * slot. */
+        plan_drop(planning, slot,
+                  "it is left from this member's time as primary, and blocks slot "
+                  "synchronization");
     }
 }
 
-void slot_rules_plan(const struct slot_scene *scene, struct slot_tasks *tasks)
+void slot_rules_plan(const struct slot_scene *input, struct slot_tasks *tasks)
 {
-    enum slot_role role = slot_role_of(scene);
-    struct planning planning = { scene, scene->view, role == SLOT_ROLE_LEADER, tasks };
+    enum slot_role role = slot_role_of(input);
+    struct planning planning = { input, input->view, role == SLOT_ROLE_LEADER, tasks };
     struct slot_member member;
     tasks->n = 0;
-    bool uninformed = !scene->view->store.loaded && scene->view->store.n_peers == 0;
-    if (role == SLOT_ROLE_NONE || uninformed || view_fresh_primary(scene->view))
+    bool no_cluster_state = !input->view->store.loaded && input->view->store.n_peers == 0;
+    if (role == SLOT_ROLE_NONE || no_cluster_state || view_fresh_primary(input->view))
         return;
-    for (size_t i = 0; slots_member_at(scene->members, i, scene->view->now, scene->ttl_s, &member);
+    for (size_t i = 0; slots_member_at(input->members, i, input->view->now, input->ttl_s, &member);
          i++)
-        if (!scene->use_slots || slot_declared(scene, member.name) == NULL)
+        if (!input->use_slots || slot_declared(input, member.name) == NULL)
             plan_member(&planning, &member);
-    for (size_t i = 0; scene->use_slots && i < scene->specs->n; i++)
-        if (applies(scene, &scene->specs->item[i]))
-            plan_declared(&planning, &scene->specs->item[i]);
-    for (size_t i = 0; i < scene->facts->n_slots; i++) {
-        const struct pg_slot_fact *slot = &scene->facts->slots[i];
-        bool members = slot->physical && (member_of(scene->view, slot->name) != NULL ||
-                                          slots_is_members(scene->members, slot->name));
-        if (!members && slot_declared(scene, slot->name) == NULL)
+    for (size_t i = 0; input->use_slots && i < input->specs->n; i++)
+        if (applies_to_cluster(input, &input->specs->item[i]))
+            plan_declared(&planning, &input->specs->item[i]);
+    for (size_t i = 0; i < input->facts->n_slots; i++) {
+        const struct pg_slot_fact *slot = &input->facts->slots[i];
+        bool is_member_slot = slot->physical && (member_of(input->view, slot->name) != NULL ||
+                                                 slots_is_members(input->members, slot->name));
+        if (!is_member_slot && slot_declared(input, slot->name) == NULL)
             plan_undeclared(&planning, slot);
     }
 }
 
 /* ---- parameters ---- */
 
-static bool has_synchronized(const struct slot_scene *scene)
+static bool has_synchronized_slots(const struct slot_scene *input)
 {
-    for (size_t i = 0; i < scene->facts->n_slots; i++) {
-        const struct pg_slot_fact *slot = &scene->facts->slots[i];
-        if (slot->synced && slots_is_members(scene->managed, slot->name))
+    for (size_t i = 0; i < input->facts->n_slots; i++) {
+        const struct pg_slot_fact *slot = &input->facts->slots[i];
+        if (slot->synced && slots_is_members(input->managed, slot->name))
             return true;
     }
     return false;
@@ -445,71 +451,74 @@ static bool has_downstream(const struct view *view)
     return false;
 }
 
-/* Synchronization outlasts the last declaration, because it has to drop its slots. */
-struct slot_parameters slot_rules_parameters(const struct slot_scene *scene)
+/* Synchronization stays on after the last declaration is removed, because only it can drop the
+ * synchronized slots. */
+struct slot_parameters slot_rules_parameters(const struct slot_scene *input)
 {
-    bool declared = scene->wal_logical && declares_logical(scene);
-    bool keeps = declared && keeps_logical(scene);
-    bool sync = can_synchronize(scene) && (keeps || has_synchronized(scene));
+    bool declared = input->wal_logical && declares_logical(input);
+    bool keeps = declared && keeps_logical_slots(input);
+    bool sync = can_synchronize(input) && (keeps || has_synchronized_slots(input));
     return (struct slot_parameters){
-        .feedback = keeps || sync || (declared && has_downstream(scene->view)),
+        .feedback = keeps || sync || (declared && has_downstream(input->view)),
         .sync = sync,
     };
 }
 
 /* ---- /status ---- */
 
-/* Standbys wait for `failover`. The position of a slot that was left behind stays as a record of it. */
-static lsn_t logical_position(const struct slot_scene *scene, const struct slot_spec *spec,
+/* The position is not updated until the slot has `failover` set, so that standbys wait for that. A
+ * slot that was lost in a failover keeps its last position, as a record of the loss. */
+static lsn_t logical_position(const struct slot_scene *input, const struct slot_spec *spec,
                               const struct pg_slot_fact *slot)
 {
-    lsn_t former = status_slot_position(scene->status, spec->name);
+    lsn_t former = status_slot_position(input->status, spec->name);
     if (slot == NULL)
-        return was_left_behind(scene, spec->name) ? former : LSN_NONE;
+        return was_lost_in_failover(input, spec->name) ? former : LSN_NONE;
     if (!slot_matches(spec, slot))
         return LSN_NONE;
-    bool awaits_adoption = scene->facts->server_version >= SYNC_SINCE && !slot->failover;
+    bool awaits_adoption = input->facts->server_version >= SLOT_SYNC_MIN_VERSION && !slot->failover;
     return awaits_adoption ? former : slot->confirmed_lsn;
 }
 
-static lsn_t physical_position(const struct slot_scene *scene, const char *name)
+static lsn_t physical_position(const struct slot_scene *input, const char *name)
 {
-    const struct pg_slot_fact *slot = slots_find(scene->facts, name);
-    if (is_slot_of(scene->view->self, name))
-        return scene->view->pg.position;
+    const struct pg_slot_fact *slot = slots_find(input->facts, name);
+    if (is_slot_of(input->view->self, name))
+        return input->view->pg.position;
     return slot != NULL && slot->physical ? slot->restart_lsn : LSN_NONE;
 }
 
-static void add_member_status(const struct slot_scene *scene, const char *name,
+static void add_member_status(const struct slot_scene *input, const char *name,
                               struct status *status)
 {
-    if (slot_declared(scene, name) != NULL)
+    if (slot_declared(input, name) != NULL)
         return;
-    status_add_slot(status, name, physical_position(scene, name));
-    if (scene->ttl_s > 0)
+    status_add_slot(status, name, physical_position(input, name));
+    if (input->ttl_s > 0)
         status_add_retained(status, name);
 }
 
-void slot_rules_status(const struct slot_scene *scene, struct status *status)
+void slot_rules_status(const struct slot_scene *input, struct status *status)
 {
     struct slot_member member;
     status->n_slots = status->n_retain = 0;
-    status->slot_sync = scene->facts->server_version >= SYNC_SINCE && declares_logical(scene);
-    if (!scene->use_slots)
+    status->slot_sync =
+        input->facts->server_version >= SLOT_SYNC_MIN_VERSION && declares_logical(input);
+    if (!input->use_slots)
         return;
-    for (size_t i = 0; i < scene->specs->n; i++) {
-        const struct slot_spec *spec = &scene->specs->item[i];
-        if (applies(scene, spec))
+    for (size_t i = 0; i < input->specs->n; i++) {
+        const struct slot_spec *spec = &input->specs->item[i];
+        if (applies_to_cluster(input, spec))
             status_add_slot(
                 status, spec->name,
-                spec->logical ? logical_position(scene, spec, slots_find(scene->facts, spec->name))
-                              : physical_position(scene, spec->name));
+                spec->logical ? logical_position(input, spec, slots_find(input->facts, spec->name))
+                              : physical_position(input, spec->name));
     }
-    member_slot_name(scene->view->self, member.name);
-    add_member_status(scene, member.name, status);
-    for (size_t i = 0; slots_member_at(scene->members, i, scene->view->now, scene->ttl_s, &member);
+    member_slot_name(input->view->self, member.name);
+    add_member_status(input, member.name, status);
+    for (size_t i = 0; slots_member_at(input->members, i, input->view->now, input->ttl_s, &member);
          i++)
-        if (member.expected && slots_find(scene->facts, member.name) != NULL &&
-            !is_slot_of(scene->view->self, member.name))
-            add_member_status(scene, member.name, status);
+        if (member.expected && slots_find(input->facts, member.name) != NULL &&
+            !is_slot_of(input->view->self, member.name))
+            add_member_status(input, member.name, status);
 }

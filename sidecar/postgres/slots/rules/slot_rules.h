@@ -1,6 +1,7 @@
 #pragma once
-/* What to do about permanent slots, and about member slots on a standby (design part 6). Pure: slot_upkeep.h
- * carries the tasks out. The leader creates and drops its member slots in a plan step (slots.h). */
+/* Decides what to do about permanent slots, and about member slots on a standby. No I/O;
+ * slot_upkeep.h runs the tasks. The leader creates and drops its member slots in a plan step
+ * (slots.h). */
 #include "cluster/status.h"
 #include "settings/slots.h"
 #include "sidecar/postgres/slots/slots.h"
@@ -20,8 +21,9 @@ struct slot_scene {
     bool queryable;              /* `facts` are current */
     bool use_slots;
     bool standby_cluster;
-    bool wal_logical;  /* wal_level as configured */
-    bool config_known; /* `specs` is what /config says now, and not a default or a copy */
+    bool wal_logical; /* wal_level as configured */
+    /* `specs` is the current content of /config, not a default or a saved copy. */
+    bool config_known;
     bool await_clones; /* a new logical slot may still wait for members that are being cloned */
 };
 
@@ -31,10 +33,10 @@ enum slot_act {
     SLOT_ADVANCE,
     SLOT_ADOPT,    /* primary: set `failover` */
     SLOT_SEED,     /* standby: have PostgreSQL synchronize a slot that is missing here */
-    SLOT_WAKE,     /* standby: the synchronization is behind */
-    SLOT_COPY,     /* standby: take the leader's state file, with a restart */
+    SLOT_WAKE,     /* standby: wake the slot sync worker, which is behind */
+    SLOT_COPY,     /* standby: copy the leader's state file, with a restart */
     SLOT_UNLOAD,   /* standby: remove a slot that SQL cannot drop, with a restart */
-    SLOT_COMPLAIN, /* requires manual intervention */
+    SLOT_COMPLAIN, /* raise an alarm; manual intervention is required */
 };
 
 struct slot_task {
@@ -42,10 +44,10 @@ struct slot_task {
     struct slot_spec slot;
     bool permanent;  /* a failure raises an alarm */
     lsn_t lsn;       /* ADVANCE: the target. WAKE: the local position */
-    const char *why; /* DROP and COMPLAIN; static */
+    const char *why; /* reason for a drop or an alarm; a static string */
 };
 
-/* Its owner frees `item`; all zero is empty. */
+/* The caller frees `item`. A zero-initialized struct is an empty list. */
 struct slot_tasks {
     size_t n, room;
     struct slot_task *item;
@@ -56,23 +58,24 @@ enum slot_role {
     SLOT_ROLE_LEADER,
     SLOT_ROLE_STANDBY,
 };
-enum slot_role slot_role_of(const struct slot_scene *scene);
+enum slot_role slot_role_of(const struct slot_scene *input);
 
 /* Replaces the content of `tasks`. */
-void slot_rules_plan(const struct slot_scene *scene, struct slot_tasks *tasks);
+void slot_rules_plan(const struct slot_scene *input, struct slot_tasks *tasks);
 
 /* The parameters that this member needs whenever it is a standby. */
 struct slot_parameters {
     bool feedback; /* hot_standby_feedback */
     bool sync;     /* sync_replication_slots, where the server has it */
 };
-struct slot_parameters slot_rules_parameters(const struct slot_scene *scene);
+struct slot_parameters slot_rules_parameters(const struct slot_scene *input);
 
-/* Replaces the content of `status` with what a leader publishes in /status, except for optime. */
-void slot_rules_status(const struct slot_scene *scene, struct status *status);
+/* Replaces the content of `status` with the slot data that a leader publishes in /status. Does not
+ * set optime. */
+void slot_rules_status(const struct slot_scene *input, struct status *status);
 
 /* The declaration of this name that applies to this cluster, or NULL. */
-const struct slot_spec *slot_declared(const struct slot_scene *scene, const char *name);
-/* The slot is as declared. */
+const struct slot_spec *slot_declared(const struct slot_scene *input, const char *name);
+/* True if the slot has the declared type, database and plugin. */
 bool slot_matches(const struct slot_spec *spec, const struct pg_slot_fact *slot);
-bool slot_fact_is_ignored(const struct slot_scene *scene, const struct pg_slot_fact *slot);
+bool slot_fact_is_ignored(const struct slot_scene *input, const struct pg_slot_fact *slot);

@@ -2,7 +2,7 @@
 /* Which existing slots pgvigil manages, and so may drop, and which member slots do not expire. */
 #include "sidecar/postgres/slots/rules/slot_rules.h"
 
-/* The parts of a scene that tracking changes. */
+/* Writable references to the parts of struct slot_scene that tracking updates. */
 struct slot_records {
     struct slots *members;
     struct slots *managed;
@@ -10,4 +10,4 @@ struct slot_records {
 };
 
 /* In every cycle, after slots_see_members and before slot_rules_plan. */
-void slot_tracking_update(const struct slot_records *records, const struct slot_scene *scene);
+void slot_tracking_update(const struct slot_records *records, const struct slot_scene *input);
