@@ -4,6 +4,6 @@
 #include "sidecar/observe/cluster.h"
 #include "sidecar/postgres/postgres.h"
 
-/* In every cycle. */
+/* Called in every cycle. */
 void archive_keys_exchange(struct archiver *archiver, const struct cluster *cluster,
                            const struct view *view, struct publish *publish);

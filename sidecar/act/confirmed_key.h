@@ -10,8 +10,9 @@ struct confirmed_key;
 
 struct confirmed_key *confirmed_key_new(void);
 struct confirmed_key *confirmed_key_free(struct confirmed_key *key);
-/* As leader, in every cycle: the newest known record boundary of our WAL, or LSN_NONE. */
+/* Records the newest known record boundary of the local WAL, or LSN_NONE. The leader calls it in
+ * every cycle. */
 void confirmed_key_note_boundary(struct confirmed_key *key, lsn_t boundary);
-/* As lease_confirmed_fn (act/lease_keeper.h). */
+/* Implements lease_confirmed_fn (act/lease_keeper.h). */
 bool confirmed_key_value(const struct confirmed_key *key, const struct view *view,
                          struct text *value, int64_t *ret_sync_revision);

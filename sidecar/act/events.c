@@ -15,7 +15,7 @@
 #include "json/json.h"
 
 enum {
-    AFTER_MS = 500, /* what a takeover waits for goes first */
+    WRITE_DELAY_MS = 500, /* delay before writing, so that a takeover's writes go first */
     WRITE_MS = 2000,
     RETRY_MS = 500,
 };
@@ -30,16 +30,16 @@ struct events {
     struct loop *loop;
     struct etcd *etcd;
     struct cluster *cluster;
-    struct source *again;
-    struct store_txn *txn; /* writes the first in the queue */
-    int64_t tried;         /* the number under which that one was last sent; 0: never */
+    struct source *retry_timer;
+    struct store_txn *txn; /* writes the first queued event; NULL: no write in progress */
+    int64_t sent_number;   /* sequence number last sent for the first event; 0: not sent yet */
     size_t n;
     struct event queue[LIMIT_EVENTS]; /* oldest first */
 };
 
 static void write_next(struct events *events);
 
-static void on_again(void *arg)
+static void on_retry_timer(void *arg)
 {
     write_next(arg);
 }
@@ -50,7 +50,7 @@ struct events *events_new(struct loop *loop, struct etcd *etcd, struct cluster *
     events->loop = loop;
     events->etcd = etcd;
     events->cluster = cluster;
-    events->again = loop_timer(loop, on_again, events);
+    events->retry_timer = loop_timer(loop, on_retry_timer, events);
     return events;
 }
 
@@ -58,7 +58,7 @@ static void drop_first(struct events *events)
 {
     free(events->queue[0].kind);
     free(events->queue[0].text);
-    events->tried = 0;
+    events->sent_number = 0;
     events->n--;
     memmove(&events->queue[0], &events->queue[1], events->n * sizeof(events->queue[0]));
 }
@@ -70,12 +70,12 @@ struct events *events_free(struct events *events)
     store_txn_free(events->txn);
     while (events->n > 0)
         drop_first(events);
-    source_free(events->again);
+    source_free(events->retry_timer);
     free(events);
     return NULL;
 }
 
-static int64_t number_of(const struct cluster_key *key)
+static int64_t event_number(const struct cluster_key *key)
 {
     auto_json json_t *json = NULL;
     int64_t number = 0;
@@ -85,31 +85,32 @@ static int64_t number_of(const struct cluster_key *key)
     return number;
 }
 
-static int64_t last_number(const struct events *events)
+static int64_t last_event_number(const struct events *events)
 {
     int64_t last = 0;
     struct cluster_key key = { .name = "" };
     while (cluster_next(events->cluster, KEY_EVENTS, key.name, &key)) {
-        int64_t number = number_of(&key);
+        int64_t number = event_number(&key);
         if (number > last)
             last = number;
     }
     return last;
 }
 
-static void on_done(void *arg, enum err_code code, const struct err *err, int64_t revision)
+static void on_event_written(void *arg, enum err_code code, const struct err *err, int64_t revision)
 {
     struct events *events = arg;
     (void)revision;
     if (code == ERR_OK)
         drop_first(events);
-    else if (code != ERR_CONFLICT) /* another member took the slot: the next one, at once */
+    /* A conflict means that another member used the slot; the next slot is tried at once. */
+    else if (code != ERR_CONFLICT)
         log_debug("events: could not write to etcd: %s", err->text);
     events->txn = store_txn_free(events->txn);
     if (code == ERR_OK || code == ERR_CONFLICT)
         write_next(events);
     else
-        source_arm_in(events->again, RETRY_MS);
+        source_arm_in(events->retry_timer, RETRY_MS);
 }
 
 static void event_write(struct text *to, const struct event *event, int64_t number,
@@ -128,7 +129,7 @@ static void event_write(struct text *to, const struct event *event, int64_t numb
 
 enum { NAME_MAX_BYTES = sizeof(KEY_EVENTS) + 8 };
 
-static void name_of(int64_t number, char name[NAME_MAX_BYTES])
+static void format_slot_key(int64_t number, char name[NAME_MAX_BYTES])
 {
     (void)snprintf(name, NAME_MAX_BYTES, KEY_EVENTS "%02d", (int)(number % LIMIT_EVENTS));
 }
@@ -136,32 +137,32 @@ static void name_of(int64_t number, char name[NAME_MAX_BYTES])
 /* A write that timed out may have been applied. */
 static bool first_is_written(const struct events *events)
 {
-    if (events->tried == 0)
+    if (events->sent_number == 0)
         return false;
     char name[NAME_MAX_BYTES];
-    name_of(events->tried, name);
+    format_slot_key(events->sent_number, name);
     auto_text struct text sent = text_new(LIMIT_FILE);
-    event_write(&sent, &events->queue[0], events->tried, cluster_self(events->cluster));
+    event_write(&sent, &events->queue[0], events->sent_number, cluster_self(events->cluster));
     const char *stored = cluster_value(events->cluster, name);
     return stored != NULL && strcmp(stored, text_str(&sent)) == 0;
 }
 
 static void write_next(struct events *events)
 {
-    if (events->txn != NULL || source_armed(events->again))
+    if (events->txn != NULL || source_armed(events->retry_timer))
         return;
     if (first_is_written(events))
         drop_first(events);
     if (events->n == 0)
         return;
     if (cluster_revision(events->cluster) == 0) {
-        source_arm_in(events->again, RETRY_MS); /* the ring is not read yet */
+        source_arm_in(events->retry_timer, RETRY_MS); /* the ring has not been read from etcd yet */
         return;
     }
-    int64_t number = last_number(events) + 1;
+    int64_t number = last_event_number(events) + 1;
     char name[NAME_MAX_BYTES];
-    name_of(number, name);
-    events->tried = number;
+    format_slot_key(number, name);
+    events->sent_number = number;
     auto_text struct text value = text_new(LIMIT_FILE);
     event_write(&value, &events->queue[0], number, cluster_self(events->cluster));
     struct cluster_key present;
@@ -169,18 +170,18 @@ static void write_next(struct events *events)
     events->txn = store_txn_new(events->loop, events->etcd, events->cluster);
     store_txn_expect(events->txn, name, ETCD_MOD_REVISION, exists ? present.mod_revision : 0);
     store_txn_put(events->txn, name, text_str(&value), 0);
-    store_txn_send(events->txn, mono_add(clock_mono(), WRITE_MS), on_done, events);
+    store_txn_send(events->txn, mono_add(clock_mono(), WRITE_MS), on_event_written, events);
 }
 
 void events_add(struct events *events, const char *kind, const char *text)
 {
     if (events->n == LIMIT_EVENTS) {
-        events->txn = store_txn_free(events->txn); /* it may write the one that goes */
+        events->txn = store_txn_free(events->txn); /* it may be writing the event to be dropped */
         drop_first(events);
     }
     struct event *event = &events->queue[events->n++];
     *event = (struct event){ .kind = mem_strdup(kind), .text = mem_strdup(text) };
     (void)clock_iso(clock_wall(), event->at);
-    if (events->txn == NULL && !source_armed(events->again))
-        source_arm_in(events->again, AFTER_MS);
+    if (events->txn == NULL && !source_armed(events->retry_timer))
+        source_arm_in(events->retry_timer, WRITE_DELAY_MS);
 }

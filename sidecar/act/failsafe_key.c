@@ -7,8 +7,9 @@
 #include "sidecar/core/failsafe.h"
 #include "json/json.h"
 
-/* Object of names and URLs as it is in the store; NULL: none. New reference. */
-static json_t *present_failsafe(const struct cluster *cluster)
+/* Returns a new reference to the stored /failsafe object (name to URL), or NULL if the key is
+ * missing or invalid. */
+static json_t *stored_failsafe(const struct cluster *cluster)
 {
     const char *value = cluster_value(cluster, KEY_FAILSAFE);
     json_t *json = NULL;
@@ -17,8 +18,8 @@ static json_t *present_failsafe(const struct cluster *cluster)
     return json;
 }
 
-static const char *url_of(const struct view *view, const json_t *present, const char *name,
-                          const struct member *self)
+static const char *member_api_url(const struct view *view, const json_t *present, const char *name,
+                                  const struct member *self)
 {
     if (strcmp(name, self->name) == 0)
         return self->api_url;
@@ -29,18 +30,19 @@ static const char *url_of(const struct view *view, const json_t *present, const 
     return url != NULL ? url : "";
 }
 
-/* Patroni's form: name -> api_url. True: one there should be, in `ret_json`. */
-static bool wanted_failsafe(const struct cluster *cluster, const struct member *self,
-                            const struct view *view, struct text *ret_json)
+/* Builds the value of /failsafe in Patroni's format, a map from name to api_url. Returns false if
+ * there is nothing to write. */
+static bool build_failsafe_value(const struct cluster *cluster, const struct member *self,
+                                 const struct view *view, struct text *ret_json)
 {
     struct names names = failsafe_members(view);
-    auto_json json_t *present = present_failsafe(cluster);
+    auto_json json_t *present = stored_failsafe(cluster);
     if (names.n == 0 && json_object_size(present) == 0)
         return false;
     auto_json json_t *wanted = json_object();
     for (size_t i = 0; i < names.n; i++)
         json_object_set_new(wanted, names.name[i],
-                            json_string(url_of(view, present, names.name[i], self)));
+                            json_string(member_api_url(view, present, names.name[i], self)));
     json_write(ret_json, wanted);
     return true;
 }
@@ -49,8 +51,8 @@ void failsafe_key_publish(struct publish *publish, const struct cluster *cluster
                           const struct member *self, struct view *view)
 {
     auto_text struct text wanted = text_new(LIMIT_FILE);
-    bool some = wanted_failsafe(cluster, self, view, &wanted);
-    publish_failsafe(publish, some ? text_str(&wanted) : NULL);
+    bool has_value = build_failsafe_value(cluster, self, view, &wanted);
+    publish_failsafe(publish, has_value ? text_str(&wanted) : NULL);
     view->store.failsafe_committed = publish_failsafe_committed(publish);
 }
 
@@ -59,7 +61,7 @@ void failsafe_key_publish(struct publish *publish, const struct cluster *cluster
 static void fill_list(const struct cluster *cluster, const struct member *self,
                       const struct names *others, struct failsafe_list *list)
 {
-    auto_json json_t *present = present_failsafe(cluster);
+    auto_json json_t *present = stored_failsafe(cluster);
     list->usable = true;
     (void)text_copy(list->name, sizeof(list->name), self->name);
     (void)text_copy(list->conn_url, sizeof(list->conn_url), self->conn_url);
@@ -77,7 +79,7 @@ void failsafe_key_set_round(struct failsafe_round *round, const struct cluster *
 {
     struct failsafe_list list = { .usable = false };
     struct names others;
-    /* G1: promises would keep the others from replacing a server that has been killed. */
+    /* G1: acknowledgements would keep the other members from replacing a killed server. */
     if (view_is_primary(view) && view->pg.stall.killed_since.ms == 0 &&
         failsafe_others(view, &others))
         fill_list(cluster, self, &others, &list);

@@ -17,9 +17,9 @@
 #include "sidecar/core/failsafe_rounds.h"
 #include "json/json.h"
 
-struct question {
+struct ack_request {
     struct failsafe_round *round;
-    struct http_call *call; /* NULL: answered, or not under way */
+    struct http_call *call; /* NULL: no request in progress */
     lsn_t position;         /* from the last response */
 };
 
@@ -34,9 +34,9 @@ struct failsafe_round {
     struct status positions;
 
     struct failsafe_rounds state;
-    struct question questions[LIMIT_MEMBERS];
-    bool active; /* said in the log */
-    char complaint[LIMIT_REASON];
+    struct ack_request requests[LIMIT_MEMBERS];
+    bool active; /* failsafe mode is active, and that has been logged */
+    char last_failure[LIMIT_REASON];
 };
 
 static void on_timer(void *arg);
@@ -49,7 +49,7 @@ struct failsafe_round *failsafe_round_new(const struct failsafe_round_spec *spec
     round->password = mem_strdup(spec->password);
     round->timer = loop_timer(spec->loop, on_timer, round);
     for (size_t at = 0; at < LIMIT_MEMBERS; at++)
-        round->questions[at].round = round;
+        round->requests[at].round = round;
     return round;
 }
 
@@ -80,16 +80,16 @@ static void record_positions(struct failsafe_round *round)
     round->positions.n_slots = 0;
     for (size_t at = 0; at < round->list.n; at++) {
         member_slot_name(round->list.members[at].name, slot);
-        status_add_slot(&round->positions, slot, round->questions[at].position);
+        status_add_slot(&round->positions, slot, round->requests[at].position);
     }
 }
 
-/* What is under way is forgotten: an answer that comes later counts for nobody here. */
+/* Cancels the requests in progress, so that a late response is not counted. */
 static void end_round(struct failsafe_round *round)
 {
     failsafe_rounds_cancel(&round->state);
     for (size_t at = 0; at < LIMIT_MEMBERS; at++)
-        round->questions[at].call = http_call_free(round->questions[at].call);
+        round->requests[at].call = http_call_free(round->requests[at].call);
 }
 
 struct failsafe_round *failsafe_round_free(struct failsafe_round *round)
@@ -111,22 +111,22 @@ static const struct lease *lease_of(const struct failsafe_round *round)
     return lease_keeper_lease(round->spec.keeper);
 }
 
-static void note_end(struct failsafe_round *round)
+static void deactivate_if_ended(struct failsafe_round *round)
 {
     const struct lease *lease = lease_of(round);
     if (!round->active || (lease_by_promise(lease) && lease_holds(lease, clock_mono())))
         return;
     round->active = false;
     round->positions.n_slots = 0;
-    round->complaint[0] = '\0';
+    round->last_failure[0] = '\0';
     log_warn("failsafe: no longer active: %s", lease_holds(lease, clock_mono())
                                                    ? "the lease was renewed in etcd"
                                                    : "the leader lease is no longer valid");
 }
 
-static void arm(struct failsafe_round *round)
+static void schedule_next_round(struct failsafe_round *round)
 {
-    note_end(round);
+    deactivate_if_ended(round);
     struct mono due =
         round->list.usable ? failsafe_rounds_due(&round->state, lease_of(round)) : MONO_NEVER;
     if (round->state.under_way)
@@ -137,23 +137,24 @@ static void arm(struct failsafe_round *round)
         source_arm_at(round->timer, due);
 }
 
-static void in_vain(struct failsafe_round *round, const struct question *question, const char *why)
+static void fail_round(struct failsafe_round *round, const struct ack_request *ack_request,
+                       const char *why)
 {
-    const char *name = round->list.members[question - round->questions].name;
+    const char *name = round->list.members[ack_request - round->requests].name;
     char text[LIMIT_REASON];
     (void)snprintf(text, sizeof(text), "%s did not acknowledge this primary: %.*s", name,
                    (int)(sizeof(text) / 2), why);
-    if (strcmp(text, round->complaint) != 0)
+    if (strcmp(text, round->last_failure) != 0)
         log_warn("failsafe: %s; retrying until the lease expires", text);
-    (void)text_copy(round->complaint, sizeof(round->complaint), text);
+    (void)text_copy(round->last_failure, sizeof(round->last_failure), text);
     end_round(round);
-    arm(round);
+    schedule_next_round(round);
 }
 
-static void accepted_by_all(struct failsafe_round *round)
+static void complete_round(struct failsafe_round *round)
 {
     end_round(round);
-    round->complaint[0] = '\0';
+    round->last_failure[0] = '\0';
     lease_keeper_promised(round->spec.keeper, round->state.accepted, round->state.ttl_ms);
     if (!round->active && lease_by_promise(lease_of(round))) {
         round->active = true;
@@ -163,41 +164,41 @@ static void accepted_by_all(struct failsafe_round *round)
     }
     if (round->active)
         record_positions(round);
-    arm(round);
+    schedule_next_round(round);
 }
 
-static void on_answer(void *arg, const struct http_result *result)
+static void on_response(void *arg, const struct http_result *result)
 {
-    struct question *question = arg;
-    struct failsafe_round *round = question->round;
+    struct ack_request *ack_request = arg;
+    struct failsafe_round *round = ack_request->round;
     char why[LIMIT_REASON] = "";
-    static const char yes[] = "Accepted";
+    static const char accepted[] = "Accepted";
     if (result->code != ERR_OK)
         (void)snprintf(why, sizeof(why), "%s", result->error);
-    else if (result->status != 200 || result->body_len < sizeof(yes) - 1 ||
-             memcmp(result->body, yes, sizeof(yes) - 1) != 0)
+    else if (result->status != 200 || result->body_len < sizeof(accepted) - 1 ||
+             memcmp(result->body, accepted, sizeof(accepted) - 1) != 0)
         (void)snprintf(why, sizeof(why), "status %d: %.*s", (int)result->status,
                        result->body_len < 80 ? (int)result->body_len : 80, result->body);
-    question->position = strtoull(http_call_header(question->call, "lsn"), NULL, 10);
-    question->call = http_call_free(question->call); /* the body is gone with it */
+    ack_request->position = strtoull(http_call_header(ack_request->call, "lsn"), NULL, 10);
+    ack_request->call = http_call_free(ack_request->call); /* also frees the response body */
     enum failsafe_progress progress =
         failsafe_rounds_reply(&round->state, why[0] == '\0', clock_mono());
     if (progress == FAILSAFE_FAILED)
-        in_vain(round, question, why);
+        fail_round(round, ack_request, why);
     else if (progress == FAILSAFE_COUNTS)
-        accepted_by_all(round);
+        complete_round(round);
 }
 
-/* "http://a:8008/patroni" -> "http://a:8008/failsafe". */
-static bool url_of(const char *api_url, char ret_url[LIMIT_URL])
+/* Turns "http://a:8008/patroni" into "http://a:8008/failsafe". */
+static bool format_failsafe_url(const char *api_url, char ret_url[LIMIT_URL])
 {
     auto_text struct text url = text_new(LIMIT_URL - 1);
     return url_has_scheme(api_url) && url_with_path(&url, api_url, REST_FAILSAFE) &&
            text_copy(ret_url, LIMIT_URL, text_str(&url));
 }
 
-/* Patroni's body, and what ours adds: which key, how long is counted, and whom we take the other for (an
- * address may have changed hands). */
+/* Writes Patroni's request body plus pgvigil's fields: the leader key's create_revision, the ttl,
+ * and the intended recipient (its address may have been reassigned). */
 static void write_body(const struct failsafe_round *round, const char *member, struct text *to)
 {
     const struct failsafe_list *list = &round->list;
@@ -210,13 +211,14 @@ static void write_body(const struct failsafe_round *round, const char *member, s
     json_write(to, body);
 }
 
-static void ask(struct failsafe_round *round, size_t at)
+static void send_failsafe_request(struct failsafe_round *round, size_t at)
 {
     static const char *const headers[] = { "Content-Type: application/json", NULL };
     char url[LIMIT_URL] = "";
     auto_text struct text body = text_new(LIMIT_FILE);
     write_body(round, round->list.members[at].name, &body);
-    (void)url_of(round->list.members[at].api_url, url); /* "": its call fails */
+    /* on failure, the empty URL fails the request */
+    (void)format_failsafe_url(round->list.members[at].api_url, url);
     struct http_request request = {
         .method = "POST",
         .url = url,
@@ -229,8 +231,8 @@ static void ask(struct failsafe_round *round, size_t at)
         .password = round->password,
         .previous_password = round->previous_password,
     };
-    struct question *question = &round->questions[at];
-    question->call = http_start(round->spec.http, &request, on_answer, question);
+    struct ack_request *ack_request = &round->requests[at];
+    ack_request->call = http_start(round->spec.http, &request, on_response, ack_request);
 }
 
 static void on_timer(void *arg)
@@ -242,11 +244,11 @@ static void on_timer(void *arg)
     enum failsafe_progress progress =
         failsafe_rounds_begin(&round->state, lease_of(round), ttl_ms, round->list.n, clock_mono());
     if (progress == FAILSAFE_IDLE)
-        arm(round);
+        schedule_next_round(round);
     else if (progress == FAILSAFE_COUNTS)
-        accepted_by_all(round);
+        complete_round(round);
     for (size_t at = 0; progress == FAILSAFE_WAITING && at < round->list.n; at++)
-        ask(round, at);
+        send_failsafe_request(round, at);
 }
 
 static bool same_list(const struct failsafe_list *a, const struct failsafe_list *b)
@@ -267,5 +269,5 @@ void failsafe_round_set(struct failsafe_round *round, const struct failsafe_list
         end_round(round);
         round->list = *list;
     }
-    arm(round);
+    schedule_next_round(round);
 }

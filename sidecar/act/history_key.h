@@ -6,6 +6,7 @@
 #include "sidecar/core/view.h"
 #include "sidecar/observe/cluster.h"
 
-/* `file`: the history file if the view has only its end, else NULL. `max`: max_timelines_history. */
+/* `file` is the content of the history file if the view holds only its last entries, else NULL.
+ * `max` is max_timelines_history. */
 void history_key_value(const struct cluster *cluster, const struct view *view, const char *file,
                        size_t max, struct text *to);

@@ -34,14 +34,14 @@ struct lease_keeper {
 
 /* --- logs and statistics --- */
 
-static void note_verdict(struct lease_keeper *keeper, enum lease_verdict verdict)
+static void record_verdict(struct lease_keeper *keeper, enum lease_verdict verdict)
 {
-    bool news = verdict != keeper->stats.last;
+    bool changed = verdict != keeper->stats.last;
     keeper->stats.last = verdict;
     keeper->stats.last_at = clock_mono();
     keeper->stats.counted += verdict == LEASE_COUNTS;
     keeper->stats.unanswered += verdict == LEASE_NO_ANSWER;
-    if (news && verdict != LEASE_COUNTS) {
+    if (changed && verdict != LEASE_COUNTS) {
         log_warn("lease: renewal was not confirmed: %s; retrying until the lease expires",
                  lease_verdict_name(verdict));
         keeper->warned = true;
@@ -53,8 +53,9 @@ static void note_verdict(struct lease_keeper *keeper, enum lease_verdict verdict
         log_error("lease: this member no longer holds the leader key");
 }
 
-/* Part 3: "Elections more often than the ttl postpone expiry without limit: that raises an alarm." */
-static void note_term(struct lease_keeper *keeper, uint64_t term)
+/* Warns of Raft elections less than one ttl apart. Each election extends all leases, so frequent
+ * elections can postpone expiry indefinitely. */
+static void record_raft_term(struct lease_keeper *keeper, uint64_t term)
 {
     if (term <= keeper->term)
         return;
@@ -75,7 +76,7 @@ static void note_term(struct lease_keeper *keeper, uint64_t term)
     keeper->last_election_at = now;
 }
 
-static void note_changes(struct lease_keeper *keeper, const struct keeper_effects *effects)
+static void log_state_changes(struct lease_keeper *keeper, const struct keeper_effects *effects)
 {
     const struct keeper *state = &keeper->state;
     if (state->floor_ms != 0 && state->floor_ms != keeper->logged_floor_ms)
@@ -98,9 +99,9 @@ static void note_changes(struct lease_keeper *keeper, const struct keeper_effect
         keeper->stats.problem[0] = '\0';
 }
 
-static void note_problem(struct lease_keeper *keeper, const char *text)
+static void record_grant_failure(struct lease_keeper *keeper, const char *text)
 {
-    if (keeper->stats.problem[0] == '\0') /* the endpoints take turns: one message is enough */
+    if (keeper->stats.problem[0] == '\0') /* log only the first of consecutive failures */
         log_warn("lease: could not obtain a lease: %s; retrying", text);
     text_copy(keeper->stats.problem, sizeof(keeper->stats.problem), text);
     source_trigger(keeper->changed);
@@ -115,7 +116,7 @@ static void on_timer(void *arg)
     lease_keeper_run(keeper);
 }
 
-static struct keeper_grant grant_of(const struct etcd_lease_result *result)
+static struct keeper_grant grant_from_result(const struct etcd_lease_result *result)
 {
     if (result->outcome.code != ERR_OK)
         return (struct keeper_grant){ .id = 0 };
@@ -125,13 +126,13 @@ static struct keeper_grant grant_of(const struct etcd_lease_result *result)
 static void on_grant(void *arg, const struct etcd_lease_result *result)
 {
     struct lease_keeper *keeper = arg;
-    struct keeper_grant grant = grant_of(result);
+    struct keeper_grant grant = grant_from_result(result);
     keeper->grant = etcd_call_free(keeper->grant);
     if (result->outcome.code == ERR_OK)
         cluster_heard(keeper->spec.cluster, result->sent, result->outcome.header.revision,
                       result->outcome.header.raft_term);
     else
-        note_problem(keeper, result->outcome.error);
+        record_grant_failure(keeper, result->outcome.error);
     keeper_granted(&keeper->state, &grant, clock_mono());
     lease_keeper_run(keeper);
 }
@@ -151,17 +152,17 @@ static void on_renewal(void *arg, const struct keeper_reply *reply)
     struct lease_keeper *keeper = arg;
     struct lease_holder holder = holder_record(keeper);
     if (reply->renewal.complete)
-        note_term(keeper, reply->renewal.term_read);
+        record_raft_term(keeper, reply->renewal.term_read);
     enum lease_verdict verdict = keeper_renewed(&keeper->state, reply, &holder, clock_mono());
     if (verdict != LEASE_VERDICT_MAX)
-        note_verdict(keeper, verdict);
+        record_verdict(keeper, verdict);
     lease_keeper_run(keeper);
 }
 
 static void on_move_grant(void *arg, const struct etcd_lease_result *result)
 {
     struct lease_keeper *keeper = arg;
-    struct keeper_grant grant = grant_of(result);
+    struct keeper_grant grant = grant_from_result(result);
     keeper->move_grant = etcd_call_free(keeper->move_grant);
     keeper_move_granted(&keeper->state, &grant);
     lease_keeper_run(keeper);
@@ -180,8 +181,8 @@ static void on_moved(void *arg, enum err_code code, const struct err *err, int64
 
 /* --- effects --- */
 
-/* S7: "with each renewal the leader publishes the lowest flush position confirmed by /sync, in a
- * transaction that compares /sync's mod_revision". False: there is nothing new to publish. */
+/* S7: each renewal also publishes the confirmed position, in a transaction that compares the
+ * mod_revision of /sync. Returns false if there is nothing new to publish. */
 static bool add_confirmed(const struct lease_keeper *keeper, struct txn *txn, struct text *value)
 {
     int64_t sync_revision = 0;
@@ -221,7 +222,7 @@ static void start_move(struct lease_keeper *keeper)
     store_txn_send(keeper->move, mono_add(clock_mono(), state->lease.ttl_ms / 4), on_moved, keeper);
 }
 
-static struct etcd_how within(int64_t timeout_ms)
+static struct etcd_how any_endpoint_with_timeout(int64_t timeout_ms)
 {
     return (struct etcd_how){ .timeout_ms = timeout_ms, .endpoint = ETCD_ANY };
 }
@@ -247,12 +248,15 @@ static void send_requests(struct lease_keeper *keeper, const struct keeper_effec
     if (effects->retry_endpoint)
         renewals_retry_endpoint(keeper->renewals);
     if (effects->revoke != 0)
-        etcd_call_release(etcd_lease_revoke(etcd, effects->revoke, within(ttl_ms), NULL, NULL));
+        etcd_call_release(etcd_lease_revoke(etcd, effects->revoke,
+                                            any_endpoint_with_timeout(ttl_ms), NULL, NULL));
     if (effects->grant)
-        keeper->grant = etcd_lease_grant(etcd, ttl_ms / 1000, within(ttl_ms / 4), on_grant, keeper);
+        keeper->grant = etcd_lease_grant(etcd, ttl_ms / 1000, any_endpoint_with_timeout(ttl_ms / 4),
+                                         on_grant, keeper);
     if (effects->move_grant)
         keeper->move_grant = etcd_lease_grant(
-            etcd, ttl_ms / 1000, within(keeper->state.lease.ttl_ms / 4), on_move_grant, keeper);
+            etcd, ttl_ms / 1000, any_endpoint_with_timeout(keeper->state.lease.ttl_ms / 4),
+            on_move_grant, keeper);
     if (effects->move)
         start_move(keeper);
     if (effects->renew != KEEPER_NO_RENEWAL)
@@ -267,7 +271,7 @@ void lease_keeper_run(struct lease_keeper *keeper)
         keeper_granted(state, &(struct keeper_grant){ .id = 0 }, clock_mono());
     }
     const struct keeper_effects effects = keeper_take_effects(state);
-    note_changes(keeper, &effects);
+    log_state_changes(keeper, &effects);
     if (effects.offer)
         keeper->spec.deadline(keeper->spec.arg, effects.deadline, state->cookie_lease,
                               state->cookie_create);
@@ -342,7 +346,7 @@ struct keeper *lease_keeper_state(struct lease_keeper *keeper)
     return &keeper->state;
 }
 
-/* --- life --- */
+/* --- creation and destruction --- */
 
 struct lease_keeper *lease_keeper_new(const struct lease_keeper_spec *spec)
 {

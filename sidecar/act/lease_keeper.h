@@ -1,10 +1,11 @@
 #pragma once
-/* The lease of this process, kept alive beside the cycle on a timer of its own. The decisions are
- * core/keeper.h's; this module sends the requests. Each renewal that counts moves the guard's deadline to
- * held_until - margin. Members that do not lead renew their lease too: members/<name> is attached to it.
+/* Keeps this process's etcd lease alive on its own timer, independently of the cycle. core/keeper.h
+ * makes the decisions; this module sends the requests. Each confirmed renewal moves the guard's
+ * deadline to held_until - margin. Members that do not lead renew their lease too, because
+ * members/<name> is attached to it.
  *
- * It is the owner's duty to call lease_keeper_alive() whenever a cycle or a local probe completes:
- * without that for stall_limit renewal stops (a dead head never holds the key for ever). */
+ * The owner must call lease_keeper_alive() whenever a cycle or a local probe completes. Renewal
+ * stops after stall_limit without such a call, so a hung sidecar cannot keep the leader key. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -18,12 +19,12 @@
 
 struct lease_keeper;
 
-/* Tells the guard; the keeper neither waits for the word nor needs it. */
+/* Sends a new fencing deadline to the guard. The keeper does not wait for a reply. */
 typedef void lease_deadline_fn(void *arg, struct mono deadline, int64_t lease_id,
                                int64_t create_revision);
-/* S7: the value of `pgvigil/confirmed` as it should be now; false: nothing to write (not a primary,
- * /sync names nobody, the position has not moved). `ret_sync_revision`: /sync's mod_revision that
- * it was computed with. */
+/* S7: writes the current value for `pgvigil/confirmed`. Returns false if there is nothing to write
+ * (not a primary, /sync names no standby, or the position has not moved). `ret_sync_revision`
+ * receives the mod_revision of /sync that the value is based on. */
 typedef bool lease_confirmed_fn(void *arg, struct text *value, int64_t *ret_sync_revision);
 
 struct lease_keeper_spec {
@@ -31,56 +32,61 @@ struct lease_keeper_spec {
     struct etcd *etcd;
     struct cluster *cluster;
     int64_t ttl_ms;
-    bool cpu_limited;              /* margin of L3 */
-    int64_t stall_limit_ms;        /* 0: ttl */
-    lease_deadline_fn *deadline;   /* NULL: no guard (witness: never takes the key) */
-    lease_confirmed_fn *confirmed; /* NULL: never */
-    loop_fn *changed;              /* the lease or its verdict is new; from the loop */
-    void *arg;                     /* of the three */
+    bool cpu_limited;              /* selects the larger fencing margin (L3) */
+    int64_t stall_limit_ms;        /* 0: use the ttl */
+    lease_deadline_fn *deadline;   /* NULL on a witness, which has no guard and never leads */
+    lease_confirmed_fn *confirmed; /* NULL: no confirmed position is written */
+    loop_fn *changed;              /* called from the loop when the lease or a verdict changes */
+    void *arg;                     /* passed to the three callbacks */
 };
 
-/* Begins to ask for a lease at once, and goes on until it has one. */
+/* Requests a lease at once, and retries until it has one. */
 struct lease_keeper *lease_keeper_new(const struct lease_keeper_spec *spec);
-/* Forgets the lease; it lives on in the store until it runs out. */
+/* Does not revoke the lease, which remains in etcd until it expires. */
 struct lease_keeper *lease_keeper_free(struct lease_keeper *keeper);
 
-/* For the view. Borrowed. */
+/* The current lease state; borrowed. */
 const struct lease *lease_keeper_lease(const struct lease_keeper *keeper);
 /* A cycle or a local probe has completed. */
 void lease_keeper_alive(struct lease_keeper *keeper, struct mono now);
-/* L8. `lifted`: the guard's word that the child runs without a deadline. `keep`: the pause lasts, so
- * that no deadline goes to the guard; without it the next renewal that counts ends the lift. */
+/* L8. `lifted`: the guard reports that its fencing deadline is suspended. `keep`: the pause
+ * continues, so no deadline is sent to the guard. Without `keep`, the next confirmed renewal ends
+ * the suspension. */
 void lease_keeper_set_lift(struct lease_keeper *keeper, bool lifted, bool keep);
 /* R2: while true, renewals give the guard no deadline. */
 void lease_keeper_set_standby(struct lease_keeper *keeper, bool stands_by);
-/* L6: a round of /failsafe was accepted by all; `sent` and `ttl_ms` as lease_promised has them. Moves
- * the guard's deadline like a renewal. */
+/* L6: every member has acknowledged a failsafe round. `sent` and `ttl_ms` are as for
+ * lease_promised. Moves the guard's deadline as a renewal does. */
 void lease_keeper_promised(struct lease_keeper *keeper, struct mono sent, int64_t ttl_ms);
-/* The ttl that a round may count with: what the others can know of; 0: none. */
+/* The ttl that a failsafe round may use, which is one that the other members can have seen in etcd;
+ * 0: none. */
 int64_t lease_keeper_promise_ms(const struct lease_keeper *keeper);
-/* G1: the tree may still run and no guard says otherwise: neither renew nor release until false. */
+/* G1: while `suspended`, the lease is neither renewed nor released, because PostgreSQL processes
+ * may still run and no guard confirms their exit. */
 void lease_keeper_suspend(struct lease_keeper *keeper, bool suspended);
-/* The setting has changed: a lease of the new length is granted. Without the key it replaces the
- * former at once. With the key in hand the key is moved to it by a rewriting; a shorter ttl is
- * first counted with, until the guard's deadline does not lie beyond it any more. */
+/* Requests a lease with the new ttl. Without the leader key, it replaces the old lease at once.
+ * Otherwise the key is rewritten under the new lease. A shorter ttl is first applied to renewals of
+ * the old lease, until the guard's deadline is within it. */
 void lease_keeper_set_ttl(struct lease_keeper *keeper, int64_t ttl_ms);
-/* A write said that this lease does not exist. */
+/* Reports that a write failed because this lease does not exist. */
 void lease_keeper_missed(struct lease_keeper *keeper, int64_t lease_id);
 
-/* For the steps (core/store_step.h): pass the state to the core, then run the effects that it left. */
+/* For the etcd steps (core/store_step.h), which pass the state to the core and then call
+ * lease_keeper_run to carry out the resulting effects. */
 struct keeper *lease_keeper_state(struct lease_keeper *keeper);
 void lease_keeper_run(struct lease_keeper *keeper);
 
-/* What metrics and people want to know. */
+/* Statistics for the metrics and status reports. */
 struct lease_keeper_stats {
-    uint64_t counted; /* renewals that counted */
+    uint64_t counted; /* confirmed renewals */
     uint64_t unanswered;
-    uint64_t elections; /* raft terms that changed while we looked */
+    uint64_t elections; /* observed changes of the Raft term */
     uint64_t
-        elections_too_fast; /* of those, less than ttl after the one before: postpones expiry */
+        /* Elections less than one ttl after the previous one, which postpone lease expiry. */
+        elections_too_fast;
     enum lease_verdict last;
     struct mono last_at;
     bool stalled;               /* renewal has stopped because nothing completed for stall_limit */
-    char problem[LIMIT_REASON]; /* why there is no lease, in words; "" none */
+    char problem[LIMIT_REASON]; /* why there is no lease; "": no error */
 };
 const struct lease_keeper_stats *lease_keeper_stats(const struct lease_keeper *keeper);

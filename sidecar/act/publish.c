@@ -17,9 +17,9 @@
 #include "json/json.h"
 
 enum {
-    WRITE_MS = 2000,          /* one write, with all its tries */
-    RETRY_MS = 500,           /* after one that failed */
-    STATUS_MS = 1000,         /* between two writes of /status */
+    WRITE_MS = 2000,          /* timeout of one write, including retries */
+    RETRY_MS = 500,           /* delay after a failed write */
+    STATUS_MS = 1000,         /* minimum interval between writes of /status */
     STATUS_BYTES_PER_MS = 32, /* a long /status is written less often: etcd keeps every revision */
 };
 _Static_assert(LIMIT_PERMANENT_SLOTS *(LIMIT_NAME + 24) < LIMIT_FILE / 2, "/status is never cut");
@@ -34,105 +34,106 @@ enum topic {
     TOPIC_MAX
 };
 
-/* A key and what it should be. */
-struct notice {
+/* A key that this member publishes, and its desired value. */
+struct pub_key {
     struct publish *publish;
     enum topic topic;
     char *name;
-    char *value; /* NULL: leave alone what is there */
+    char *value; /* NULL: leave the stored value alone */
     bool under_lease;
     bool leader_only;
     struct mono not_before;
-    struct store_txn *txn;    /* NULL: none under way */
-    int64_t lease;            /* that the write under way names */
-    struct write_doubt doubt; /* FAILSAFE only */
+    struct store_txn *txn;    /* NULL: no write in progress */
+    int64_t lease;            /* the lease used by the write in progress */
+    struct write_doubt doubt; /* only for TOPIC_FAILSAFE */
 };
 
 struct publish {
     struct publish_spec spec;
-    struct notice notices[TOPIC_MAX];
-    char *member; /* as it was handed over, without our own asking */
-    bool asks_out;
+    struct pub_key keys[TOPIC_MAX];
+    char *member; /* as passed to publish_member, without the added nosync tag */
+    bool nosync_requested;
     const struct status *slots; /* NULL: none */
     struct events *events;
-    struct source *again;
-    struct mono again_at; /* while it is armed */
+    struct source *retry_timer;
+    struct mono retry_at; /* when the timer fires, if it is armed */
     struct source *written;
     loop_fn *written_fn;
     void *written_arg;
 };
 
-static void flush(struct notice *notice);
+static void flush(struct pub_key *pub_key);
 
 static void flush_all(void *arg)
 {
     struct publish *publish = arg;
     for (enum topic topic = 0; topic < TOPIC_MAX; topic++)
-        flush(&publish->notices[topic]);
+        flush(&publish->keys[topic]);
 }
 
-static int64_t wanted_lease(const struct notice *notice)
+static int64_t wanted_lease(const struct pub_key *pub_key)
 {
-    return notice->under_lease ? lease_keeper_lease(notice->publish->spec.keeper)->id : 0;
+    return pub_key->under_lease ? lease_keeper_lease(pub_key->publish->spec.keeper)->id : 0;
 }
 
-static int64_t revision_of(const struct notice *notice)
+static int64_t revision_of(const struct pub_key *pub_key)
 {
     struct cluster_key key;
-    bool exists = cluster_get(notice->publish->spec.cluster, notice->name, &key);
+    bool exists = cluster_get(pub_key->publish->spec.cluster, pub_key->name, &key);
     return exists ? key.mod_revision : 0;
 }
 
-static bool in_doubt(const struct notice *notice)
+static bool write_outcome_unknown(const struct pub_key *pub_key)
 {
-    return write_doubt_remains(&notice->doubt, revision_of(notice));
+    return write_doubt_remains(&pub_key->doubt, revision_of(pub_key));
 }
 
-/* What is in doubt is written once more, were it the same: the new revision bars the late write. */
-static bool is_written(const struct notice *notice)
+/* After a write with an unknown outcome, the key is rewritten even if its value matches. The new
+ * revision makes the earlier write fail if it arrives late. */
+static bool is_written(const struct pub_key *pub_key)
 {
     struct cluster_key key;
-    return notice->value != NULL && !in_doubt(notice) &&
-           cluster_get(notice->publish->spec.cluster, notice->name, &key) &&
-           key.lease == wanted_lease(notice) && strcmp(key.value, notice->value) == 0;
+    return pub_key->value != NULL && !write_outcome_unknown(pub_key) &&
+           cluster_get(pub_key->publish->spec.cluster, pub_key->name, &key) &&
+           key.lease == wanted_lease(pub_key) && strcmp(key.value, pub_key->value) == 0;
 }
 
-static void wait_until(struct notice *notice, struct mono at)
+static void postpone_write(struct pub_key *pub_key, struct mono at)
 {
-    notice->not_before = at;
-    struct source *again = notice->publish->again;
-    if (!source_armed(again) || mono_before(at, notice->publish->again_at)) {
-        notice->publish->again_at = at;
-        source_arm_at(again, at);
+    pub_key->not_before = at;
+    struct source *retry_timer = pub_key->publish->retry_timer;
+    if (!source_armed(retry_timer) || mono_before(at, pub_key->publish->retry_at)) {
+        pub_key->publish->retry_at = at;
+        source_arm_at(retry_timer, at);
     }
 }
 
-static void on_notice(void *arg, enum err_code code, const struct err *err, int64_t revision)
+static void on_key_written(void *arg, enum err_code code, const struct err *err, int64_t revision)
 {
-    struct notice *notice = arg;
+    struct pub_key *pub_key = arg;
     (void)revision;
     if (code == ERR_OK)
-        write_doubt_applied(&notice->doubt);
+        write_doubt_applied(&pub_key->doubt);
     if (code != ERR_OK) {
-        log_debug("publish: could not write %s: %s", notice->name, err->text);
+        log_debug("publish: could not write %s: %s", pub_key->name, err->text);
         if (code == ERR_NOT_FOUND)
-            lease_keeper_missed(notice->publish->spec.keeper, notice->lease);
-        wait_until(notice, mono_add(clock_mono(), RETRY_MS));
+            lease_keeper_missed(pub_key->publish->spec.keeper, pub_key->lease);
+        postpone_write(pub_key, mono_add(clock_mono(), RETRY_MS));
     }
-    notice->txn = store_txn_free(notice->txn);
-    if (notice->topic == TOPIC_FAILSAFE)
-        free(take(notice->value));
-    flush(notice); /* it may have changed meanwhile */
+    pub_key->txn = store_txn_free(pub_key->txn);
+    if (pub_key->topic == TOPIC_FAILSAFE)
+        free(take(pub_key->value));
+    flush(pub_key); /* the desired value may have changed meanwhile */
 }
 
-static bool may_write(const struct notice *notice)
+static bool may_write(const struct pub_key *pub_key)
 {
-    const struct lease *lease = lease_keeper_lease(notice->publish->spec.keeper);
-    if (notice->value == NULL || notice->txn != NULL)
+    const struct lease *lease = lease_keeper_lease(pub_key->publish->spec.keeper);
+    if (pub_key->value == NULL || pub_key->txn != NULL)
         return false;
-    if (notice->under_lease && lease->id == 0)
+    if (pub_key->under_lease && lease->id == 0)
         return false;
-    return !notice->leader_only || lease->owns_key;
+    return !pub_key->leader_only || lease->owns_key;
 }
 
 static int64_t status_interval_ms(const char *value)
@@ -141,59 +142,59 @@ static int64_t status_interval_ms(const char *value)
     return ms > STATUS_MS ? ms : STATUS_MS;
 }
 
-static void write_notice(struct notice *notice)
+static void write_key(struct pub_key *pub_key)
 {
-    const struct publish_spec *spec = &notice->publish->spec;
+    const struct publish_spec *spec = &pub_key->publish->spec;
     const struct lease *lease = lease_keeper_lease(spec->keeper);
     struct mono now = clock_mono();
-    if (notice->topic == TOPIC_STATUS)
-        notice->not_before = mono_add(now, status_interval_ms(notice->value));
-    notice->lease = wanted_lease(notice);
-    notice->txn = store_txn_new(spec->loop, spec->etcd, spec->cluster);
-    if (notice->topic == TOPIC_FAILSAFE) {
+    if (pub_key->topic == TOPIC_STATUS)
+        pub_key->not_before = mono_add(now, status_interval_ms(pub_key->value));
+    pub_key->lease = wanted_lease(pub_key);
+    pub_key->txn = store_txn_new(spec->loop, spec->etcd, spec->cluster);
+    if (pub_key->topic == TOPIC_FAILSAFE) {
         struct txn txn;
-        write_doubt_sent(&notice->doubt, revision_of(notice));
+        write_doubt_sent(&pub_key->doubt, revision_of(pub_key));
         txn_init(&txn, cluster_self(spec->cluster));
-        txn_name_failsafe(&txn, lease, notice->doubt.compared);
-        store_txn_add(notice->txn, &txn, notice->value);
+        txn_name_failsafe(&txn, lease, pub_key->doubt.compared);
+        store_txn_add(pub_key->txn, &txn, pub_key->value);
     } else {
-        if (notice->leader_only)
-            store_txn_expect(notice->txn, KEY_LEADER, ETCD_CREATE_REVISION, lease->create_revision);
-        store_txn_put(notice->txn, notice->name, notice->value, notice->lease);
+        if (pub_key->leader_only)
+            store_txn_expect(pub_key->txn, KEY_LEADER, ETCD_CREATE_REVISION,
+                             lease->create_revision);
+        store_txn_put(pub_key->txn, pub_key->name, pub_key->value, pub_key->lease);
     }
-    store_txn_send(notice->txn, mono_add(now, WRITE_MS), on_notice, notice);
+    store_txn_send(pub_key->txn, mono_add(now, WRITE_MS), on_key_written, pub_key);
 }
 
-static void flush(struct notice *notice)
+static void flush(struct pub_key *pub_key)
 {
-    if (!may_write(notice))
+    if (!may_write(pub_key))
         return;
-    if (is_written(notice)) {
-        if (notice->topic == TOPIC_MEMBER && notice->publish->written_fn != NULL)
-            source_trigger(notice->publish->written);
+    if (is_written(pub_key)) {
+        if (pub_key->topic == TOPIC_MEMBER && pub_key->publish->written_fn != NULL)
+            source_trigger(pub_key->publish->written);
         return;
     }
-    if (mono_before(clock_mono(), notice->not_before))
-        wait_until(notice, notice->not_before);
+    if (mono_before(clock_mono(), pub_key->not_before))
+        postpone_write(pub_key, pub_key->not_before);
     else
-        write_notice(notice);
+        write_key(pub_key);
 }
 
-static void want(struct notice *notice, const char *value)
+static void set_desired_value(struct pub_key *pub_key, const char *value)
 {
     if (value == NULL) {
-        free(take(notice->value));
-    } else if (notice->value == NULL || strcmp(notice->value, value) != 0) {
-        free(notice->value);
-        notice->value = mem_strdup(value);
+        free(take(pub_key->value));
+    } else if (pub_key->value == NULL || strcmp(pub_key->value, value) != 0) {
+        free(pub_key->value);
+        pub_key->value = mem_strdup(value);
     }
-    flush(notice);
+    flush(pub_key);
 }
 
 /* --- the member key --- */
 
-/* The member's value with `nosync` in its tags, as Patroni's own standby writes it when it stops.
- * */
+/* Writes the member's value with the `nosync` tag set, as a Patroni standby does when it stops. */
 static void add_nosync(struct text *to, const char *json)
 {
     auto_json json_t *member = NULL;
@@ -212,16 +213,16 @@ static void add_nosync(struct text *to, const char *json)
     json_write(to, member);
 }
 
-static void want_member(struct publish *publish)
+static void update_member_value(struct publish *publish)
 {
-    struct notice *notice = &publish->notices[TOPIC_MEMBER];
-    if (publish->member == NULL || !publish->asks_out) {
-        want(notice, publish->member);
+    struct pub_key *pub_key = &publish->keys[TOPIC_MEMBER];
+    if (publish->member == NULL || !publish->nosync_requested) {
+        set_desired_value(pub_key, publish->member);
         return;
     }
     auto_text struct text value = text_new(LIMIT_FILE);
     add_nosync(&value, publish->member);
-    want(notice, text_str(&value));
+    set_desired_value(pub_key, text_str(&value));
 }
 
 void publish_member(struct publish *publish, const char *json)
@@ -230,24 +231,24 @@ void publish_member(struct publish *publish, const char *json)
         free(publish->member);
         publish->member = mem_strdup(json);
     }
-    want_member(publish);
+    update_member_value(publish);
 }
 
-void publish_ask_out(struct publish *publish, bool ask)
+void publish_ask_out(struct publish *publish, bool nosync)
 {
-    publish->asks_out = ask;
-    want_member(publish);
+    publish->nosync_requested = nosync;
+    update_member_value(publish);
 }
 
 bool publish_asks_out(const struct publish *publish)
 {
-    return publish->asks_out;
+    return publish->nosync_requested;
 }
 
 static void on_written(void *arg)
 {
     struct publish *publish = arg;
-    if (publish->written_fn == NULL || !is_written(&publish->notices[TOPIC_MEMBER]))
+    if (publish->written_fn == NULL || !is_written(&publish->keys[TOPIC_MEMBER]))
         return;
     loop_fn *fn = publish->written_fn;
     publish->written_fn = NULL;
@@ -262,24 +263,24 @@ void publish_when_written(struct publish *publish, loop_fn *done, void *arg)
         source_trigger(publish->written);
 }
 
-/* --- the rest --- */
+/* --- other keys --- */
 
 void publish_witness(struct publish *publish, const char *json)
 {
-    want(&publish->notices[TOPIC_WITNESS], json);
+    set_desired_value(&publish->keys[TOPIC_WITNESS], json);
 }
 
 void publish_failsafe(struct publish *publish, const char *json)
 {
-    struct notice *notice = &publish->notices[TOPIC_FAILSAFE];
-    want(notice, json);
-    if (notice->txn == NULL)
-        free(take(notice->value));
+    struct pub_key *pub_key = &publish->keys[TOPIC_FAILSAFE];
+    set_desired_value(pub_key, json);
+    if (pub_key->txn == NULL)
+        free(take(pub_key->value));
 }
 
 bool publish_failsafe_committed(const struct publish *publish)
 {
-    return !in_doubt(&publish->notices[TOPIC_FAILSAFE]);
+    return !write_outcome_unknown(&publish->keys[TOPIC_FAILSAFE]);
 }
 
 void publish_set_slots(struct publish *publish, const struct status *slots)
@@ -290,14 +291,14 @@ void publish_set_slots(struct publish *publish, const struct status *slots)
 void publish_status(struct publish *publish, lsn_t optime)
 {
     if (optime == LSN_NONE) {
-        want(&publish->notices[TOPIC_STATUS], NULL);
+        set_desired_value(&publish->keys[TOPIC_STATUS], NULL);
         return;
     }
     struct status status = publish->slots != NULL ? *publish->slots : (struct status){ 0 };
     status.optime = optime;
     auto_text struct text value = text_new(LIMIT_FILE);
     status_write(&value, &status);
-    want(&publish->notices[TOPIC_STATUS], text_str(&value));
+    set_desired_value(&publish->keys[TOPIC_STATUS], text_str(&value));
 }
 
 void publish_archive(struct publish *publish, const struct archive_ledger *ledger,
@@ -308,8 +309,8 @@ void publish_archive(struct publish *publish, const struct archive_ledger *ledge
         ledger_write(&ledger_json, ledger);
     if (report != NULL)
         archive_report_write(&report_json, report);
-    want(&publish->notices[TOPIC_LEDGER], ledger_json.data);
-    want(&publish->notices[TOPIC_REPORT], report_json.data);
+    set_desired_value(&publish->keys[TOPIC_LEDGER], ledger_json.data);
+    set_desired_value(&publish->keys[TOPIC_REPORT], report_json.data);
 }
 
 void publish_event(struct publish *publish, const char *kind, const char *text)
@@ -317,34 +318,34 @@ void publish_event(struct publish *publish, const char *kind, const char *text)
     events_add(publish->events, kind, text);
 }
 
-static void notice_init(struct publish *publish, enum topic topic, const char *name)
+static void pub_key_init(struct publish *publish, enum topic topic, const char *name)
 {
-    struct notice *notice = &publish->notices[topic];
-    *notice = (struct notice){ .publish = publish, .topic = topic, .name = mem_strdup(name) };
-    notice->under_lease = topic == TOPIC_MEMBER || topic == TOPIC_WITNESS || topic == TOPIC_REPORT;
-    notice->leader_only = !notice->under_lease;
+    struct pub_key *pub_key = &publish->keys[topic];
+    *pub_key = (struct pub_key){ .publish = publish, .topic = topic, .name = mem_strdup(name) };
+    pub_key->under_lease = topic == TOPIC_MEMBER || topic == TOPIC_WITNESS || topic == TOPIC_REPORT;
+    pub_key->leader_only = !pub_key->under_lease;
 }
 
-static void notice_init_self(struct publish *publish, enum topic topic, const char *folder)
+static void pub_key_init_self(struct publish *publish, enum topic topic, const char *folder)
 {
     auto_text struct text name = text_new(LIMIT_PATH);
     text_add(&name, folder);
     text_add(&name, cluster_self(publish->spec.cluster));
-    notice_init(publish, topic, text_str(&name));
+    pub_key_init(publish, topic, text_str(&name));
 }
 
 struct publish *publish_new(const struct publish_spec *spec)
 {
     struct publish *publish = mem_struct(struct publish);
     publish->spec = *spec;
-    notice_init_self(publish, TOPIC_MEMBER, KEY_MEMBERS);
-    notice_init_self(publish, TOPIC_WITNESS, KEY_WITNESS);
-    notice_init(publish, TOPIC_FAILSAFE, KEY_FAILSAFE);
-    notice_init(publish, TOPIC_STATUS, KEY_STATUS);
-    notice_init(publish, TOPIC_LEDGER, ARCHIVE_LEDGER_KEY);
-    notice_init_self(publish, TOPIC_REPORT, ARCHIVE_REPORT_PREFIX);
+    pub_key_init_self(publish, TOPIC_MEMBER, KEY_MEMBERS);
+    pub_key_init_self(publish, TOPIC_WITNESS, KEY_WITNESS);
+    pub_key_init(publish, TOPIC_FAILSAFE, KEY_FAILSAFE);
+    pub_key_init(publish, TOPIC_STATUS, KEY_STATUS);
+    pub_key_init(publish, TOPIC_LEDGER, ARCHIVE_LEDGER_KEY);
+    pub_key_init_self(publish, TOPIC_REPORT, ARCHIVE_REPORT_PREFIX);
     publish->events = events_new(spec->loop, spec->etcd, spec->cluster);
-    publish->again = loop_timer(spec->loop, flush_all, publish);
+    publish->retry_timer = loop_timer(spec->loop, flush_all, publish);
     publish->written = loop_defer(spec->loop, on_written, publish);
     return publish;
 }
@@ -354,12 +355,12 @@ struct publish *publish_free(struct publish *publish)
     if (publish == NULL)
         return NULL;
     for (enum topic topic = 0; topic < TOPIC_MAX; topic++) {
-        store_txn_free(publish->notices[topic].txn);
-        free(publish->notices[topic].name);
-        free(publish->notices[topic].value);
+        store_txn_free(publish->keys[topic].txn);
+        free(publish->keys[topic].name);
+        free(publish->keys[topic].value);
     }
     events_free(publish->events);
-    source_free(publish->again);
+    source_free(publish->retry_timer);
     source_free(publish->written);
     free(publish->member);
     free(publish);

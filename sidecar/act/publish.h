@@ -1,12 +1,10 @@
 #pragma once
-/* What the node tells the others through the store, written only when it differs from what is
- * there: the member key under our lease (trap 10: it vanishes together with the leader key), and,
- * as leader, /status, /failsafe; and the ring of events. Nothing that a decision depends
- * on is written here but `nosync` (S5).
+/* Publishes this member's state in etcd: the member key, the event ring and, on the leader, /status
+ * and /failsafe. A key is written only when it differs from the stored value. The member key is
+ * attached to this process's lease, so it disappears together with the leader key.
  *
- * The owner hands over what should be; writing, retrying and comparing happen here, from the loop.
- * A leader's keys are written only in transactions that compare the leader key's create_revision.
- * */
+ * The owner supplies the desired values; this module compares, writes and retries from the loop.
+ * The leader's keys are written only in transactions that compare the leader key's revision. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -30,33 +28,34 @@ struct publish_spec {
 struct publish *publish_new(const struct publish_spec *spec);
 struct publish *publish_free(struct publish *publish);
 
-/* The value of members/<self>, as cluster/member_json.h writes it; copied. NULL: no member key (the
- * witness). To be called in every cycle; what is there already costs nothing. */
+/* Sets the value of members/<self>, as cluster/member_json.h writes it; copied. NULL: no member key
+ * (a witness). Call it in every cycle; an unchanged value causes no write. */
 void publish_member(struct publish *publish, const char *json);
 
-/* As leader; copied. Not kept: who may be named is known in this very cycle alone (L6). */
+/* Called on the leader; `json` is copied. A write that cannot start now is dropped, because the
+ * member list is valid only for the current cycle (L6). */
 void publish_failsafe(struct publish *publish, const char *json);
-/* L6: what the table shows of /failsafe is what was last committed: no write of it by this process is
- * under way or in doubt. */
+/* L6: true if the cached /failsafe is the last committed value, that is, no write of it by this
+ * process is in progress or has an unknown outcome. */
 bool publish_failsafe_committed(const struct publish *publish);
-/* Where publish_status finds the rest of /status; borrowed. */
+/* Sets the slot positions that publish_status adds to /status; borrowed. */
 void publish_set_slots(struct publish *publish, const struct status *slots);
-/* {"optime":N} at most once a second. LSN_NONE: leave alone. */
+/* Writes /status with this optime, at most once a second. LSN_NONE leaves the key alone. */
 void publish_status(struct publish *publish, lsn_t optime);
-/* The keys of cluster/archive.h. NULL: leave alone. */
+/* Writes the keys of cluster/archive.h. A NULL argument leaves its key alone. */
 void publish_archive(struct publish *publish, const struct archive_ledger *ledger,
                      const struct archive_report *report);
-/* pgvigil/witness/<self> under our lease, in place of a member key. */
+/* Writes pgvigil/witness/<self> under this process's lease, in place of a member key. */
 void publish_witness(struct publish *publish, const char *json);
 
-/* `pgvigil/events/`: a ring of LIMIT_EVENTS, shared by all members. `kind` is a word ("failover"),
- * text for a person. Never fails; what cannot be written while the store is away is dropped after
- * LIMIT_EVENTS of them. */
+/* Adds an event to the ring (act/events.h). `kind` is a short code such as "failover", and `text`
+ * is a message for administrators. Never fails; while etcd is unreachable, only the newest
+ * LIMIT_EVENTS are kept. */
 void publish_event(struct publish *publish, const char *kind, const char *text);
 
-/* S5: the member key says `nosync` from now on (until false), whatever its tags are. */
-void publish_ask_out(struct publish *publish, bool ask);
+/* S5: while `nosync` is true, the member key carries that tag whatever the configured tags are. */
+void publish_ask_out(struct publish *publish, bool nosync);
 bool publish_asks_out(const struct publish *publish);
-/* `done` is called from the loop once the member key as it should be lies in the store (ASK_OUT).
- * NULL as function forgets a former call. One at a time. */
+/* Calls `done` from the loop once etcd has the desired member key (STEP_ASK_OUT). Only one callback
+ * can be registered, and NULL cancels it. */
 void publish_when_written(struct publish *publish, loop_fn *done, void *arg);

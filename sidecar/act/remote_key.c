@@ -25,8 +25,9 @@ struct remote_key {
     struct cluster *cluster;
     struct store_txn *txn; /* NULL: none in progress */
     struct mono not_before;
-    int64_t config_revision, copy_revision; /* that the rest was made from; 0: no such key */
-    char *wanted; /* the copy that /config calls for, if the key differs; else NULL */
+    /* Revisions from which `wanted` and `merged` were computed; 0: no such key. */
+    int64_t config_revision, copy_revision;
+    char *wanted; /* value to write if the stored copy differs from /config; else NULL */
     char *merged; /* /config with the copy, if only the copy has the section; else NULL */
 };
 
@@ -48,7 +49,7 @@ struct remote_key *remote_key_free(struct remote_key *remote)
     return NULL;
 }
 
-static json_t *parse(const struct cluster_key *key)
+static json_t *parse_key(const struct cluster_key *key)
 {
     json_t *json = NULL;
     if (key->mod_revision != 0)
@@ -56,15 +57,16 @@ static json_t *parse(const struct cluster_key *key)
     return json;
 }
 
-/* A promotion would skip the delay too, and until then it keeps recovery from fetching more WAL. */
-static char *merge(json_t *config, json_t *section)
+/* Adds the section to `config`, without its apply delay. A promotion would skip the delay too, and
+ * until then the delay keeps recovery from fetching more WAL. */
+static char *merge_standby_section(json_t *config, json_t *section)
 {
     json_object_set_new(section, "recovery_min_apply_delay", json_string("0"));
     json_object_set(config, section_name, section);
     return json_dumps(config, JSON_COMPACT);
 }
 
-static void refresh(struct remote_key *remote)
+static void recompute_if_keys_changed(struct remote_key *remote)
 {
     struct cluster_key config_key = { .mod_revision = 0 }, copy_key = { .mod_revision = 0 };
     (void)cluster_get(remote->cluster, KEY_CONFIG, &config_key);
@@ -76,8 +78,8 @@ static void refresh(struct remote_key *remote)
     remote->copy_revision = copy_key.mod_revision;
     free(take(remote->wanted));
     free(take(remote->merged));
-    auto_json json_t *config = parse(&config_key);
-    auto_json json_t *copy = parse(&copy_key);
+    auto_json json_t *config = parse_key(&config_key);
+    auto_json json_t *copy = parse_key(&copy_key);
     json_t *section = json_object_get(config, section_name);
     if (standby_cluster_is_set(config)) {
         auto_json json_t *wanted = json_pack("{s:O}", section_name, section);
@@ -85,7 +87,7 @@ static void refresh(struct remote_key *remote)
             remote->wanted = json_dumps(wanted, JSON_COMPACT);
     } else if (json_is_object(config) && settings_standby_is_valid(config) &&
                standby_cluster_is_set(copy)) {
-        remote->merged = merge(config, json_object_get(copy, section_name));
+        remote->merged = merge_standby_section(config, json_object_get(copy, section_name));
     }
 }
 
@@ -94,7 +96,7 @@ bool remote_key_apply(struct remote_key *remote, const struct view *view,
 {
     if (remote == NULL)
         return false;
-    refresh(remote);
+    recompute_if_keys_changed(remote);
     if (remote->merged == NULL || promotion_is_cleared(view))
         return false;
     config->value = remote->merged;
@@ -114,7 +116,7 @@ static void on_written(void *arg, enum err_code code, const struct err *err, int
 
 void remote_key_update(struct remote_key *remote, const struct view *view)
 {
-    refresh(remote);
+    recompute_if_keys_changed(remote);
     bool obsolete = remote->merged != NULL && promotion_is_done(view);
     if ((remote->wanted == NULL && !obsolete) || remote->txn != NULL || !view->store.loaded ||
         !view->store.reachable || mono_before(view->now, remote->not_before))

@@ -11,10 +11,11 @@ struct remote_key;
 struct remote_key *remote_key_new(struct loop *loop, struct etcd *etcd, struct cluster *cluster);
 struct remote_key *remote_key_free(struct remote_key *remote);
 
-/* True while a promotion waits: `config` then becomes /config with the copy put back, under a revision that no
- * key has. Its value is borrowed until the next call. `remote` may be NULL. */
+/* Returns true while the promotion of a standby cluster is waiting. `config` then becomes /config
+ * with the copied section restored, under a revision that no real key has. Its value is borrowed
+ * until the next call. `remote` may be NULL. */
 bool remote_key_apply(struct remote_key *remote, const struct view *view,
                       struct cluster_key *config);
 
-/* In every cycle, after the decision: writes or deletes the key. */
+/* Writes or deletes the key. Called in every cycle, after the decision. */
 void remote_key_update(struct remote_key *remote, const struct view *view);

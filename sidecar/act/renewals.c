@@ -15,14 +15,14 @@ enum { ATTEMPTS = 2 };
 
 struct attempt {
     struct renewals *renewals;
-    struct etcd_renewal *renewal; /* NULL: not under way */
+    struct etcd_renewal *renewal; /* NULL: not in progress */
     int endpoint;
     struct mono began;
-    char *confirmed; /* what its transaction writes (S7); NULL: nothing */
-    int64_t traced_ms;
+    char *confirmed; /* the confirmed position being written (S7); NULL: none */
+    int64_t recorded_ttl_ms;
 };
 
-/* The last reply of an endpoint, for the first of L1's three terms. */
+/* An endpoint's last reply, which supplies the Raft term from before the keepalive (L1). */
 struct last_reply {
     uint64_t member_id;
     uint64_t term;
@@ -35,15 +35,16 @@ struct renewals {
     void *arg;
     int next_endpoint;
     int replied_endpoint;
-    bool denied; /* etcd last rejected our user, password or role; it was logged */
+    bool denied; /* etcd rejected the last attempt's credentials or role, and that was logged */
     struct last_reply last[LIMIT_ENDPOINTS];
     struct attempt attempts[ATTEMPTS];
 };
 
 /* --- replies --- */
 
-/* The reply is linearizable, so what it says about the keys updates the table. */
-static void tell_cluster(const struct attempt *attempt, const struct etcd_renewal_result *result)
+/* The reply is linearizable, so its keys can update the cached cluster state. */
+static void update_cluster_cache(const struct attempt *attempt,
+                                 const struct etcd_renewal_result *result)
 {
     struct cluster *cluster = attempt->renewals->cluster;
     cluster_heard(cluster, attempt->began, result->revision, result->term_read);
@@ -87,7 +88,7 @@ static void on_result(void *arg, const struct etcd_renewal_result *result)
                      .term_read = result->term_read,
                      .member_id = result->member_id,
                      .keepalive_ttl_s = result->keepalive_ttl_s,
-                     .traced_ms = attempt->traced_ms,
+                     .traced_ms = attempt->recorded_ttl_ms,
                      .key_exists = result->key_exists,
                      .key_lease = result->key_lease,
                      .key_create_revision = result->key_create_revision,
@@ -101,12 +102,12 @@ static void on_result(void *arg, const struct etcd_renewal_result *result)
     if (result->complete) {
         renewals->last[attempt->endpoint] =
             (struct last_reply){ .member_id = result->member_id, .term = result->term_read };
-        tell_cluster(attempt, result);
+        update_cluster_cache(attempt, result);
     } else {
         log_debug("lease: renewal on endpoint %d failed: %s", attempt->endpoint,
                   result->outcome.error);
     }
-    attempt->renewal = etcd_renewal_free(attempt->renewal); /* `result` is gone with it */
+    attempt->renewal = etcd_renewal_free(attempt->renewal); /* also frees `result` */
     renewals->done(renewals->arg, &reply);
 }
 
@@ -121,8 +122,8 @@ static struct text full_key(const struct renewals *renewals, const char *name)
 }
 
 /* A renewal compares for equality and only puts. Both branches end with a read of the leader key. */
-static struct etcd_txn *encode(const struct renewals *renewals, const struct txn *txn,
-                               const char *confirmed, const char *leader_key)
+static struct etcd_txn *encode_txn(const struct renewals *renewals, const struct txn *txn,
+                                   const char *confirmed, const char *leader_key)
 {
     struct etcd_txn *encoded = etcd_txn_new();
     char name[TXN_NAME_MAX];
@@ -149,13 +150,13 @@ static struct etcd_txn *encode(const struct renewals *renewals, const struct txn
     return encoded;
 }
 
-static void cancel(struct attempt *attempt)
+static void cancel_attempt(struct attempt *attempt)
 {
     attempt->renewal = etcd_renewal_free(attempt->renewal);
     free(take(attempt->confirmed));
 }
 
-static struct attempt *free_or_oldest(struct renewals *renewals)
+static struct attempt *unused_or_oldest_attempt(struct renewals *renewals)
 {
     struct attempt *oldest = &renewals->attempts[0];
     for (size_t at = 0; at < ATTEMPTS; at++) {
@@ -191,16 +192,16 @@ void renewals_start(struct renewals *renewals, bool first, const struct lease *l
     if (endpoint == ETCD_ANY)
         return;
     struct last_reply known = known_reply(renewals, endpoint);
-    struct attempt *attempt = free_or_oldest(renewals);
-    cancel(attempt);
+    struct attempt *attempt = unused_or_oldest_attempt(renewals);
+    cancel_attempt(attempt);
     *attempt = (struct attempt){ .renewals = renewals,
                                  .endpoint = endpoint,
                                  .began = clock_mono(),
                                  .confirmed = mem_strdup(confirmed),
-                                 .traced_ms = txn->trace.lease.ttl_ms };
+                                 .recorded_ttl_ms = txn->trace.lease.ttl_ms };
     auto_text struct text leader_key = full_key(renewals, KEY_LEADER);
     struct etcd_txn *encoded =
-        txn->n_writes > 0 ? encode(renewals, txn, confirmed, text_str(&leader_key)) : NULL;
+        txn->n_writes > 0 ? encode_txn(renewals, txn, confirmed, text_str(&leader_key)) : NULL;
     struct etcd_renewal_spec spec = {
         .leader_key = text_str(&leader_key),
         .lease = lease->id,
@@ -218,7 +219,7 @@ void renewals_start(struct renewals *renewals, bool first, const struct lease *l
 void renewals_cancel(struct renewals *renewals)
 {
     for (size_t at = 0; at < ATTEMPTS; at++)
-        cancel(&renewals->attempts[at]);
+        cancel_attempt(&renewals->attempts[at]);
 }
 
 void renewals_prefer_endpoint(struct renewals *renewals)

@@ -1,7 +1,7 @@
 #pragma once
-/* The renewal attempts that are under way (etcd/renewal.h), at most two, and the endpoints that they go
- * to. Each reply also updates the cluster's table. core/keeper.h decides when to start one and what its
- * reply means. */
+/* Runs up to two concurrent lease renewal attempts (etcd/renewal.h) and chooses their endpoints.
+ * Each reply also updates the cached cluster state. core/keeper.h decides when to start an attempt
+ * and what its reply means. */
 #include <stdbool.h>
 
 #include "sidecar/core/keeper.h"
@@ -15,9 +15,9 @@ struct renewals *renewals_new(struct etcd *etcd, struct cluster *cluster, renewa
                               void *arg);
 struct renewals *renewals_free(struct renewals *renewals);
 
-/* Starts an attempt for `lease`. `first` of a round: on the client's current endpoint, otherwise on the
- * next one. If `txn` has no writes, the attempt ends with a read. `confirmed`: the value for its write of
- * TXN_CONFIRMED, NULL if it has none. */
+/* Starts an attempt for `lease`. The `first` attempt of a round uses the client's current endpoint,
+ * and a later one uses the next endpoint. If `txn` has no writes, the attempt ends with a read.
+ * `confirmed` is the value for a write of TXN_CONFIRMED, or NULL. */
 void renewals_start(struct renewals *renewals, bool first, const struct lease *lease,
                     const struct txn *txn, const char *confirmed);
 void renewals_cancel(struct renewals *renewals);

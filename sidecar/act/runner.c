@@ -41,7 +41,7 @@ static void log_step_end(const struct ended *end)
         log_with(LOG_LEVEL_WARN, fields,
                  "step: %s failed after %d ms: %s; continuing because the step is optional",
                  fields.step, (int)end->step_ms, end->failure.text);
-    else /* the end of the plan says so, too */
+    else /* log_plan_end also reports this failure */
         log_with(LOG_LEVEL_DEBUG, fields, "step: %s failed after %d ms: %s; aborting plan \"%s\"",
                  fields.step, (int)end->step_ms, end->failure.text, fields.action);
 }

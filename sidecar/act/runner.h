@@ -1,6 +1,6 @@
 #pragma once
-/* Starts and cancels the operations of the running plan as the machine's effects say (core/machine.h),
- * and logs plans and steps. It decides nothing. */
+/* Starts and cancels the operations of the running plan, as the state machine's effects request
+ * (core/machine.h), and logs plans and steps. It makes no decisions. */
 #include "sidecar/act/steps_store.h"
 #include "sidecar/core/machine.h"
 #include "sidecar/hooks/steps_script.h"
@@ -13,15 +13,15 @@ struct runner_spec {
     struct steps_store *store;
     struct steps_postgres *postgres;
     struct scripts *scripts;
-    machine_send_fn *send; /* the end of each operation */
+    machine_send_fn *send; /* receives the end of each operation */
     void *arg;
 };
 
 struct runner *runner_new(const struct runner_spec *spec);
-/* Cancels the operation under way. */
+/* Cancels the operation in progress. */
 struct runner *runner_free(struct runner *runner);
 
-/* effects.ended. */
+/* Carries out effects.ended: logs the result and frees the step's operation. */
 void runner_end_step(struct runner *runner, const struct ended *end);
-/* effects.start_step; `first`: effects.plan_began. */
+/* Carries out effects.start_step. `first` is effects.plan_began. */
 void runner_start_step(struct runner *runner, bool first);

@@ -65,7 +65,7 @@ void stale_records_update(struct stale_records *records, const struct view *view
     records->unarchived = ledger_count_pending(&ledger);
     records->not_before = mono_add(view->now, ATTEMPT_MS);
     records->txn = store_txn_new(records->loop, records->etcd, records->cluster);
-    /* Together these prove in etcd what the view suggests, however old it is. */
+    /* These comparisons verify the view's evidence in etcd, however old the view is. */
     store_txn_expect(records->txn, KEY_LEADER, ETCD_CREATE_REVISION,
                      view->store.leader_create_revision);
     store_txn_expect(records->txn, KEY_RELEASE, ETCD_MOD_REVISION, view->store.holder.mod_revision);

@@ -16,17 +16,17 @@
 
 struct steps_store {
     struct steps_store_spec spec;
-    int64_t plan_revision; /* the store's revision when the plan began; 0: not said */
+    int64_t plan_revision; /* etcd's revision when the plan began; 0: unknown */
 };
 
-struct store_op {
+struct dcs_op {
     struct step_op base;
     const struct steps_store_spec *spec;
     struct store_step step;
     struct plan_memory *memory;
     step_done_fn *done;
     void *arg;
-    struct source *soon;
+    struct source *deferred;
     struct err err;        /* reported by `soon` */
     struct store_txn *txn; /* sent and not answered */
     struct etcd_call *revoke;
@@ -39,22 +39,23 @@ bool steps_store_has(enum step_kind kind)
 
 /* --- results --- */
 
-static void finish(struct store_op *op, const struct err *err)
+static void finish(struct dcs_op *op, const struct err *err)
 {
     op->done(op->arg, err->code, err->code == ERR_OK ? NULL : err); /* may free it */
 }
 
-/* For what is known already: never from inside the start. */
-static void on_soon(void *arg)
+/* Reports a result from the loop, because `done` must not run inside steps_store_start. */
+static void on_deferred_result(void *arg)
 {
-    struct store_op *op = arg;
+    struct dcs_op *op = arg;
     finish(op, &op->err);
 }
 
-/* Gone already is what was wanted; without an answer it runs out. */
+/* A lease that no longer exists counts as revoked. If the request fails, the lease still
+ * expires. */
 static void on_revoked(void *arg, const struct etcd_lease_result *result)
 {
-    struct store_op *op = arg;
+    struct dcs_op *op = arg;
     enum err_code code = result->outcome.code;
     struct err err = { .code = ERR_OK };
     if (code != ERR_OK && code != ERR_NOT_FOUND)
@@ -64,7 +65,7 @@ static void on_revoked(void *arg, const struct etcd_lease_result *result)
     finish(op, &err);
 }
 
-static void start_revoke(struct store_op *op)
+static void start_revoke(struct dcs_op *op)
 {
     struct mono now = clock_mono();
     int64_t left_ms = mono_diff(op->step.deadline, now);
@@ -74,7 +75,7 @@ static void start_revoke(struct store_op *op)
     lease_keeper_run(op->spec->keeper);
 }
 
-static void failed(struct store_op *op, enum err_code code)
+static void handle_txn_failure(struct dcs_op *op, enum err_code code)
 {
     if (code == ERR_TIMEOUT)
         cluster_resync(op->spec->cluster);
@@ -82,7 +83,7 @@ static void failed(struct store_op *op, enum err_code code)
     lease_keeper_run(op->spec->keeper);
 }
 
-static void applied(struct store_op *op, int64_t revision, struct err *err)
+static void handle_txn_success(struct dcs_op *op, int64_t revision, struct err *err)
 {
     struct store_txn_reply reply = store_txn_reply(op->txn);
     struct lease_taken taken = { revision, clock_mono(), reply.term, reply.member_id };
@@ -93,15 +94,15 @@ static void applied(struct store_op *op, int64_t revision, struct err *err)
 
 static void on_txn(void *arg, enum err_code code, const struct err *err, int64_t revision)
 {
-    struct store_op *op = arg;
+    struct dcs_op *op = arg;
     struct err result = { .code = ERR_OK };
     if (code == ERR_OK) {
-        applied(op, revision, &result);
+        handle_txn_success(op, revision, &result);
     } else {
         result = *err;
-        failed(op, code);
+        handle_txn_failure(op, code);
     }
-    op->txn = store_txn_free(op->txn); /* `err` is gone with it */
+    op->txn = store_txn_free(op->txn); /* also frees `err` */
     if (op->step.revokes)
         start_revoke(op);
     else
@@ -112,19 +113,19 @@ static void on_txn(void *arg, enum err_code code, const struct err *err, int64_t
 
 static void free_op(struct step_op *base)
 {
-    struct store_op *op = (struct store_op *)base;
+    struct dcs_op *op = (struct dcs_op *)base;
     bool in_doubt = op->txn != NULL;
     if (op->step.asks_out)
         publish_when_written(op->spec->publish, NULL, NULL);
     store_txn_free(op->txn);
     etcd_call_free(op->revoke);
-    source_free(op->soon);
+    source_free(op->deferred);
     if (in_doubt)
-        failed(op, ERR_TIMEOUT);
+        handle_txn_failure(op, ERR_TIMEOUT);
     free(op);
 }
 
-static bool new_history(const struct steps_store_spec *spec, struct text *value)
+static bool build_history_if_changed(const struct steps_store_spec *spec, struct text *value)
 {
     if (!spec->history(spec->arg, value) || value->overflow)
         return false;
@@ -132,9 +133,11 @@ static bool new_history(const struct steps_store_spec *spec, struct text *value)
     return present == NULL || strcmp(present, text_str(value)) != 0;
 }
 
-/* What the step needs besides the view. `value` gets the text of a key that the sender supplies. */
-static enum err_code gather(const struct steps_store_spec *spec, struct store_step_input *input,
-                            struct text *value, struct err *err)
+/* Collects the step's inputs other than the view. `value` receives the text for a key whose value
+ * the core does not build. */
+static enum err_code gather_step_input(const struct steps_store_spec *spec,
+                                       struct store_step_input *input, struct text *value,
+                                       struct err *err)
 {
     enum step_kind kind = input->step->kind;
     struct cluster_key key;
@@ -147,7 +150,7 @@ static enum err_code gather(const struct steps_store_spec *spec, struct store_st
     if (kind == STEP_WRITE_CONFIG && !input->config_exists)
         input->has_value = spec->config(spec->arg, value) && !value->overflow;
     if (kind == STEP_WRITE_HISTORY)
-        input->has_value = new_history(spec, value);
+        input->has_value = build_history_if_changed(spec, value);
     size_t size = sizeof(input->data_id);
     if (kind == STEP_WRITE_DATA_ID &&
         getrandom(&input->data_id, size, GRND_NONBLOCK) != (ssize_t)size)
@@ -155,7 +158,7 @@ static enum err_code gather(const struct steps_store_spec *spec, struct store_st
     return ERR_OK;
 }
 
-static void start(struct store_op *op, const char *value)
+static void start_op(struct dcs_op *op, const char *value)
 {
     const struct steps_store_spec *spec = op->spec;
     if (op->step.txn.n_writes > 0) {
@@ -166,22 +169,22 @@ static void start(struct store_op *op, const char *value)
         start_revoke(op);
     } else if (op->step.asks_out) {
         publish_ask_out(spec->publish, true);
-        publish_when_written(spec->publish, on_soon, op);
+        publish_when_written(spec->publish, on_deferred_result, op);
     } else {
-        source_trigger(op->soon);
+        source_trigger(op->deferred);
     }
 }
 
 struct step_op *steps_store_start(struct steps_store *steps, const struct step_call *call)
 {
     const struct steps_store_spec *spec = &steps->spec;
-    struct store_op *op = mem_struct(struct store_op);
+    struct dcs_op *op = mem_struct(struct dcs_op);
     op->base.free = free_op;
     op->spec = spec;
     op->memory = call->memory;
     op->done = call->done;
     op->arg = call->arg;
-    op->soon = loop_defer(spec->loop, on_soon, op);
+    op->deferred = loop_defer(spec->loop, on_deferred_result, op);
     struct store_step_input input = { .step = call->step,
                                       .view = call->view,
                                       .memory = call->memory,
@@ -190,18 +193,18 @@ struct step_op *steps_store_start(struct steps_store *steps, const struct step_c
                                       .deadline = call->deadline,
                                       .plan_revision = steps->plan_revision };
     auto_text struct text value = text_new(LIMIT_FILE);
-    enum err_code code = gather(spec, &input, &value, &op->err);
+    enum err_code code = gather_step_input(spec, &input, &value, &op->err);
     if (code == ERR_OK)
         code = store_step_begin(&op->step, lease_keeper_state(spec->keeper), &input, &op->err);
     lease_keeper_run(spec->keeper);
     if (code == ERR_OK)
-        start(op, text_str(&value));
+        start_op(op, text_str(&value));
     else
-        source_trigger(op->soon);
+        source_trigger(op->deferred);
     return &op->base;
 }
 
-/* --- life --- */
+/* --- creation and destruction --- */
 
 struct steps_store *steps_store_new(const struct steps_store_spec *spec)
 {

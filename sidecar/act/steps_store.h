@@ -1,13 +1,14 @@
 #pragma once
-/* The operation half of the steps that write the store (core/plan.h, `store`). Each is one etcd
- * transaction; the compares are those that plan.h names. How failures are told (core/step_op.h):
+/* Runs the plan steps that write to etcd. Each is one transaction, with the comparisons that
+ * core/plan.h lists. Failures are reported as follows (core/step_op.h):
  *
- * ERR_CONFLICT  a compare was lost; the text says what is different; the table is read again
- * ERR_TIMEOUT   the reply was lost: it may have happened; the table is read again
- * ERR_REFUSED   what the view says makes the step impossible (no lease, not the holder …)
+ * ERR_CONFLICT  a comparison failed; the message names the difference, and the cache is updated
+ * ERR_TIMEOUT   the reply was lost, so the write may have been applied; the cache is reloaded
+ * ERR_REFUSED   the view rules the step out (no lease, not the owner of the leader key, ...)
  *
- * memory->sync_mod_revision is set by WRITE_SYNC and compared by what follows in the same plan;
- * memory->config_mod_revision by WRITE_CONFIG, and compared by TAKE_KEY (L8; 0: the view's). */
+ * STEP_WRITE_SYNC sets memory->sync_mod_revision, which later steps of the plan compare.
+ * STEP_WRITE_CONFIG sets memory->config_mod_revision, which STEP_TAKE_KEY compares (L8); if it is
+ * 0, the view's revision is used. */
 #include "base/text.h"
 #include "sidecar/act/lease_keeper.h"
 #include "sidecar/act/publish.h"
@@ -16,8 +17,8 @@
 
 struct steps_store;
 
-/* Texts that the owner has; each adds to `to`, false: there is none (the step is then done at once,
- * WRITE_CONFIG refused). */
+/* Appends a key's value to `to`. Returns false if there is none; STEP_WRITE_HISTORY then completes
+ * at once, and STEP_WRITE_CONFIG is refused. */
 typedef bool steps_store_text_fn(void *arg, struct text *to);
 
 struct steps_store_spec {
@@ -26,8 +27,8 @@ struct steps_store_spec {
     struct cluster *cluster;
     struct lease_keeper *keeper;
     struct publish *publish;
-    steps_store_text_fn *config;  /* WRITE_CONFIG: the first `config` (settings_default_config) */
-    steps_store_text_fn *history; /* WRITE_HISTORY: the JSON of /history (patroni-compat 3.2) */
+    steps_store_text_fn *config;  /* the value of a missing /config, for STEP_WRITE_CONFIG */
+    steps_store_text_fn *history; /* the value of /history, for STEP_WRITE_HISTORY */
     void *arg;
 };
 
@@ -35,12 +36,12 @@ struct steps_store *steps_store_new(const struct steps_store_spec *spec);
 /* Every step_op must have been freed before. */
 struct steps_store *steps_store_free(struct steps_store *steps);
 
-/* False for the store and for PostgreSQL alike: the step is only a condition. */
+/* True if this module runs steps of that kind. */
 bool steps_store_has(enum step_kind kind);
 /* Starts the operation. Never NULL; failures come through `done`. */
 struct step_op *steps_store_start(struct steps_store *steps, const struct step_call *call);
 
-/* A plan begins: the ids of the members' data are remembered, so that WRITE_SYNC compares what they
- * were before anybody looked at walsenders (S2). To be called by the runner with the plan's first
- * view; without it the ids of the view at WRITE_SYNC are compared. */
+/* Records etcd's revision at the start of a plan. STEP_WRITE_SYNC then requires that the standbys'
+ * data IDs have not changed since before their WAL senders were checked (S2). Without this call, it
+ * compares the IDs in its own view. */
 void steps_store_begin(struct steps_store *steps, const struct view *view);

@@ -18,7 +18,7 @@ enum { KEYS_MAX = TXN_COMPARES_MAX + TXN_WRITES_MAX };
 struct expectation {
     char *name;
     enum etcd_target target;
-    bool until; /* at most, else equal */
+    bool at_most; /* compare with <= instead of == */
     int64_t number;
 };
 
@@ -28,9 +28,9 @@ struct write {
     int64_t lease;
 };
 
-/* A key as an answer tells it. */
+/* A key as returned by a transaction whose comparison failed. */
 struct seen {
-    const char *name;         /* of an expectation or a write */
+    const char *name;         /* the name in an expectation or a write */
     const struct etcd_kv *kv; /* NULL: it does not exist */
 };
 
@@ -39,7 +39,7 @@ struct store_txn {
     struct cluster *cluster;
     struct etcd_txn *txn;
     struct etcd_call *call;
-    struct source *again;
+    struct source *retry_timer;
     struct txn_attempts attempts;
     struct mono sent;
     struct store_txn_reply reply;
@@ -51,11 +51,11 @@ struct store_txn {
     struct write writes[TXN_WRITES_MAX];
 };
 
-static void try_once(struct store_txn *txn);
+static void send_attempt(struct store_txn *txn);
 
-static void on_again(void *arg)
+static void on_retry_timer(void *arg)
 {
-    try_once(arg);
+    send_attempt(arg);
 }
 
 struct store_txn *store_txn_new(struct loop *loop, struct etcd *etcd, struct cluster *cluster)
@@ -64,7 +64,7 @@ struct store_txn *store_txn_new(struct loop *loop, struct etcd *etcd, struct clu
     txn->etcd = etcd;
     txn->cluster = cluster;
     txn->txn = etcd_txn_new();
-    txn->again = loop_timer(loop, on_again, txn);
+    txn->retry_timer = loop_timer(loop, on_retry_timer, txn);
     return txn;
 }
 
@@ -74,7 +74,7 @@ struct store_txn *store_txn_free(struct store_txn *txn)
         return NULL;
     etcd_call_free(txn->call);
     etcd_txn_free(txn->txn);
-    source_free(txn->again);
+    source_free(txn->retry_timer);
     for (size_t at = 0; at < txn->n_expected; at++)
         free(txn->expected[at].name);
     for (size_t at = 0; at < txn->n_writes; at++) {
@@ -95,21 +95,21 @@ static struct text full_key(const struct store_txn *txn, const char *name)
 
 /* --- building --- */
 
-static void expect(struct store_txn *txn, const char *name, struct expectation expectation)
+static void add_comparison(struct store_txn *txn, const char *name, struct expectation expectation)
 {
     assert(txn->n_expected < TXN_COMPARES_MAX);
     expectation.name = mem_strdup(name);
     txn->expected[txn->n_expected++] = expectation;
     auto_text struct text key = full_key(txn, name);
-    enum etcd_relation relation = expectation.until ? ETCD_LESS : ETCD_EQUAL;
-    int64_t number = expectation.until ? expectation.number + 1 : expectation.number;
+    enum etcd_relation relation = expectation.at_most ? ETCD_LESS : ETCD_EQUAL;
+    int64_t number = expectation.at_most ? expectation.number + 1 : expectation.number;
     etcd_txn_compare(txn->txn, text_str(&key), expectation.target, relation, number);
 }
 
 void store_txn_expect(struct store_txn *txn, const char *name, enum etcd_target target,
                       int64_t number)
 {
-    expect(txn, name, (struct expectation){ .target = target, .number = number });
+    add_comparison(txn, name, (struct expectation){ .target = target, .number = number });
 }
 
 static struct write *write_new(struct store_txn *txn, const char *name)
@@ -145,10 +145,10 @@ void store_txn_add(struct store_txn *txn, const struct txn *built, const char *g
     for (size_t at = 0; at < built->n_compares; at++) {
         const struct txn_compare *compare = &built->compares[at];
         txn_compare_name(built, compare, name);
-        expect(txn, name,
-               (struct expectation){ .target = txn_compare_target(compare),
-                                     .until = compare->at_most,
-                                     .number = compare->number });
+        add_comparison(txn, name,
+                       (struct expectation){ .target = txn_compare_target(compare),
+                                             .at_most = compare->at_most,
+                                             .number = compare->number });
     }
     for (size_t at = 0; at < built->n_writes; at++) {
         const struct txn_write *write = &built->writes[at];
@@ -163,8 +163,8 @@ void store_txn_add(struct store_txn *txn, const struct txn *built, const char *g
     }
 }
 
-/* The names whose present values a failed compare brings: each once, in a fixed order. */
-static size_t names_of(const struct store_txn *txn, const char *ret_names[KEYS_MAX])
+/* Lists the keys that are read if a comparison fails, each once and in a fixed order. */
+static size_t list_key_names(const struct store_txn *txn, const char *ret_names[KEYS_MAX])
 {
     size_t n = 0;
     for (size_t at = 0; at < txn->n_expected + txn->n_writes; at++) {
@@ -179,17 +179,17 @@ static size_t names_of(const struct store_txn *txn, const char *ret_names[KEYS_M
     return n;
 }
 
-static void add_else(struct store_txn *txn)
+static void add_else_reads(struct store_txn *txn)
 {
     const char *names[KEYS_MAX];
-    size_t n = names_of(txn, names);
+    size_t n = list_key_names(txn, names);
     for (size_t at = 0; at < n; at++) {
         auto_text struct text key = full_key(txn, names[at]);
         etcd_txn_range(txn->txn, ETCD_ELSE, &(struct etcd_range){ .key = text_str(&key) });
     }
 }
 
-/* --- a lost compare --- */
+/* --- failed comparisons --- */
 
 static const struct etcd_kv *seen_kv(const struct seen *seen, size_t n, const char *name)
 {
@@ -200,11 +200,12 @@ static const struct etcd_kv *seen_kv(const struct seen *seen, size_t n, const ch
     return NULL;
 }
 
-static size_t gather(const struct store_txn *txn, const struct etcd_txn_result *result,
-                     struct seen ret_seen[KEYS_MAX])
+static size_t collect_returned_keys(const struct store_txn *txn,
+                                    const struct etcd_txn_result *result,
+                                    struct seen ret_seen[KEYS_MAX])
 {
     const char *names[KEYS_MAX];
-    size_t n = names_of(txn, names);
+    size_t n = list_key_names(txn, names);
     if (n > result->n_responses)
         n = result->n_responses;
     for (size_t at = 0; at < n; at++) {
@@ -215,7 +216,8 @@ static size_t gather(const struct store_txn *txn, const struct etcd_txn_result *
     return n;
 }
 
-static void tell_cluster(struct store_txn *txn, const struct seen *seen, size_t n, int64_t revision)
+static void update_cluster_cache(struct store_txn *txn, const struct seen *seen, size_t n,
+                                 int64_t revision)
 {
     for (size_t at = 0; at < n; at++) {
         const struct etcd_kv *kv = seen[at].kv;
@@ -232,14 +234,15 @@ static void tell_cluster(struct store_txn *txn, const struct seen *seen, size_t 
     }
 }
 
-static bool is_same(const struct write *wanted, const struct etcd_kv *kv)
+static bool write_matches_key(const struct write *wanted, const struct etcd_kv *kv)
 {
     return wanted->value != NULL && kv->lease == wanted->lease &&
            kv->value_len == strlen(wanted->value) &&
            memcmp(kv->value, wanted->value, kv->value_len) == 0;
 }
 
-static int64_t applied_at(const struct store_txn *txn, const struct seen *seen, size_t n)
+static int64_t earlier_attempt_revision(const struct store_txn *txn, const struct seen *seen,
+                                        size_t n)
 {
     struct txn_found found[TXN_WRITES_MAX] = { 0 };
     for (size_t at = 0; at < txn->n_writes; at++) {
@@ -247,13 +250,13 @@ static int64_t applied_at(const struct store_txn *txn, const struct seen *seen, 
         const struct etcd_kv *kv = seen_kv(seen, n, wanted->name);
         found[at] = (struct txn_found){ .deletes = wanted->value == NULL,
                                         .exists = kv != NULL,
-                                        .same = kv != NULL && is_same(wanted, kv),
+                                        .same = kv != NULL && write_matches_key(wanted, kv),
                                         .mod_revision = kv != NULL ? kv->mod_revision : 0 };
     }
     return txn_applied_at(&txn->attempts, found, txn->n_writes);
 }
 
-static int64_t number_of(const struct etcd_kv *kv, enum etcd_target target)
+static int64_t target_value(const struct etcd_kv *kv, enum etcd_target target)
 {
     if (kv == NULL)
         return 0;
@@ -285,14 +288,14 @@ static const char *target_name(enum etcd_target target)
     return "?";
 }
 
-static enum err_code explain(const struct store_txn *txn, const struct seen *seen, size_t n,
-                             struct err *err)
+static enum err_code describe_conflict(const struct store_txn *txn, const struct seen *seen,
+                                       size_t n, struct err *err)
 {
     for (size_t at = 0; at < txn->n_expected; at++) {
         const struct expectation *expected = &txn->expected[at];
         const struct etcd_kv *kv = seen_kv(seen, n, expected->name);
-        int64_t number = number_of(kv, expected->target);
-        if (expected->until ? number <= expected->number : number == expected->number)
+        int64_t number = target_value(kv, expected->target);
+        if (expected->at_most ? number <= expected->number : number == expected->number)
             continue;
         if (kv == NULL)
             return err_set(err, ERR_CONFLICT, "%s no longer exists", expected->name);
@@ -329,18 +332,18 @@ static void on_success(struct store_txn *txn, int64_t revision)
     finish(txn, ERR_OK, NULL, revision);
 }
 
-static void on_lost_compare(struct store_txn *txn, const struct etcd_txn_result *result)
+static void on_failed_compare(struct store_txn *txn, const struct etcd_txn_result *result)
 {
     struct seen seen[KEYS_MAX];
-    size_t n = gather(txn, result, seen);
-    tell_cluster(txn, seen, n, result->outcome.header.revision);
-    int64_t revision = applied_at(txn, seen, n);
+    size_t n = collect_returned_keys(txn, result, seen);
+    update_cluster_cache(txn, seen, n, result->outcome.header.revision);
+    int64_t revision = earlier_attempt_revision(txn, seen, n);
     if (revision != 0) {
         finish(txn, ERR_OK, NULL, revision);
         return;
     }
     struct err err;
-    finish(txn, explain(txn, seen, n, &err), &err, 0);
+    finish(txn, describe_conflict(txn, seen, n, &err), &err, 0);
 }
 
 static void on_failure(struct store_txn *txn, const struct etcd_outcome *outcome)
@@ -349,7 +352,7 @@ static void on_failure(struct store_txn *txn, const struct etcd_outcome *outcome
     if (next.ms != MONO_NEVER.ms) {
         if (outcome->endpoint != ETCD_ANY)
             etcd_endpoint_prefer(txn->etcd, etcd_endpoint_after(txn->etcd, outcome->endpoint));
-        source_arm_at(txn->again, next);
+        source_arm_at(txn->retry_timer, next);
         return;
     }
     struct err err;
@@ -373,10 +376,10 @@ static void on_result(void *arg, const struct etcd_txn_result *result)
     if (result->succeeded)
         on_success(txn, result->outcome.header.revision);
     else
-        on_lost_compare(txn, result);
+        on_failed_compare(txn, result);
 }
 
-static void try_once(struct store_txn *txn)
+static void send_attempt(struct store_txn *txn)
 {
     txn->sent = clock_mono();
     struct etcd_how how = {
@@ -397,6 +400,6 @@ void store_txn_send(struct store_txn *txn, struct mono deadline, store_txn_fn *d
     txn->attempts.deadline = deadline;
     txn->done = done;
     txn->arg = arg;
-    add_else(txn);
-    try_once(txn);
+    add_else_reads(txn);
+    send_attempt(txn);
 }

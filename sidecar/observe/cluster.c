@@ -1,5 +1,5 @@
-/* What the store tells: the feed of our prefix (etcd/feed.h), what its changes mean, single keys, and
- * the question whether a holder's lease still lives. */
+/* Follows the cluster's prefix in etcd (etcd/feed.h), interprets changes, looks up single keys, and
+ * checks whether the previous leader's lease still exists. */
 #include "sidecar/observe/cluster.h"
 
 #include <stdlib.h>
@@ -17,9 +17,9 @@
 #include "json/json.h"
 
 enum {
-    QUESTION_MS = 500,          /* L7: between two questions about a holder's lease */
+    LEASE_QUERY_MS = 500,       /* L7: interval between queries of the last leader's lease */
     SCHEDULE_WINDOW_MS = 30000, /* how late a scheduled switchover may still begin */
-    ANSWER_MIN_MS = 300,        /* what one read may take at least, however short the ttl */
+    READ_TIMEOUT_MIN_MS = 300,  /* minimum timeout of a read, however short the ttl */
 };
 
 struct cluster {
@@ -28,25 +28,26 @@ struct cluster {
     char *self;
     struct source *changed;
     struct etcd_feed *feed;
-    const struct etcd_feed_state *state; /* the feed's */
-    struct cluster_words words;          /* read from the table at each change */
+    const struct etcd_feed_state *state; /* owned by the feed */
+    struct cluster_words parsed;         /* parsed from the table at each change */
 
-    bool full; /* said in the log */
+    bool full; /* the key table is full, and that has been logged */
 
-    /* What the keys alone do not say. */
-    int64_t sync_absent_revision; /* where /sync does not exist: when that was seen */
+    /* State that depends on when changes were observed. */
+    int64_t sync_absent_revision; /* the revision at which /sync was seen to be absent */
     struct failover_timing failover;
 
-    /* Does the lease of the unmarked holder record still live (L7)? */
-    struct etcd_call *question;
-    struct source *question_timer; /* the next question, or the end of a holding that may last */
+    /* Queries whether the lease in an unreleased holder record still exists (L7). */
+    struct etcd_call *lease_query;
+    /* fires for the next query, or when the last leader's ownership expires */
+    struct source *lease_query_timer;
     struct mono asked_at;
     int64_t asked_lease;
-    int64_t asked_revision; /* of the record that names it */
+    int64_t asked_revision; /* of the holder record that names asked_lease */
     struct holder_expiry expiry;
 };
 
-/* --- what was heard --- */
+/* --- results of other requests --- */
 
 void cluster_heard(struct cluster *cluster, struct mono sent, int64_t revision, uint64_t term)
 {
@@ -74,18 +75,19 @@ void cluster_resync(struct cluster *cluster)
     source_trigger(cluster->changed);
 }
 
-/* --- what changes mean --- */
+/* --- handling of changes --- */
 
-static void note_sync(struct cluster *cluster)
+static void track_sync_absence(struct cluster *cluster)
 {
-    int64_t buried = etcd_table_revision(&cluster->state->table, KEY_SYNC);
-    if (cluster->words.view.sync.exists)
+    int64_t deleted_revision = etcd_table_revision(&cluster->state->table, KEY_SYNC);
+    if (cluster->parsed.view.sync.exists)
         cluster->sync_absent_revision = 0;
     else if (cluster->sync_absent_revision == 0)
-        cluster->sync_absent_revision = buried != 0 ? buried : cluster->state->revision;
+        cluster->sync_absent_revision =
+            deleted_revision != 0 ? deleted_revision : cluster->state->revision;
 }
 
-static void note_failover(struct cluster *cluster)
+static void track_failover_request(struct cluster *cluster)
 {
     const struct key_progress progress = {
         .loaded = cluster->state->loaded,
@@ -93,10 +95,10 @@ static void note_failover(struct cluster *cluster)
         .renewed_revision = etcd_table_revision(&cluster->state->table, KEY_RENEWED),
         .leader_deleted_revision = etcd_table_revision(&cluster->state->table, KEY_LEADER),
     };
-    failover_timing_see(&cluster->failover, &cluster->words.view, progress, clock_mono());
+    failover_timing_see(&cluster->failover, &cluster->parsed.view, progress, clock_mono());
 }
 
-static void note_renewed(struct cluster *cluster)
+static void track_renewal_record(struct cluster *cluster)
 {
     const char *value = cluster_value(cluster, KEY_RENEWED);
     auto_json json_t *json = NULL;
@@ -109,7 +111,7 @@ static void note_renewed(struct cluster *cluster)
                               ttl_s * 1000, clock_mono());
 }
 
-static void note_full(struct cluster *cluster)
+static void log_if_table_full(struct cluster *cluster)
 {
     bool full = etcd_table_full(&cluster->state->table);
     if (full && !cluster->full)
@@ -122,16 +124,16 @@ static void note_full(struct cluster *cluster)
 static void on_change(void *arg)
 {
     struct cluster *cluster = arg;
-    cluster_view_read(etcd_feed_table(cluster->feed), cluster->self, &cluster->words);
-    note_sync(cluster);
-    note_failover(cluster);
-    note_renewed(cluster);
-    note_full(cluster);
+    cluster_view_read(etcd_feed_table(cluster->feed), cluster->self, &cluster->parsed);
+    track_sync_absence(cluster);
+    track_failover_request(cluster);
+    track_renewal_record(cluster);
+    log_if_table_full(cluster);
     source_trigger(cluster->changed);
 }
 
-/* S6: a store that went back in time, or another one: what we know is not of this one. */
-static void on_forgotten(void *arg)
+/* S6: etcd was replaced or restored to an earlier revision, so the derived state is invalid. */
+static void on_feed_reset(void *arg)
 {
     struct cluster *cluster = arg;
     log_error("etcd: cluster ID changed or revision decreased; discarding cached cluster state");
@@ -142,10 +144,10 @@ static void on_forgotten(void *arg)
 
 /* --- the holder's lease (L7) --- */
 
-static void on_question(void *arg, const struct etcd_lease_result *result)
+static void on_lease_query(void *arg, const struct etcd_lease_result *result)
 {
     struct cluster *cluster = arg;
-    cluster->question = etcd_call_free(cluster->question);
+    cluster->lease_query = etcd_call_free(cluster->lease_query);
     const struct holder_lease_reply reply = {
         .lease_id = cluster->asked_lease,
         .record_revision = cluster->asked_revision,
@@ -160,35 +162,35 @@ static void on_question(void *arg, const struct etcd_lease_result *result)
                  (unsigned long long)cluster->asked_lease);
         source_trigger(cluster->changed);
     } else {
-        source_arm_in(cluster->question_timer, QUESTION_MS);
+        source_arm_in(cluster->lease_query_timer, LEASE_QUERY_MS);
     }
 }
 
-static void ask_for_holder(struct cluster *cluster, struct mono now)
+static void query_holder_lease(struct cluster *cluster, struct mono now)
 {
-    const struct store_view *view = &cluster->words.view;
-    if (cluster->question != NULL)
+    const struct store_view *view = &cluster->parsed.view;
+    if (cluster->lease_query != NULL)
         return;
     bool same = cluster->asked_lease == view->holder.lease_id;
-    if (same && mono_diff(now, cluster->asked_at) < QUESTION_MS)
+    if (same && mono_diff(now, cluster->asked_at) < LEASE_QUERY_MS)
         return;
     cluster->asked_at = now;
     cluster->asked_lease = view->holder.lease_id;
     cluster->asked_revision = view->holder.mod_revision;
     struct etcd_how how = { .timeout_ms = cluster->spec.ttl_ms / 4, .endpoint = ETCD_ANY };
-    cluster->question = etcd_lease_time_to_live(cluster->spec.etcd, view->holder.lease_id, how,
-                                                on_question, cluster);
+    cluster->lease_query = etcd_lease_time_to_live(cluster->spec.etcd, view->holder.lease_id, how,
+                                                   on_lease_query, cluster);
 }
 
 static bool holder_is_gone(struct cluster *cluster, const struct store_view *view, struct mono now)
 {
     if (holder_expiry_needs_query(&cluster->expiry, view))
-        ask_for_holder(cluster, now);
+        query_holder_lease(cluster, now);
     struct mono gone_at = holder_expiry_time(&cluster->expiry, view, cluster->spec.ttl_ms);
     if (!mono_before(now, gone_at))
         return true;
     if (gone_at.ms != MONO_NEVER.ms)
-        source_arm_at(cluster->question_timer, gone_at);
+        source_arm_at(cluster->lease_query_timer, gone_at);
     return false;
 }
 
@@ -196,7 +198,7 @@ static bool holder_is_gone(struct cluster *cluster, const struct store_view *vie
 
 struct store_identity cluster_identity(const struct cluster *cluster)
 {
-    const struct sync_state *sync = &cluster->words.view.sync;
+    const struct sync_state *sync = &cluster->parsed.view.sync;
     return (struct store_identity){
         .cluster_id = cluster->state->id,
         .sync_revision = sync->exists ? sync->mod_revision : cluster->sync_absent_revision,
@@ -207,7 +209,7 @@ static void fill_schedule(const struct cluster *cluster, struct failover_request
 {
     if (!request->exists)
         return;
-    const struct failover *failover = &cluster->words.failover;
+    const struct failover *failover = &cluster->parsed.failover;
     int64_t late_ms = failover->scheduled ? clock_wall().ms - failover->scheduled_at.ms : 0;
     request->scheduled = failover->scheduled;
     request->due = late_ms >= 0 && late_ms < SCHEDULE_WINDOW_MS;
@@ -216,7 +218,7 @@ static void fill_schedule(const struct cluster *cluster, struct failover_request
 
 void cluster_fill(struct cluster *cluster, struct mono now, struct store_view *ret_view)
 {
-    *ret_view = cluster->words.view;
+    *ret_view = cluster->parsed.view;
     ret_view->loaded = cluster->state->loaded;
     ret_view->reachable = cluster->state->heard_once &&
                           mono_diff(now, cluster->state->heard) <= cluster->spec.ttl_ms / 2;
@@ -232,7 +234,7 @@ void cluster_fill(struct cluster *cluster, struct mono now, struct store_view *r
 
 /* --- single keys --- */
 
-static struct cluster_key key_of(const struct etcd_entry *entry)
+static struct cluster_key key_from_entry(const struct etcd_entry *entry)
 {
     return (struct cluster_key){
         .name = entry->name,
@@ -249,7 +251,7 @@ bool cluster_get(const struct cluster *cluster, const char *name, struct cluster
     const struct etcd_entry *entry = etcd_table_find(&cluster->state->table, name);
     if (entry == NULL)
         return false;
-    *ret_key = key_of(entry);
+    *ret_key = key_from_entry(entry);
     return true;
 }
 
@@ -265,7 +267,7 @@ bool cluster_next(const struct cluster *cluster, const char *prefix, const char 
     const struct etcd_entry *entry = etcd_table_next(&cluster->state->table, prefix, after);
     if (entry == NULL)
         return false;
-    *ret_key = key_of(entry);
+    *ret_key = key_from_entry(entry);
     return true;
 }
 
@@ -299,24 +301,24 @@ struct wall cluster_last_seen(const struct cluster *cluster)
     return cluster->state->last_seen;
 }
 
-/* --- life --- */
+/* --- creation and destruction --- */
 
-static void on_question_timer(void *arg)
+static void on_lease_query_timer(void *arg)
 {
     struct cluster *cluster = arg;
-    source_trigger(cluster->changed); /* the next cluster_fill asks again */
+    source_trigger(cluster->changed); /* the next cluster_fill repeats the query */
 }
 
-/* A leader's renewals write their record every ttl/4 (core/keeper.c), which may take a second
- * sequence: a watch that tells nothing for longer is behind, or there is no leader. */
-static int64_t silence_ms(int64_t ttl_ms)
+/* The leader rewrites its renewal record every ttl/4 (core/keeper.c), and may need a second
+ * attempt. If a watch is silent for longer, it lags or there is no leader. */
+static int64_t max_watch_silence_ms(int64_t ttl_ms)
 {
     return ttl_ms * 5 / 16;
 }
 
-static int64_t answer_ms(int64_t ttl_ms)
+static int64_t read_timeout_ms(int64_t ttl_ms)
 {
-    return ttl_ms / 8 > ANSWER_MIN_MS ? ttl_ms / 8 : ANSWER_MIN_MS;
+    return ttl_ms / 8 > READ_TIMEOUT_MIN_MS ? ttl_ms / 8 : READ_TIMEOUT_MIN_MS;
 }
 
 struct cluster *cluster_new(const struct cluster_spec *spec)
@@ -326,16 +328,16 @@ struct cluster *cluster_new(const struct cluster_spec *spec)
     cluster->prefix = mem_strdup(spec->prefix);
     cluster->self = mem_strdup(spec->self);
     cluster->changed = loop_defer(spec->loop, spec->changed, spec->arg);
-    cluster->question_timer = loop_timer(spec->loop, on_question_timer, cluster);
+    cluster->lease_query_timer = loop_timer(spec->loop, on_lease_query_timer, cluster);
     const struct etcd_feed_spec feed = {
         .loop = spec->loop,
         .etcd = spec->etcd,
         .prefix = spec->prefix,
-        .check_ms = silence_ms(spec->ttl_ms),
+        .check_ms = max_watch_silence_ms(spec->ttl_ms),
         .only_silent = true,
-        .answer_ms = answer_ms(spec->ttl_ms),
+        .answer_ms = read_timeout_ms(spec->ttl_ms),
         .changed = on_change,
-        .forgotten = on_forgotten,
+        .forgotten = on_feed_reset,
         .arg = cluster,
     };
     cluster->feed = etcd_feed_new(&feed);
@@ -347,8 +349,8 @@ struct cluster *cluster_free(struct cluster *cluster)
 {
     if (cluster == NULL)
         return NULL;
-    etcd_call_free(cluster->question);
-    source_free(cluster->question_timer);
+    etcd_call_free(cluster->lease_query);
+    source_free(cluster->lease_query_timer);
     source_free(cluster->changed);
     etcd_feed_free(cluster->feed);
     free(cluster->prefix);
@@ -360,5 +362,5 @@ struct cluster *cluster_free(struct cluster *cluster)
 void cluster_set_ttl(struct cluster *cluster, int64_t ttl_ms)
 {
     cluster->spec.ttl_ms = ttl_ms;
-    etcd_feed_set_pace(cluster->feed, silence_ms(ttl_ms), answer_ms(ttl_ms));
+    etcd_feed_set_pace(cluster->feed, max_watch_silence_ms(ttl_ms), read_timeout_ms(ttl_ms));
 }

@@ -1,11 +1,11 @@
 #pragma once
-/* The cluster as last seen in the store: a table of our prefix, filled by one range and then kept
- * by one watch from that revision on.
- * It decides nothing; `changed` says that the view is stale.
+/* The cluster state as last seen in etcd: a table of the keys under the cluster's prefix, loaded by
+ * one range request and kept current by a watch from that revision. This module makes no decisions;
+ * it calls `changed` when the view is stale.
  *
- * Own writes are applied at once (cluster_saw), with the revision of the answer; what the watch
- * brings later is then no news. A watch that is lost, compacted, or that a read beside it shows to
- * lag is opened anew on another endpoint, after the prefix was read again. */
+ * This process's own writes enter the table at once (cluster_saw), so their later watch events
+ * change nothing. If the watch is lost or compacted, or a read shows that it lags, the prefix is
+ * read again and the watch is reopened on another endpoint. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -25,22 +25,23 @@ struct cluster_spec {
     const char *prefix; /* "/service/demo/"; copied */
     const char *self;   /* copied */
     int64_t ttl_ms;
-    loop_fn *changed; /* something in the table or in its reachability is new; from the loop */
+    loop_fn *changed; /* called from the loop when the table or etcd's reachability changes */
     void *arg;
 };
 
-/* Begins to read at once. */
+/* Starts reading from etcd at once. */
 struct cluster *cluster_new(const struct cluster_spec *spec);
 struct cluster *cluster_free(struct cluster *cluster);
 void cluster_set_ttl(struct cluster *cluster, int64_t ttl_ms);
 
-/* The store's part of the view, all of it but what peers answered (observe/peers.h). Asks in
- * passing whether the lease of an unmarked holder record still lives (L7), at most every 500 ms. */
+/* Fills etcd's part of the view, except for the peers' responses (observe/peers.h). It also queries
+ * whether the lease of an unreleased holder record still exists (L7), at most every 500 ms. */
 void cluster_fill(struct cluster *cluster, struct mono now, struct store_view *ret_view);
-/* S6: what the machine compares with the state file. Meaningful once the view is `loaded`. */
+/* S6: the identity of etcd, for comparison with the state file. Valid once the view is `loaded`. */
 struct store_identity cluster_identity(const struct cluster *cluster);
 
-/* One key, its name without the prefix ("config", "members/a"). Borrowed until the loop goes on. */
+/* One key, named without the prefix ("config", "members/a"). The strings are valid until control
+ * returns to the event loop. */
 struct cluster_key {
     const char *name;
     const char *value; /* 0-terminated, may be "" */
@@ -50,29 +51,31 @@ struct cluster_key {
     int64_t lease;
 };
 bool cluster_get(const struct cluster *cluster, const char *name, struct cluster_key *ret_key);
-/* The value, NULL when the key is absent: for readers that want nothing else. */
+/* Returns only the key's value, or NULL if the key is absent. */
 const char *cluster_value(const struct cluster *cluster, const char *name);
-/* The keys below `prefix` in their order: the first one after `after` ("" to begin). */
+/* Iterates over the keys under `prefix` in order: finds the first one after `after` ("" to
+ * begin). */
 bool cluster_next(const struct cluster *cluster, const char *prefix, const char *after,
                   struct cluster_key *ret_key);
 
 size_t cluster_count_keys(const struct cluster *cluster); /* at most LIMIT_KEYS */
 const char *cluster_prefix(const struct cluster *cluster);
 const char *cluster_self(const struct cluster *cluster);
-int64_t cluster_revision(const struct cluster *cluster); /* of the store, the highest heard of */
-uint64_t cluster_id(const struct cluster *cluster);      /* etcd's; 0: not heard yet */
-/* Wall time of the last word of the store, for dcs_last_seen; 0: never. */
+int64_t cluster_revision(const struct cluster *cluster); /* the highest etcd revision seen */
+uint64_t cluster_id(const struct cluster *cluster);      /* etcd's cluster ID; 0: not known yet */
+/* Wall-clock time of the last response from etcd, for dcs_last_seen; 0: never. */
 struct wall cluster_last_seen(const struct cluster *cluster);
 
-/* --- for those who write --- */
+/* --- for modules that write to etcd --- */
 
-/* A key as an answer at `revision` told it, or as a write of ours left it; create_revision 0: kept,
- * or `revision` where the key is new. */
+/* Caches a key that a response returned or that this process wrote. If create_revision is 0, the
+ * cached one is kept, or mod_revision is used for a new key. */
 void cluster_saw(struct cluster *cluster, const struct cluster_key *key);
-/* … that it does not exist. */
+/* Records that the key did not exist at `revision`. */
 void cluster_saw_none(struct cluster *cluster, const char *name, int64_t revision);
-/* A linearizable answer has come to a request sent at `sent`, with the revision and the raft term
- * of its header (0: not known). */
+/* Records a linearizable response to a request sent at `sent`, with the revision and Raft term from
+ * its header (0: unknown). */
 void cluster_heard(struct cluster *cluster, struct mono sent, int64_t revision, uint64_t term);
-/* A reply was lost or a compare failed: the table is read again; until then it is not `loaded`. */
+/* Reloads the table, as needed after a lost reply. The view is not `loaded` until that
+ * completes. */
 void cluster_resync(struct cluster *cluster);

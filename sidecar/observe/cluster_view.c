@@ -17,7 +17,7 @@
 #include "cluster/sync_state_json.h"
 #include "json/json.h"
 
-static void complain(struct etcd_entry *entry, const struct err *err)
+static void warn_unparsable_key(struct etcd_entry *entry, const struct err *err)
 {
     if (!entry->complained)
         log_warn("etcd: could not parse key %s: %s; assuming the most restrictive value until "
@@ -47,7 +47,7 @@ static void read_holder(const struct etcd_table *table, struct store_view *view)
     if (lease_holder_from_json(entry->value, entry->len, entry->mod_revision, &view->holder,
                                &err) == ERR_OK)
         return;
-    complain(entry, &err);
+    warn_unparsable_key(entry, &err);
     view->holder = (struct lease_holder){ .exists = true, .mod_revision = entry->mod_revision };
 }
 
@@ -60,8 +60,8 @@ static void read_sync(const struct etcd_table *table, struct store_view *view)
     if (sync_state_from_json(entry->value, entry->len, entry->mod_revision, &view->sync, &err) ==
         ERR_OK)
         return;
-    complain(entry, &err);
-    /* In force, and no member has this name: nobody may race (S1). */
+    warn_unparsable_key(entry, &err);
+    /* Name a leader that no member can be, so that no member may enter the leader race (S1). */
     view->sync = (struct sync_state){ .exists = true, .mod_revision = entry->mod_revision };
     text_copy(view->sync.leader, sizeof(view->sync.leader), "/unreadable");
 }
@@ -87,31 +87,31 @@ static void read_confirmed(const struct etcd_table *table, struct store_view *vi
     if (confirmed_from_json(entry->value, entry->len, &view->confirmed, &view->confirmed_lsn,
                             &err) == ERR_OK)
         return;
-    complain(entry, &err);
+    warn_unparsable_key(entry, &err);
     view->confirmed = (struct timeline){ 0 };
-    view->confirmed_lsn = UINT64_MAX; /* S7: nobody has got that far */
+    view->confirmed_lsn = UINT64_MAX; /* S7: no member can have reached this position */
 }
 
-static void read_failover(const struct etcd_table *table, struct cluster_words *words)
+static void read_failover(const struct etcd_table *table, struct cluster_words *parsed)
 {
     struct etcd_entry *entry = etcd_table_find(table, KEY_FAILOVER);
     if (entry == NULL)
         return;
     struct err err;
-    if (failover_from_json(entry->value, entry->len, entry->mod_revision, &words->failover, &err) !=
-        ERR_OK) {
-        complain(entry, &err);
-        return; /* a wish that nobody understands is none */
+    if (failover_from_json(entry->value, entry->len, entry->mod_revision, &parsed->failover,
+                           &err) != ERR_OK) {
+        warn_unparsable_key(entry, &err);
+        return; /* an unreadable request is ignored */
     }
-    struct failover_request *request = &words->view.failover;
-    request->exists = words->failover.exists;
+    struct failover_request *request = &parsed->view.failover;
+    request->exists = parsed->failover.exists;
     request->mod_revision = entry->mod_revision;
-    memcpy(request->leader, words->failover.leader, sizeof(request->leader));
-    memcpy(request->candidate, words->failover.candidate, sizeof(request->candidate));
+    memcpy(request->leader, parsed->failover.leader, sizeof(request->leader));
+    memcpy(request->candidate, parsed->failover.candidate, sizeof(request->candidate));
 }
 
-/* The peer of that name, made if need be; NULL: one too many. */
-static struct peer *peer_named(struct store_view *view, const char *name)
+/* Returns the peer with that name, adding it if necessary. Returns NULL if the view is full. */
+static struct peer *find_or_add_peer(struct store_view *view, const char *name)
 {
     for (size_t peer = 0; peer < view->n_peers; peer++) {
         if (strcmp(view->peers[peer].member.name, name) == 0)
@@ -127,8 +127,8 @@ static struct peer *peer_named(struct store_view *view, const char *name)
     return peer;
 }
 
-/* L6: only who is there counts; the addresses are the round's business. What cannot be read names
- * nobody that could race. */
+/* L6: the view needs only the names; failsafe rounds read the addresses themselves. An unreadable
+ * key lists no real member, so none may enter the leader race. */
 static void read_failsafe(const struct etcd_table *table, struct store_view *view)
 {
     struct etcd_entry *entry = etcd_table_find(table, KEY_FAILSAFE);
@@ -138,7 +138,7 @@ static void read_failsafe(const struct etcd_table *table, struct store_view *vie
     auto_json json_t *json = NULL;
     struct err err;
     if (json_parse(entry->value, entry->len, KEY_FAILSAFE, &json, &err) != ERR_OK) {
-        complain(entry, &err);
+        warn_unparsable_key(entry, &err);
         names_add(&view->failsafe, "/unreadable");
         return;
     }
@@ -171,19 +171,19 @@ static void read_member(struct etcd_entry *entry, const char *self, struct store
     const char *name = entry->name + strlen(KEY_MEMBERS);
     if (strcmp(name, self) == 0 || *name == '\0' || strlen(name) >= LIMIT_NAME)
         return;
-    struct peer *peer = peer_named(view, name);
+    struct peer *peer = find_or_add_peer(view, name);
     if (peer == NULL)
         return;
     peer->has_key = true;
     struct err err;
     if (member_from_json(name, entry->value, entry->len, &peer->member, &err) != ERR_OK)
-        complain(entry, &err);
+        warn_unparsable_key(entry, &err);
     /* Patroni before 4.1 publishes one position, the greater of the received and the replayed. */
     if (!peer->member.has_receive_lsn && peer->member.replay_lsn == LSN_NONE &&
         peer->member.role == MEMBER_ROLE_REPLICA)
         peer->member.receive_lsn = peer->member.xlog_location;
     if (peer->member.role == MEMBER_ROLE_STANDBY_LEADER && peer->member.timeline == 1)
-        peer->timeline.tli = 1; /* which has no history */
+        peer->timeline.tli = 1; /* timeline 1 has no history */
 }
 
 /* With more members than the view has room for, the leader and those in /sync come first. */
@@ -211,7 +211,7 @@ static void read_peers(struct etcd_table *table, const char *self, struct store_
         read_member(entry, self, view);
     while ((entry = etcd_table_next(table, KEY_DATA, entry ? entry->name : "")) != NULL) {
         const char *name = entry->name + strlen(KEY_DATA);
-        struct peer *peer = strcmp(name, self) == 0 ? NULL : peer_named(view, name);
+        struct peer *peer = strcmp(name, self) == 0 ? NULL : find_or_add_peer(view, name);
         if (peer != NULL)
             peer->data_id_revision = entry->mod_revision;
     }
@@ -227,10 +227,11 @@ static void read_status(const struct etcd_table *table, struct store_view *view)
     if (status_from_json(entry->value, entry->len, &status, &err) == ERR_OK)
         view->optime = status.optime;
     else
-        complain(entry, &err);
+        warn_unparsable_key(entry, &err);
 }
 
-/* A primary whose timeline has skipped a number names the last entry of its history. */
+/* True if the member's timeline follows the `last` entry of /history. A primary whose timeline
+ * number has skipped a value publishes that entry as pgvigil_fork. */
 static bool forked_at(const struct etcd_table *table, const char *member,
                       const struct history_entry *last)
 {
@@ -243,10 +244,11 @@ static bool forked_at(const struct etcd_table *table, const char *member,
            (lsn_t)json_integer_value(json_array_get(fork, 1)) == last->lsn;
 }
 
-/* The content of a peer's history, where /history tells it: it is on the timeline that this peer
- * itself began as leader, or that a standby leader keeps there. Numbers alone prove nothing (design part 6). */
-static void give_history(const struct etcd_table *table, const struct history *history,
-                         struct store_view *view)
+/* Copies /history to the peers that it describes: the leader that began the current timeline, a
+ * standby leader on it, or a primary that names its last entry. Equal timeline numbers alone do not
+ * prove equal histories. */
+static void assign_history_to_peers(const struct etcd_table *table, const struct history *history,
+                                    struct store_view *view)
 {
     const struct history_entry *last = &history->entries[history->n - 1];
     view->history_end = (struct timeline_entry){ .tli = last->tli, .switch_at = last->lsn };
@@ -276,9 +278,9 @@ static void read_history(const struct etcd_table *table, struct store_view *view
     auto_free struct history *history = mem_struct(struct history);
     struct err err;
     if (history_from_json(entry->value, entry->len, history, &err) != ERR_OK)
-        complain(entry, &err);
+        warn_unparsable_key(entry, &err);
     else if (history->n > 0)
-        give_history(table, history, view);
+        assign_history_to_peers(table, history, view);
 }
 
 void cluster_view_read(struct etcd_table *table, const char *self, struct cluster_words *ret)

@@ -1,17 +1,16 @@
 #pragma once
-/* What the keys mean: from the raw table to the store's part of the view. Only what the keys alone
- * say; ages, reachability and the memory of this process are added by cluster.c.
+/* Parses the raw key table into etcd's part of the view. cluster.c adds ages, reachability and the
+ * state that this process remembers.
  *
- * A key that cannot be understood never opens a way that a good one would have closed: an
- * unreadable /sync names nobody who may race, an unreadable holder record is unmarked, an
- * unreadable `confirmed` is a position that nobody has. */
+ * An unreadable key gets its most restrictive meaning: /sync lets no member enter the leader race,
+ * the holder record is not released, and `confirmed` is a position that no member has reached. */
 #include "cluster/failover.h"
 #include "etcd/table.h"
 #include "sidecar/core/view.h"
 
 struct cluster_words {
     struct store_view view;
-    struct failover failover; /* with its schedule */
+    struct failover failover; /* includes the scheduled time */
 };
 
 /* Logs once for each version of a key that it cannot read. */

@@ -8,18 +8,18 @@
 #include "etcd/members.h"
 
 enum {
-    CALM_MS = 30000,
-    TROUBLE_MS = 5000, /* between questions while there is no space, or a sign of trouble */
-    ASK_MS = 2000,
+    IDLE_MS = 30000,
+    URGENT_MS = 5000, /* poll interval after NOSPACE or a failed request */
+    REQUEST_TIMEOUT_MS = 2000,
 };
 
 struct etcd_health {
     struct etcd_health_spec spec;
     struct source *timer;
     struct etcd_call *call;
-    int endpoint; /* the one asked last */
+    int endpoint; /* the endpoint that was polled last */
     struct mono asked;
-    const char *trouble;
+    const char *error;
 };
 
 static const char no_space[] =
@@ -32,10 +32,10 @@ static void on_status(void *arg, const struct etcd_status_result *result)
     bool full = strstr(result->errors, "NOSPACE") != NULL;
     bool answered = result->outcome.code == ERR_OK;
     health->call = etcd_call_free(health->call);
-    source_arm_in(health->timer, full || !answered ? TROUBLE_MS : CALM_MS);
-    if (!answered || full == (health->trouble != NULL))
+    source_arm_in(health->timer, full || !answered ? URGENT_MS : IDLE_MS);
+    if (!answered || full == (health->error != NULL))
         return;
-    health->trouble = full ? no_space : NULL;
+    health->error = full ? no_space : NULL;
     if (full)
         log_error("etcd: %s", no_space);
     else
@@ -43,22 +43,22 @@ static void on_status(void *arg, const struct etcd_status_result *result)
     health->spec.changed(health->spec.arg);
 }
 
-static void ask(void *arg)
+static void request_status(void *arg)
 {
     struct etcd_health *health = arg;
     if (health->call != NULL)
         return;
     health->asked = loop_now(health->spec.loop);
     health->endpoint = etcd_endpoint_after(health->spec.etcd, health->endpoint);
-    struct etcd_how how = { .timeout_ms = ASK_MS, .endpoint = health->endpoint };
+    struct etcd_how how = { .timeout_ms = REQUEST_TIMEOUT_MS, .endpoint = health->endpoint };
     health->call = etcd_status(health->spec.etcd, how, on_status, health);
 }
 
-static void on_sign(void *arg)
+static void on_etcd_anomaly(void *arg)
 {
     struct etcd_health *health = arg;
     if (health->call == NULL)
-        source_arm_at(health->timer, mono_add(health->asked, TROUBLE_MS));
+        source_arm_at(health->timer, mono_add(health->asked, URGENT_MS));
 }
 
 struct etcd_health *etcd_health_new(const struct etcd_health_spec *spec)
@@ -66,9 +66,9 @@ struct etcd_health *etcd_health_new(const struct etcd_health_spec *spec)
     struct etcd_health *health = mem_struct(struct etcd_health);
     health->spec = *spec;
     health->endpoint = ETCD_ANY;
-    health->timer = loop_timer(spec->loop, ask, health);
-    source_arm_in(health->timer, TROUBLE_MS);
-    etcd_on_sign(spec->etcd, on_sign, health);
+    health->timer = loop_timer(spec->loop, request_status, health);
+    source_arm_in(health->timer, URGENT_MS);
+    etcd_on_sign(spec->etcd, on_etcd_anomaly, health);
     return health;
 }
 
@@ -85,5 +85,5 @@ struct etcd_health *etcd_health_free(struct etcd_health *health)
 
 const char *etcd_health_trouble(const struct etcd_health *health)
 {
-    return health != NULL ? health->trouble : NULL;
+    return health != NULL ? health->error : NULL;
 }

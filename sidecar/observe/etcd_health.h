@@ -1,6 +1,6 @@
 #pragma once
-/* Reports NOSPACE of an external etcd (E5). Its members are asked in turn for their status: at a sign
- * of trouble, which a refused write is, and seldom without one. */
+/* Reports the NOSPACE alarm of an external etcd (E5). It polls the status of the etcd members in
+ * turn: soon after a failure such as a refused write, and rarely otherwise. */
 #include <stddef.h>
 
 #include "loop/loop.h"
@@ -17,5 +17,6 @@ struct etcd_health_spec {
 
 struct etcd_health *etcd_health_new(const struct etcd_health_spec *spec);
 struct etcd_health *etcd_health_free(struct etcd_health *health);
-/* A static text for the administrator; NULL: no trouble, or `health` is NULL. */
+/* Returns a static message for the administrator, or NULL if there is no alarm or `health` is
+ * NULL. */
 const char *etcd_health_trouble(const struct etcd_health *health);

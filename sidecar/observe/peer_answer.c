@@ -26,8 +26,8 @@ static enum err_code get_standby_position(struct json_reader xlog, lsn_t *ret_ls
     return code;
 }
 
-/* S9. Patroni has no votes of its own: the position of one of its standbys counts once it has stopped
- * streaming. Whatever is malformed is no vote. */
+/* S9. Patroni publishes no votes, so the position of a Patroni standby counts as its vote once it
+ * has stopped streaming. A malformed vote is ignored. */
 static void read_vote(const json_t *json, struct peer_answer *answer)
 {
     const json_t *ours = json_object_get(json, "pgvigil");

@@ -1,5 +1,5 @@
 #pragma once
-/* What a peer says of itself in GET /patroni (patroni-compat 2.3), as far as a race needs it. */
+/* The parts of a peer's response to GET /patroni that the leader race needs. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -11,11 +11,12 @@
 struct peer_answer {
     bool in_recovery;
     lsn_t position;        /* primary: xlog.location; standby: max(received, replayed) */
-    uint32_t timeline;     /* 0: not said */
-    char name[LIMIT_NAME]; /* of the member that answered; "": not said */
+    uint32_t timeline;     /* 0: not reported */
+    char name[LIMIT_NAME]; /* of the member that answered; "": not reported */
     struct vote vote;
 };
 
-/* Errors: ERR_PROTOCOL. An answer without `xlog` is none: its Postgres could not be asked (1.5). */
+/* Errors: ERR_PROTOCOL. That includes a response without `xlog`, which means that the peer could
+ * not query its PostgreSQL. */
 enum err_code peer_answer_parse(const char *bytes, size_t len, struct peer_answer *ret_answer,
                                 struct err *err);

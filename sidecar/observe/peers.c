@@ -11,16 +11,16 @@
 #include "sidecar/observe/peer_answer.h"
 
 enum {
-    PEER_TIMEOUT_MS = 1000, /* design part 4: bounded by 1 s */
-    PEER_ANSWER_MS = 2000,  /* how long an answer counts, from its sending */
+    PEER_TIMEOUT_MS = 1000, /* the leader race waits at most this long for a peer */
+    PEER_ANSWER_MS = 2000,  /* validity of a response, counted from sending the request */
 };
 
-struct question {
+struct query {
     struct peers *peers;
     char name[LIMIT_NAME];
-    struct http_call *call; /* NULL: none under way */
-    struct mono sent;       /* of the last one; MONO_NEVER: never asked */
-    struct mono vain;       /* when the last one ended without an answer */
+    struct http_call *call; /* NULL: no request in progress */
+    struct mono sent;       /* when the last request was sent; MONO_NEVER: never */
+    struct mono failed_at;  /* when a request last failed */
     bool answered;
     struct mono answer_sent;
     struct peer_answer answer;
@@ -32,7 +32,7 @@ struct peers {
     char *password;
     struct source *changed;
     size_t n;
-    struct question questions[LIMIT_MEMBERS];
+    struct query queries[LIMIT_MEMBERS];
 };
 
 struct peers *peers_new(const struct peers_spec *spec)
@@ -49,8 +49,8 @@ struct peers *peers_free(struct peers *peers)
 {
     if (peers == NULL)
         return NULL;
-    for (size_t question = 0; question < peers->n; question++)
-        http_call_free(peers->questions[question].call);
+    for (size_t query = 0; query < peers->n; query++)
+        http_call_free(peers->queries[query].call);
     source_free(peers->changed);
     free(peers->username);
     free(peers->password);
@@ -58,39 +58,40 @@ struct peers *peers_free(struct peers *peers)
     return NULL;
 }
 
-static const struct question *question_find(const struct peers *peers, const char *name)
+static const struct query *find_query(const struct peers *peers, const char *name)
 {
-    for (size_t question = 0; question < peers->n; question++) {
-        if (strcmp(peers->questions[question].name, name) == 0)
-            return &peers->questions[question];
+    for (size_t query = 0; query < peers->n; query++) {
+        if (strcmp(peers->queries[query].name, name) == 0)
+            return &peers->queries[query];
     }
     return NULL;
 }
 
-/* The question to this member, made if need be: one that is not under way gives way then. */
-static struct question *question_get(struct peers *peers, const char *name)
+/* Returns the entry for this member, creating it if necessary. If the table is full, an entry
+ * without a request in progress is reused. */
+static struct query *find_or_add_query(struct peers *peers, const char *name)
 {
-    struct question *free_one = NULL;
-    for (size_t question = 0; question < peers->n; question++) {
-        if (strcmp(peers->questions[question].name, name) == 0)
-            return &peers->questions[question];
+    struct query *unused = NULL;
+    for (size_t query = 0; query < peers->n; query++) {
+        if (strcmp(peers->queries[query].name, name) == 0)
+            return &peers->queries[query];
     }
     if (peers->n < LIMIT_MEMBERS)
-        free_one = &peers->questions[peers->n++];
-    for (size_t question = 0; free_one == NULL && question < peers->n; question++) {
-        if (peers->questions[question].call == NULL)
-            free_one = &peers->questions[question];
+        unused = &peers->queries[peers->n++];
+    for (size_t query = 0; unused == NULL && query < peers->n; query++) {
+        if (peers->queries[query].call == NULL)
+            unused = &peers->queries[query];
     }
-    if (free_one == NULL)
+    if (unused == NULL)
         return NULL;
-    *free_one = (struct question){ .peers = peers, .sent = MONO_NEVER };
-    text_copy(free_one->name, sizeof(free_one->name), name);
-    return free_one;
+    *unused = (struct query){ .peers = peers, .sent = MONO_NEVER };
+    text_copy(unused->name, sizeof(unused->name), name);
+    return unused;
 }
 
 static void on_answer(void *arg, const struct http_result *result)
 {
-    struct question *question = arg;
+    struct query *query = arg;
     struct err err = { .code = result->code };
     struct peer_answer answer;
     if (result->code != ERR_OK)
@@ -98,24 +99,24 @@ static void on_answer(void *arg, const struct http_result *result)
     else
         peer_answer_parse(result->body, result->body_len, &answer, &err);
     if (err.code == ERR_OK) {
-        question->answered = true;
-        question->answer_sent = question->sent;
-        question->answer = answer;
+        query->answered = true;
+        query->answer_sent = query->sent;
+        query->answer = answer;
     } else {
-        question->vain = clock_mono();
-        log_debug("peer %s: status request failed: %s", question->name, err.text);
+        query->failed_at = clock_mono();
+        log_debug("peer %s: status request failed: %s", query->name, err.text);
     }
-    question->call = http_call_free(question->call); /* the body is gone with it */
-    source_trigger(question->peers->changed);
+    query->call = http_call_free(query->call); /* also frees the response body */
+    source_trigger(query->peers->changed);
 }
 
-static void ask(struct peers *peers, const struct member *member, int64_t fresh_ms)
+static void query_member(struct peers *peers, const struct member *member, int64_t min_interval_ms)
 {
     struct mono now = clock_mono();
-    struct question *question = question_get(peers, member->name);
-    if (question == NULL || question->call != NULL)
+    struct query *query = find_or_add_query(peers, member->name);
+    if (query == NULL || query->call != NULL)
         return;
-    if (question->sent.ms != INT64_MAX && mono_diff(now, question->sent) < fresh_ms)
+    if (query->sent.ms != INT64_MAX && mono_diff(now, query->sent) < min_interval_ms)
         return;
     struct http_request request = {
         .url = member->api_url,
@@ -124,56 +125,58 @@ static void ask(struct peers *peers, const struct member *member, int64_t fresh_
         .user = peers->username,
         .password = peers->password,
     };
-    question->sent = now;
-    question->call = http_start(peers->spec.http, &request, on_answer, question);
+    query->sent = now;
+    query->call = http_start(peers->spec.http, &request, on_answer, query);
 }
 
-void peers_ask(struct peers *peers, const struct store_view *view, int64_t fresh_ms)
+void peers_ask(struct peers *peers, const struct store_view *view, int64_t min_interval_ms)
 {
     for (size_t peer = 0; peer < view->n_peers; peer++) {
         const struct member *member = &view->peers[peer].member;
         if (member->api_url[0] != '\0')
-            ask(peers, member, fresh_ms);
+            query_member(peers, member, min_interval_ms);
     }
 }
 
-static void fill(const struct question *question, struct mono now, struct peer *peer)
+static void fill_peer(const struct query *query, struct mono now, struct peer *peer)
 {
-    bool asked_lately =
-        question->sent.ms != INT64_MAX && mono_diff(now, question->sent) < PEER_ANSWER_MS;
-    /* A question that is still open has not been asked in vain yet, unless the one before it just was:
-     * or two silent peers that are asked in turn would hold up a race for ever. */
-    bool in_vain = question->vain.ms != 0 && mono_diff(now, question->vain) < PEER_ANSWER_MS;
-    peer->asked = asked_lately && (question->call == NULL || question->answered || in_vain);
-    peer->answered = question->answered && mono_diff(now, question->answer_sent) < PEER_ANSWER_MS;
+    bool asked_lately = query->sent.ms != INT64_MAX && mono_diff(now, query->sent) < PEER_ANSWER_MS;
+    /* A peer with a request in progress does not count as asked, unless the previous request has
+     * just failed. Otherwise two silent peers whose requests overlap would block the leader race
+     * forever. */
+    bool failed_lately =
+        query->failed_at.ms != 0 && mono_diff(now, query->failed_at) < PEER_ANSWER_MS;
+    peer->asked = asked_lately && (query->call == NULL || query->answered || failed_lately);
+    peer->answered = query->answered && mono_diff(now, query->answer_sent) < PEER_ANSWER_MS;
     if (!peer->answered)
         return;
-    peer->in_recovery = question->answer.in_recovery;
-    peer->position = question->answer.position;
-    bool its_own = strcmp(question->answer.name, peer->member.name) == 0; /* addresses get reused */
-    peer->vote = its_own ? question->answer.vote : (struct vote){ .position = LSN_NONE };
-    if (peer->timeline.tli != question->answer.timeline) /* else the store tells its content */
-        peer->timeline = (struct timeline){ .tli = question->answer.timeline };
+    peer->in_recovery = query->answer.in_recovery;
+    peer->position = query->answer.position;
+    bool name_matches =
+        strcmp(query->answer.name, peer->member.name) == 0; /* addresses get reused */
+    peer->vote = name_matches ? query->answer.vote : (struct vote){ .position = LSN_NONE };
+    if (peer->timeline.tli != query->answer.timeline) /* else keep the history read from etcd */
+        peer->timeline = (struct timeline){ .tli = query->answer.timeline };
 }
 
 void peers_fill(const struct peers *peers, struct mono now, struct store_view *view)
 {
     for (size_t at = 0; at < view->n_peers; at++) {
         struct peer *peer = &view->peers[at];
-        const struct question *question = question_find(peers, peer->member.name);
+        const struct query *query = find_query(peers, peer->member.name);
         /* The leader's answer is from before its promotion, and would hide its timeline history. */
         bool leads = view->leader_exists && strcmp(view->leader, peer->member.name) == 0;
-        if (question != NULL && !leads)
-            fill(question, now, peer);
+        if (query != NULL && !leads)
+            fill_peer(query, now, peer);
         if (peer->member.api_url[0] == '\0')
-            peer->asked = true; /* there is no way to ask: nobody waits for it */
+            peer->asked = true; /* it cannot be queried, so the leader race must not wait for it */
     }
 }
 
 bool peers_idle(const struct peers *peers)
 {
-    for (size_t question = 0; question < peers->n; question++) {
-        if (peers->questions[question].call != NULL)
+    for (size_t query = 0; query < peers->n; query++) {
+        if (peers->queries[query].call != NULL)
             return false;
     }
     return true;
