@@ -1,7 +1,7 @@
 #pragma once
-/* What REST (patroni-compat 2.3), metrics (2.6) and the member key (3.4) show of the local Postgres
- * and a decision does not need. Plain values, as of `answered_at`. The lists belong to the probe, and
- * are valid until the loop goes on. */
+/* Facts about the local PostgreSQL server that the REST API, metrics and the member key publish,
+ * and that decisions do not need. The values are as of `answered_at`. The lists belong to the probe
+ * and are valid until the next iteration of the loop. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -27,22 +27,23 @@ enum { PG_PENDING_MAX = 16, PG_VALUE_MAX = 1024 };
 /* A parameter that waits for a restart (pending_restart_reason). */
 struct pg_pending {
     char name[LIMIT_NAME];
-    char old_value[PG_VALUE_MAX]; /* both cut where longer */
+    char old_value[PG_VALUE_MAX]; /* both values are truncated if longer */
     char new_value[PG_VALUE_MAX];
 };
 
 struct pg_slot_fact {
     char name[LIMIT_NAME];
     bool active;
-    int active_pid; /* 0: nobody */
+    int active_pid; /* 0: not in use */
     bool physical;
     bool lost; /* invalidated: max_slot_wal_keep_size was exceeded */
-    bool
-        stale; /* standby: a failover slot of its time as primary, in the way of the synchronised */
+    /* On a standby: a failover slot left from its time as primary, which blocks the synchronized
+     * slot of the same name. */
+    bool stale;
     lsn_t restart_lsn;
     bool has_xmin; /* a standby's feedback has left an xmin or a catalog_xmin in it */
 
-    /* Of a logical slot. */
+    /* Logical slots only. */
     lsn_t confirmed_lsn; /* LSN_NONE while it is being created */
     bool failover;
     bool synced; /* stays set after a promotion */
@@ -53,44 +54,46 @@ struct pg_slot_fact {
 enum archive_mode { ARCHIVE_OFF, ARCHIVE_ON, ARCHIVE_ALWAYS };
 
 struct pg_facts {
-    /* The last answer of a living server; MONO_NEVER: none yet from this postmaster. "Too many
-     * connections" and "starting up" are answers (design part 2). For the stall rule. */
+    /* The time of the last response from this postmaster, for stall detection; MONO_NEVER: none
+     * yet. The errors "too many connections" and "starting up" count as responses. */
     struct mono answered_at;
-    bool queryable;              /* the values below are of the postmaster that runs now */
+    bool queryable;              /* the values below describe the current postmaster */
     int server_version;          /* 170004; 0: not known */
     int64_t postmaster_start_us; /* microseconds since 1970 UTC; 0: not known */
     bool in_recovery;
-    lsn_t location; /* primary: flushed, perhaps in the middle of a record */
-    lsn_t boundary; /* primary: the insert position, where a record ends (S7) */
+    lsn_t location; /* primary: the flush position, which may be in the middle of a record */
+    lsn_t boundary; /* primary: the insert position, which is the end of a record (S7) */
     lsn_t received; /* standby: written (else received, else replayed) */
     lsn_t replayed;
     int64_t replayed_timestamp_us; /* of the last replayed transaction; 0: none */
     bool paused;
     lsn_t latest_end; /* the WAL receiver's latest_end_lsn; LSN_NONE: no receiver */
     bool streaming;
-    bool shown_streaming;  /* that, or until a second ago: it ends with every primary that falls */
+    /* Streaming now or within the last second. This hides the short gap after each loss of a
+     * primary. */
+    bool shown_streaming;
     bool archive_recovery; /* not streaming, and restore_command is set */
     uint32_t timeline;
     size_t n_walsenders;
-    struct pg_walsender_fact *walsenders; /* all, members' first */
+    struct pg_walsender_fact *walsenders; /* all WAL senders, those of members first */
     size_t n_slots;
     struct pg_slot_fact *slots; /* all but temporary ones, sorted by name */
     size_t n_pending;           /* > 0: pending_restart */
     struct pg_pending *pending;
-    bool hide_pending;             /* their values must not be published */
+    bool hide_pending;             /* the values of pending parameters must not be published */
     char ssn[LIMIT_SSN];           /* synchronous_standby_names as the session shows it */
-    char collations[LIMIT_REASON]; /* databases whose collations have another version here; "" */
+    char collations[LIMIT_REASON]; /* databases with a collation version mismatch, or "" */
     bool data_checksums;
     bool wal_log_hints;
     enum archive_mode archive_mode;
-    bool archiver_failed; /* its last attempt */
+    bool archiver_failed; /* the archiver's last attempt failed */
     bool unmonitored;     /* it cannot be queried, but nothing suggests that it refuses clients */
 
     enum member_state state; /* Patroni's state text */
-    enum member_role role;   /* primary or replica by Postgres, not by the key */
-    char trouble[512];       /* what keeps Postgres from running or following, for a person; "" */
-    int clone_percent;       /* a base backup runs; -1: none */
+    enum member_role role;   /* the role in PostgreSQL, regardless of the leader key */
+    char trouble[512];       /* why PostgreSQL is not running or replicating, for display; or "" */
+    int clone_percent;       /* progress of a running base backup; -1: none */
     char roles_revision[LIMIT_NAME]; /* of the roles_file that was last reconciled; "": none */
-    char roles_error[LIMIT_REASON];  /* "": all of it is applied */
-    char progress[LIMIT_REASON];     /* the last line of the tool that runs, "" none */
+    char roles_error[LIMIT_REASON];  /* "": the roles file is fully applied */
+    char progress[LIMIT_REASON];     /* last output line of the running program, or "" */
 };

@@ -1,4 +1,4 @@
-/* What people see of the local Postgres. */
+/* Builds struct pg_facts: the state of the local PostgreSQL server that users see. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,7 +14,7 @@ static bool answers_queries(const struct postgres *postgres)
            (postgres->unmanaged.running && probe_state(postgres->probe)->queryable);
 }
 
-static enum member_state state_of(const struct postgres *postgres)
+static enum member_state member_state_of(const struct postgres *postgres)
 {
     if (postgres->activity != MEMBER_STATE_UNKNOWN)
         return postgres->activity;
@@ -42,9 +42,10 @@ static enum member_state state_of(const struct postgres *postgres)
     return MEMBER_STOPPED;
 }
 
-static enum member_role role_of(const struct postgres *postgres, const struct probe_state *probe)
+static enum member_role member_role_of(const struct postgres *postgres,
+                                       const struct probe_state *probe)
 {
-    const struct look *look = &postgres->look;
+    const struct look *scan = &postgres->look;
     bool standby = postgres->state == PG_UP ? probe->view.in_recovery : postgres->role.standby;
     if (postgres->state != PG_DOWN && standby && postgres->remote.leads)
         return MEMBER_ROLE_STANDBY_LEADER;
@@ -52,16 +53,17 @@ static enum member_role role_of(const struct postgres *postgres, const struct pr
         return probe->view.in_recovery ? MEMBER_ROLE_REPLICA : MEMBER_ROLE_PRIMARY;
     if (postgres->state != PG_DOWN)
         return postgres->role.standby ? MEMBER_ROLE_REPLICA : MEMBER_ROLE_PRIMARY;
-    /* Others may make a new cluster on this word: what is there and not usable is not nothing. */
-    enum data_dir dir = look->dir_known ? look->found.dir.dir : DATA_DIR_UNKNOWN;
+    /* Other members may bootstrap a new cluster if this one reports "uninitialized", so a directory
+     * that is unusable or not yet scanned must not be reported as such. */
+    enum data_dir dir = scan->dir_known ? scan->found.dir.dir : DATA_DIR_UNKNOWN;
     if (dir == DATA_DIR_EMPTY || dir == DATA_DIR_FRESH)
         return MEMBER_ROLE_UNINITIALIZED;
-    return findings_was_primary(&look->found) ? MEMBER_ROLE_DEMOTED : MEMBER_ROLE_REPLICA;
+    return findings_was_primary(&scan->found) ? MEMBER_ROLE_DEMOTED : MEMBER_ROLE_REPLICA;
 }
 
 /* ---- parameters that wait for a restart ---- */
 
-/* `a` is the server's, perhaps cut. */
+/* `a` is the server's value, which may be truncated. */
 static bool same_value(const char *a, const char *b)
 {
     char beginning[PG_VALUE_MAX];
@@ -91,9 +93,9 @@ static void add_pending(struct postgres *postgres, const struct probe_setting *s
     text_copy(pending->new_value, sizeof(pending->new_value), wanted != NULL ? wanted : "");
 }
 
-/* patroni-compat 1.3: "any change of a postmaster-context GUC". What is on the command line is
- * compared with what the settings want now; for the rest the server tells. */
-static void find_pending(struct postgres *postgres, const struct probe_state *probe)
+/* Finds the parameters that are pending a restart, as Patroni does. Those on the command line are
+ * compared with the current settings. For the others, the server reports pending_restart. */
+static void find_pending_restart(struct postgres *postgres, const struct probe_state *probe)
 {
     struct parameters parameters = { .n = 0 };
     if (postgres->pending_for == probe->settings_round &&
@@ -106,7 +108,7 @@ static void find_pending(struct postgres *postgres, const struct probe_state *pr
     for (size_t i = 0; i < probe->n_settings; i++) {
         const struct probe_setting *setting = &probe->settings[i];
         if (!probe->view.in_recovery && strcmp(setting->name, "hot_standby") == 0)
-            continue; /* off after a restore, and nothing to a primary */
+            continue; /* it is off after a restore, and has no effect on a primary */
         const char *wanted = parameters_get(&parameters, setting->name);
         if (setting->pending || (wanted != NULL && !same_value(setting->value, wanted)))
             add_pending(postgres, setting, wanted);
@@ -114,15 +116,15 @@ static void find_pending(struct postgres *postgres, const struct probe_state *pr
     parameters_done(&parameters);
 }
 
-/* The primary's values of these bind a standby (patroni-compat 1.3): with lower ones the server pauses
- * replay, and does not promote. */
-static bool is_raised_floor(const struct pg_pending *pending)
+/* A standby needs at least the primary's values of these parameters. With lower ones, PostgreSQL
+ * pauses replay and does not promote. */
+static bool is_raised_standby_minimum(const struct pg_pending *pending)
 {
-    static const char *const floors[] = { "max_connections", "max_worker_processes",
-                                          "max_wal_senders", "max_prepared_transactions",
-                                          "max_locks_per_transaction" };
-    for (size_t i = 0; i < sizeof(floors) / sizeof(floors[0]); i++)
-        if (strcmp(pending->name, floors[i]) == 0)
+    static const char *const names[] = { "max_connections", "max_worker_processes",
+                                         "max_wal_senders", "max_prepared_transactions",
+                                         "max_locks_per_transaction" };
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+        if (strcmp(pending->name, names[i]) == 0)
             return strtoll(pending->new_value, NULL, 10) > strtoll(pending->old_value, NULL, 10);
     return false;
 }
@@ -133,7 +135,7 @@ bool postgres_replay_held(const struct postgres *postgres)
     if (postgres->state != PG_UP || !facts->in_recovery || !facts->paused)
         return false;
     for (size_t i = 0; i < facts->n_pending; i++)
-        if (is_raised_floor(&facts->pending[i]))
+        if (is_raised_standby_minimum(&facts->pending[i]))
             return true;
     return false;
 }
@@ -144,25 +146,26 @@ static void fill_pending(struct postgres *postgres, const struct probe_state *pr
     facts->n_pending = 0;
     if (!probe->queryable || probe->settings_round == 0)
         return;
-    find_pending(postgres, probe);
+    find_pending_restart(postgres, probe);
     facts->n_pending = postgres->n_pending;
     facts->hide_pending = postgres->parts.config->restapi.authenticate_config;
     facts->pending = postgres->pending;
 }
 
-static const char *trouble_of(const struct postgres *postgres)
+static const char *current_error(const struct postgres *postgres)
 {
-    const struct look *look = &postgres->look;
-    if (postgres->state == PG_DOWN && look->dir_known && look->found.dir.dir == DATA_DIR_BROKEN)
-        return look->found.dir.trouble;
+    const struct look *scan = &postgres->look;
+    if (postgres->state == PG_DOWN && scan->dir_known && scan->found.dir.dir == DATA_DIR_BROKEN)
+        return scan->found.dir.trouble;
     if (postgres->trouble[0] != '\0')
         return postgres->trouble;
-    return postgres->state == PG_DOWN ? look->trouble : "";
+    return postgres->state == PG_DOWN ? scan->trouble : "";
 }
 
-/* Refusing connections is part of a normal start. Any other error of the probe raises probe-failing. */
-static void say_still_starting(const struct postgres *postgres, const struct probe_state *probe,
-                               struct pg_facts *facts)
+/* Refusing connections is part of a normal start. Any other error of the probe raises
+ * probe-failing. */
+static void report_slow_start(const struct postgres *postgres, const struct probe_state *probe,
+                              struct pg_facts *facts)
 {
     enum { STARTING_MINUTES = 5 };
     int64_t for_ms = mono_diff(loop_now(postgres->parts.loop), postgres->state_since);
@@ -175,7 +178,7 @@ static void say_still_starting(const struct postgres *postgres, const struct pro
              STARTING_MINUTES, probe->trouble);
 }
 
-static void say_paused(const struct postgres *postgres, struct pg_facts *facts)
+static void report_replay_paused(const struct postgres *postgres, struct pg_facts *facts)
 {
     if (facts->trouble[0] != '\0' || !facts->queryable || !facts->paused)
         return;
@@ -187,10 +190,10 @@ static void say_paused(const struct postgres *postgres, struct pg_facts *facts)
                     "pg_wal_replay_resume() to continue");
 }
 
-/* Long after it should stream: a wrong password, pg_hba, a slot or WAL that is gone. The server tells
- * its log only. */
-static void say_not_streaming(const struct postgres *postgres, const struct probe_state *probe,
-                              struct pg_facts *facts)
+/* Reports a standby that has not streamed for a long time. Only the server log has the cause, such
+ * as a wrong password, pg_hba.conf, or a missing slot or WAL. */
+static void report_not_streaming(const struct postgres *postgres, const struct probe_state *probe,
+                                 struct pg_facts *facts)
 {
     enum { NOT_STREAMING_MS = 15000 };
     const struct conf_role *role = &postgres->role;
@@ -214,14 +217,15 @@ void facts_fill(struct postgres *postgres)
     facts->queryable = probe->queryable && answers_queries(postgres);
     facts->unmonitored =
         postgres->state == PG_STARTING && (probe->answered || probe->stale) && !probe->view.crashed;
-    facts->state = state_of(postgres);
-    facts->role = role_of(postgres, probe);
+    facts->state = member_state_of(postgres);
+    facts->role = member_role_of(postgres, probe);
     facts->clone_percent = postgres->clone_percent;
     declared_fill(postgres->declared, facts);
     fill_pending(postgres, probe);
-    text_copy(facts->trouble, sizeof(facts->trouble), trouble_of(postgres));
-    say_still_starting(postgres, probe, facts);
-    say_paused(postgres, facts); /* first: it does not ask for WAL meanwhile */
-    say_not_streaming(postgres, probe, facts);
+    text_copy(facts->trouble, sizeof(facts->trouble), current_error(postgres));
+    report_slow_start(postgres, probe, facts);
+    report_replay_paused(postgres,
+                         facts); /* first, because a paused standby does not request WAL */
+    report_not_streaming(postgres, probe, facts);
     text_copy(facts->progress, sizeof(facts->progress), postgres->progress);
 }

@@ -1,7 +1,8 @@
-/* A standby that does not stream although its history is its upstream's, or does not become consistent:
- * does the upstream accept it, and has it still the WAL that comes next? Its own server only logs the refusal, so the other one is
- * asked, by a tool: names are resolved there, and nothing of the loop waits. While it starts it does not
- * tell its position either; then that is looked for on the disk (pg_controldata, then the files). */
+/* Checks the upstream of a standby that does not stream although their histories match, or that
+ * does not reach consistency. The standby's server only logs a refusal, so the upstream is queried
+ * directly. psql does that, so that name resolution does not block the loop. A standby that is
+ * still starting does not report its position, which is then read from pg_controldata and
+ * pg_wal. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,9 +16,9 @@
 #include "sidecar/postgres/steps/options.h"
 #include "sidecar/postgres/storage/wal_files.h"
 
-enum { ASK_EVERY_MS = 10000, ASK_MS = 5000 };
+enum { CHECK_INTERVAL_MS = 10000, CHECK_TIMEOUT_MS = 5000 };
 
-static void set_missing(struct postgres *postgres, bool missing)
+static void set_wal_missing(struct postgres *postgres, bool missing)
 {
     struct upstream *upstream = &postgres->upstream;
     if (missing == upstream->wal_missing)
@@ -34,15 +35,16 @@ bool upstream_must_ask_again(const struct upstream *upstream, bool archive)
     return upstream->gone != LSN_NONE && !upstream->wal_missing && !archive;
 }
 
-static void set_check(struct postgres *postgres, enum upstream_check check, const char *fault)
+static void set_check_result(struct postgres *postgres, enum upstream_check check,
+                             const char *fault)
 {
     postgres->upstream.check = check;
     text_copy(postgres->upstream.fault, sizeof(postgres->upstream.fault), fault);
     postgres_changed(postgres);
 }
 
-/* The slot that this standby streams through; "": none, or not a valid name. */
-static void slot_of(const struct postgres *postgres, char ret_slot[LIMIT_NAME])
+/* Returns the slot that this standby streams from; "" if there is none or its name is invalid. */
+static void upstream_slot_name(const struct postgres *postgres, char ret_slot[LIMIT_NAME])
 {
     const char *remote = postgres->parts.settings->standby.primary_slot_name;
     ret_slot[0] = '\0';
@@ -55,24 +57,25 @@ static void slot_of(const struct postgres *postgres, char ret_slot[LIMIT_NAME])
     }
 }
 
-/* `answer`: the slot's active_pid, 0, or nothing. Each refused attempt of this standby has another process. */
-static void judge_slot(struct postgres *postgres, const char *answer)
+/* `answer` is the slot's active_pid, 0 if it is inactive, or empty if it does not exist. Each
+ * refused attempt of this standby has a new WAL sender, so the same PID twice is another client. */
+static void check_slot_result(struct postgres *postgres, const char *answer)
 {
     struct upstream *upstream = &postgres->upstream;
     char slot[LIMIT_NAME], fault[LIMIT_REASON] = "", *end;
     long pid = strtol(answer, &end, 10);
-    slot_of(postgres, slot);
+    upstream_slot_name(postgres, slot);
     if (slot[0] != '\0' && end == answer)
         (void)snprintf(fault, sizeof(fault), "replication slot \"%s\" does not exist there", slot);
     else if (pid != 0 && pid == upstream->slot_pid)
         (void)snprintf(fault, sizeof(fault), "replication slot \"%s\" is active for PID %ld there",
                        slot, pid);
     upstream->slot_pid = pid;
-    set_check(postgres, fault[0] != '\0' ? UPSTREAM_REFUSES : UPSTREAM_SERVES, fault);
+    set_check_result(postgres, fault[0] != '\0' ? UPSTREAM_REFUSES : UPSTREAM_SERVES, fault);
 }
 
-/* "<the WAL is gone>|<the slot>" */
-static void on_told(void *arg, const struct tool_result *result)
+/* The output is "<t if the WAL was removed>|<the slot's active_pid>". */
+static void on_wal_checked(void *arg, const struct tool_result *result)
 {
     struct postgres *postgres = arg;
     struct upstream *upstream = &postgres->upstream;
@@ -80,23 +83,23 @@ static void on_told(void *arg, const struct tool_result *result)
     const char *bar = strchr(result->output, '|');
     if (tool_verdict(result, "psql", &err) == ERR_OK && bar != NULL && bar > result->output) {
         upstream->gone = bar[-1] == 't' && upstream->needs_wal ? upstream->next : LSN_NONE;
-        judge_slot(postgres, bar + 1);
+        check_slot_result(postgres, bar + 1);
     } else if (result->code == ERR_TIMEOUT) {
-        set_check(postgres, UPSTREAM_REFUSES, "it does not respond to a query");
+        set_check_result(postgres, UPSTREAM_REFUSES, "it does not respond to a query");
     } else {
         log_debug("could not check the upstream's WAL: %s", err.text);
-        set_check(postgres, UPSTREAM_SERVES, "");
+        set_check_result(postgres, UPSTREAM_SERVES, "");
     }
     upstream->tool = tool_call_free(upstream->tool);
     if (upstream->gone == LSN_NONE)
-        set_missing(postgres, false);
+        set_wal_missing(postgres, false);
     if (upstream_must_ask_again(upstream, postgres_reads_archive(postgres)))
         upstream->asked_at = (struct mono){ 0 };
 }
 
-/* Removed: the segment of our position is not there, and not because it is still to come. The upstream
- * may be a standby, which refuses pg_walfile_name. */
-static void write_question(lsn_t position, const char *slot, struct text *sql)
+/* The WAL at `position` was removed if the upstream is past it and pg_wal lacks its segment. The
+ * upstream may be a standby, where pg_walfile_name fails. */
+static void build_wal_check_sql(lsn_t position, const char *slot, struct text *sql)
 {
     char at[LSN_TEXT_MAX];
     lsn_format(position, at);
@@ -112,8 +115,8 @@ static void write_question(lsn_t position, const char *slot, struct text *sql)
               at, (unsigned)(position >> 32), (unsigned)position, slot);
 }
 
-static void ask(struct postgres *postgres, struct conf_target target, const char *question,
-                tool_done_fn *done)
+static void query_upstream(struct postgres *postgres, struct conf_target target, const char *sql,
+                           tool_done_fn *done)
 {
     struct arguments arguments = { .n = 0 };
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
@@ -122,11 +125,11 @@ static void ask(struct postgres *postgres, struct conf_target target, const char
     target.application_name = "pgvigil_upstream";
     target.version = postgres_version(postgres);
     postgres_conninfo(postgres, postgres->role.upstream, &target, &conninfo);
-    arguments_add_question(&arguments, text_str(&conninfo), question);
+    arguments_add_question(&arguments, text_str(&conninfo), sql);
     const struct tool_spec spec = {
         .program = "psql",
         .args = (const char *const *)arguments.item,
-        .deadline = mono_add(loop_now(postgres->parts.loop), ASK_MS),
+        .deadline = mono_add(loop_now(postgres->parts.loop), CHECK_TIMEOUT_MS),
         .done = done,
         .arg = postgres,
     };
@@ -134,7 +137,7 @@ static void ask(struct postgres *postgres, struct conf_target target, const char
     arguments_done(&arguments);
 }
 
-static void ask_for_wal(struct postgres *postgres)
+static void check_upstream_wal(struct postgres *postgres)
 {
     const struct config_postgresql *pg = &postgres->parts.config->postgresql;
     char slot[LIMIT_NAME];
@@ -144,13 +147,13 @@ static void ask_for_wal(struct postgres *postgres)
         .superuser = pg->rewind.username == NULL,
         .database = pg->database,
     };
-    slot_of(postgres, slot);
-    write_question(postgres->upstream.next, slot, &sql);
-    ask(postgres, target, text_str(&sql), on_told);
+    upstream_slot_name(postgres, slot);
+    build_wal_check_sql(postgres->upstream.next, slot, &sql);
+    query_upstream(postgres, target, text_str(&sql), on_wal_checked);
 }
 
 /* `identity`: "<system identifier>|<timeline>|<position>|" */
-static bool is_behind(const struct postgres *postgres, const char *identity)
+static bool is_upstream_behind(const struct postgres *postgres, const char *identity)
 {
     const struct pg_view *own = &probe_state(postgres->probe)->view;
     char timeline[LSN_TEXT_MAX], text[LSN_TEXT_MAX];
@@ -166,36 +169,38 @@ static void on_identified(void *arg, const struct tool_result *result)
     struct postgres *postgres = arg;
     struct err err = { .code = ERR_OK };
     bool connected = tool_verdict(result, "psql", &err) == ERR_OK;
-    bool behind = connected && is_behind(postgres, result->output);
+    bool behind = connected && is_upstream_behind(postgres, result->output);
     bool ran = result->code == ERR_OK || result->code == ERR_TIMEOUT;
     if (result->code == ERR_TIMEOUT)
         err_set(&err, ERR_TIMEOUT, "%s port %d does not respond within %d s",
-                postgres->role.upstream_host, postgres->role.upstream_port, ASK_MS / 1000);
+                postgres->role.upstream_host, postgres->role.upstream_port,
+                CHECK_TIMEOUT_MS / 1000);
     postgres->upstream.tool = tool_call_free(postgres->upstream.tool);
     if (behind)
-        set_check(postgres, UPSTREAM_BEHIND, "");
+        set_check_result(postgres, UPSTREAM_BEHIND, "");
     else if (connected)
-        ask_for_wal(postgres);
+        check_upstream_wal(postgres);
     else if (ran)
-        set_check(postgres, UPSTREAM_REFUSES, err.text);
+        set_check_result(postgres, UPSTREAM_REFUSES, err.text);
 }
 
-static void goes_on_at(struct postgres *postgres, lsn_t position, bool needs_wal)
+static void check_upstream_from(struct postgres *postgres, lsn_t position, bool needs_wal)
 {
     struct upstream *upstream = &postgres->upstream;
     const struct conf_target target = { .login = &postgres->parts.config->postgresql.replication,
                                         .walsender = true };
     upstream->next = position;
     upstream->needs_wal = needs_wal;
-    set_missing(postgres, needs_wal && upstream->gone != LSN_NONE && upstream->gone == position);
-    ask(postgres, target, "IDENTIFY_SYSTEM", on_identified);
+    set_wal_missing(postgres,
+                    needs_wal && upstream->gone != LSN_NONE && upstream->gone == position);
+    query_upstream(postgres, target, "IDENTIFY_SYSTEM", on_identified);
 }
 
-/* ---- while it starts ---- */
+/* ---- a standby that is still starting ---- */
 
 struct files_job {
     struct postgres *postgres;
-    struct place place;
+    struct place paths;
     struct controldata control;
     struct wal_end end;
     bool has_label;
@@ -203,17 +208,17 @@ struct files_job {
     struct err err;
 };
 
-static void look_at_files(void *arg)
+static void find_local_wal_end(void *arg)
 {
     struct files_job *job = arg;
     lsn_t start;
-    job->has_label = wal_backup_start(&job->place, &start, NULL) == ERR_OK;
-    job->code = datadir_wal_end(&job->place, &job->control, &job->end, &job->err);
+    job->has_label = wal_backup_start(&job->paths, &start, NULL) == ERR_OK;
+    job->code = datadir_wal_end(&job->paths, &job->control, &job->end, &job->err);
 }
 
-/* I2: a standby that has the WAL to become consistent, or is still fetching files, is merely slow. The last
- * segment may be incomplete. */
-static bool cannot_start(const struct files_job *job, const struct upstream *upstream)
+/* I2: a standby that has the WAL to become consistent, or is still fetching files, is merely slow.
+ * The last segment may be incomplete. */
+static bool lacks_wal_for_consistency(const struct files_job *job, const struct upstream *upstream)
 {
     const struct controldata *control = &job->control;
     bool incomplete = job->has_label || control->in_backup ||
@@ -221,13 +226,14 @@ static bool cannot_start(const struct files_job *job, const struct upstream *ups
     return incomplete && (upstream->changed_s == 0 || upstream->changed_s == job->end.changed_s);
 }
 
-static void on_files(void *arg)
+static void on_wal_end_found(void *arg)
 {
     struct files_job *job = arg;
     struct upstream *upstream = &job->postgres->upstream;
     upstream->work = source_free(upstream->work);
     if (job->code == ERR_OK) {
-        goes_on_at(job->postgres, job->end.position, cannot_start(job, upstream));
+        check_upstream_from(job->postgres, job->end.position,
+                            lacks_wal_for_consistency(job, upstream));
         upstream->changed_s = job->end.changed_s;
     } else {
         log_debug("could not find the end of this standby's WAL: %s", job->err.text);
@@ -235,39 +241,40 @@ static void on_files(void *arg)
     free(job);
 }
 
-static void on_control(void *arg, const struct tool_result *result)
+static void on_controldata(void *arg, const struct tool_result *result)
 {
     struct postgres *postgres = arg;
     struct upstream *upstream = &postgres->upstream;
     struct files_job *job = mem_struct(struct files_job);
     job->postgres = postgres;
-    job->place = postgres->place;
+    job->paths = postgres->place;
     enum err_code code = tool_verdict(result, "pg_controldata", &job->err);
     if (code == ERR_OK)
         code = controldata_parse(result->output, &job->control, &job->err);
     upstream->tool = tool_call_free(upstream->tool);
     if (code == ERR_OK) {
-        upstream->work = loop_work(postgres->parts.loop, look_at_files, on_files, free, job);
+        upstream->work =
+            loop_work(postgres->parts.loop, find_local_wal_end, on_wal_end_found, free, job);
         return;
     }
     log_debug("could not find the end of this standby's WAL: %s", job->err.text);
     free(job);
 }
 
-static void ask_control(struct postgres *postgres)
+static void run_controldata(struct postgres *postgres)
 {
     const char *const args[] = { postgres->place.data, NULL };
     const struct tool_spec spec = {
         .program = "pg_controldata",
         .args = args,
-        .deadline = mono_add(loop_now(postgres->parts.loop), ASK_MS),
-        .done = on_control,
+        .deadline = mono_add(loop_now(postgres->parts.loop), CHECK_TIMEOUT_MS),
+        .done = on_controldata,
         .arg = postgres,
     };
     postgres->upstream.tool = tools_run(postgres->tools, &spec);
 }
 
-/* ---- when it is asked ---- */
+/* ---- scheduling ---- */
 
 void upstream_forget(struct postgres *postgres)
 {
@@ -284,13 +291,14 @@ void upstream_look(struct postgres *postgres, bool stuck)
         upstream_forget(postgres);
         return;
     }
-    bool recently = upstream->asked_at.ms != 0 && mono_diff(now, upstream->asked_at) < ASK_EVERY_MS;
-    bool asks = upstream->tool != NULL || upstream->work != NULL || tools_busy(postgres->tools);
-    if (recently || asks || postgres->role.upstream_host[0] == '\0')
+    bool recently =
+        upstream->asked_at.ms != 0 && mono_diff(now, upstream->asked_at) < CHECK_INTERVAL_MS;
+    bool busy = upstream->tool != NULL || upstream->work != NULL || tools_busy(postgres->tools);
+    if (recently || busy || postgres->role.upstream_host[0] == '\0')
         return;
     upstream->asked_at = now;
     if (postgres->state == PG_UP)
-        goes_on_at(postgres, probe_state(postgres->probe)->view.position, true);
+        check_upstream_from(postgres, probe_state(postgres->probe)->view.position, true);
     else
-        ask_control(postgres);
+        run_controldata(postgres);
 }

@@ -1,5 +1,7 @@
-/* One round:  hello, collations (new connection) -> main -> pending (when asked) -> identify (standby)
- *             -> history (new timeline) -> taken over.  Any failure ends the round. */
+/* A round reads, in order: the server's identity and collations (on a new connection), the main
+ * query, the parameters (on request), IDENTIFY_SYSTEM (on a standby) and the history file (on a new
+ * timeline). It then publishes the results. A failure ends the round, except that the collations
+ * and IDENTIFY_SYSTEM are optional. */
 #include "sidecar/postgres/probe/probe.h"
 
 #include <stdio.h>
@@ -14,20 +16,22 @@
 #include "sidecar/postgres/probe/session.h"
 
 enum {
-    ROUND_MS = 3000, /* a round must have ended by then; statement_timeout is less */
-    BUSY_MS = 30,    /* between rounds while something is going on */
-    WATCH_MS = 333,  /* … while commits depend on a standby: S5 leaves 0.5 s for its return */
-    CALM_MS = 1000,
-    KNOCK_MS = 100,      /* between attempts while the server does not answer yet */
-    KNOCK_SLOW_MS = 500, /* … after KNOCK_FAST of them */
-    KNOCK_FAST = 100,
+    ROUND_MS = 3000, /* timeout of a round; statement_timeout is shorter */
+    BUSY_MS = 30,    /* interval between rounds while `busy` is set */
+    /* Interval while commits depend on a standby, for whose return S5 leaves 0.5 s, and while a
+     * standby does not stream. */
+    WATCH_MS = 333,
+    IDLE_MS = 1000,
+    RETRY_MS = 100,      /* interval while the server does not answer queries */
+    SLOW_RETRY_MS = 500, /* the same after FAST_RETRIES failures */
+    FAST_RETRIES = 100,
     SETTINGS_AGAIN_MS = 1000,
     STALE_MS = 5000, /* of consecutive failures, until the last result no longer counts */
 };
 
 struct history_job {
     struct probe *probe;
-    struct place place;
+    struct place paths;
     uint32_t tli;
     struct timeline timeline;
     char *file;
@@ -37,7 +41,7 @@ struct history_job {
 
 struct probe {
     struct loop *loop;
-    const struct place *place;
+    const struct place *paths;
     probe_changed_fn *changed;
     void *arg;
     struct session *session;
@@ -49,11 +53,11 @@ struct probe {
     uint64_t child;
     bool busy;
     bool in_round;
-    bool again; /* asked for while a round ran */
+    bool repeat; /* a round was requested while one was running */
     bool settings_due;
-    struct mono settings_again; /* the server takes a while to reload: ask twice */
-    unsigned hello_for;         /* the connection that was greeted */
-    unsigned knocks;
+    struct mono settings_again;     /* a reload takes time, so read the parameters again then */
+    unsigned identified_connection; /* the connection on which probe_hello_sql ran */
+    unsigned failures;
     struct mono stale_at; /* MONO_NEVER: the last round did not fail */
     struct mono deadline; /* of this round */
     struct probe_round round;
@@ -63,7 +67,7 @@ struct probe {
 };
 
 static void begin_round(void *arg);
-static void on_lost(void *arg);
+static void on_session_lost(void *arg);
 
 static struct probe_state empty_state(void)
 {
@@ -76,21 +80,21 @@ static struct probe_state empty_state(void)
 }
 
 struct probe *probe_new(struct loop *loop, const struct config *const *config,
-                        const struct place *place, probe_changed_fn *changed, void *arg)
+                        const struct place *paths, probe_changed_fn *changed, void *arg)
 {
     struct probe *probe = mem_struct(struct probe);
     struct session_options options = {
-        .host = place->local_host,
-        .port = &place->port,
+        .host = paths->local_host,
+        .port = &paths->port,
         .config = config,
         .application_name = "pgvigil",
         .settings = "-c statement_timeout=2500 -c lock_timeout=1000",
     };
     probe->loop = loop;
-    probe->place = place;
+    probe->paths = paths;
     probe->changed = changed;
     probe->arg = arg;
-    probe->session = session_new(loop, &options, on_lost, probe);
+    probe->session = session_new(loop, &options, on_session_lost, probe);
     options.application_name = "pgvigil_timeline";
     options.replication = true;
     probe->replication = session_new(loop, &options, NULL, NULL);
@@ -120,30 +124,30 @@ const struct probe_state *probe_state(const struct probe *probe)
     return &probe->state;
 }
 
-void probe_see_members(struct probe *probe, const struct store_view *store)
+void probe_see_members(struct probe *probe, const struct store_view *dcs)
 {
     probe->members.n = 0;
-    for (size_t i = 0; i < store->n_peers; i++)
-        names_add(&probe->members, store->peers[i].member.name);
+    for (size_t i = 0; i < dcs->n_peers; i++)
+        names_add(&probe->members, dcs->peers[i].member.name);
 }
 
-/* ---- pace ---- */
+/* ---- scheduling ---- */
 
-static int64_t pause_ms(const struct probe *probe)
+static int64_t round_interval_ms(const struct probe *probe)
 {
     if (!probe->state.queryable)
-        return probe->knocks < KNOCK_FAST ? KNOCK_MS : KNOCK_SLOW_MS;
+        return probe->failures < FAST_RETRIES ? RETRY_MS : SLOW_RETRY_MS;
     if (probe->busy)
         return BUSY_MS;
     bool watched = !probe->state.view.in_recovery && probe->state.view.ssn != SSN_EMPTY;
-    return watched || probe->state.not_streaming_since.ms != MONO_NEVER.ms ? WATCH_MS : CALM_MS;
+    return watched || probe->state.not_streaming_since.ms != MONO_NEVER.ms ? WATCH_MS : IDLE_MS;
 }
 
 static void end_round(struct probe *probe)
 {
     probe->in_round = false;
-    source_arm_in(probe->timer, probe->again ? 0 : pause_ms(probe));
-    probe->again = false;
+    source_arm_in(probe->timer, probe->repeat ? 0 : round_interval_ms(probe));
+    probe->repeat = false;
     probe->changed(probe->arg);
 }
 
@@ -152,7 +156,7 @@ void probe_look(struct probe *probe)
     if (!probe->running)
         return;
     if (probe->in_round)
-        probe->again = true;
+        probe->repeat = true;
     else
         source_arm_in(probe->timer, 0);
 }
@@ -179,25 +183,25 @@ void probe_restart_follow(struct probe *probe)
     probe_look(probe);
 }
 
-static void stop(struct probe *probe)
+static void stop_probing(struct probe *probe)
 {
     session_close(probe->session);
     session_close(probe->replication);
     probe->history = source_free(probe->history);
     source_disarm(probe->timer);
     probe->in_round = false;
-    probe->again = false;
+    probe->repeat = false;
 }
 
 void probe_set_running(struct probe *probe, bool running, uint64_t child)
 {
     if (running == probe->running && (child == probe->child || !running))
         return;
-    stop(probe);
+    stop_probing(probe);
     probe->state = empty_state();
-    probe->hello_for = 0;
+    probe->identified_connection = 0;
     probe->stale_at = MONO_NEVER;
-    probe->knocks = 0;
+    probe->failures = 0;
     probe->settings_due = true;
     probe->settings_again = MONO_NEVER;
     probe->running = running;
@@ -206,23 +210,24 @@ void probe_set_running(struct probe *probe, bool running, uint64_t child)
         source_arm_in(probe->timer, 0);
 }
 
-/* The server closed the kept session: it goes down, or somebody ended us. Look at once. */
-static void on_lost(void *arg)
+/* The server closed the idle session: it is shutting down, or the backend was terminated. */
+static void on_session_lost(void *arg)
 {
     probe_look(arg);
 }
 
 /* ---- the end of a round ---- */
 
-static void log_trouble(struct probe *probe, const char *text)
+static void record_error(struct probe *probe, const char *text)
 {
     if (strcmp(probe->state.trouble, text) != 0)
         log_debug("probe: %s", text);
     snprintf(probe->state.trouble, sizeof(probe->state.trouble), "%.500s", text);
 }
 
-/* The server is gone, starting, stopping, or will not let us in: not merely slow or full. */
-static bool is_lost(const struct session_answer *answer)
+/* Returns whether the server is gone, starting, stopping or rejecting the login, rather than merely
+ * slow or out of connections. */
+static bool is_session_lost(const struct session_answer *answer)
 {
     return answer->code == ERR_UNREACHABLE || text_starts_with(answer->sqlstate, "57P") ||
            text_starts_with(answer->sqlstate, "28") || text_starts_with(answer->sqlstate, "3D");
@@ -237,7 +242,7 @@ static bool keeps_failing(struct probe *probe, const struct session_answer *answ
     return !mono_before(now, probe->stale_at);
 }
 
-/* Design part 2: "too many connections" and "starting up" are answers of a living server. */
+/* Errors such as "too many connections" and "starting up" count as responses of a live server. */
 static void fail_round(struct probe *probe, const struct session_answer *answer)
 {
     struct probe_state *state = &probe->state;
@@ -245,14 +250,14 @@ static void fail_round(struct probe *probe, const struct session_answer *answer)
         state->answered_at = loop_now(probe->loop);
     state->facts.answered_at = state->answered_at;
     state->stale = keeps_failing(probe, answer);
-    /* A slow answer does not make a server go: the guard's word does. But what is said about its
-     * role must not be older than a lost session. */
-    if (is_lost(answer) || state->stale)
+    /* A slow response does not mean that the server is down; only the guard reports that. After a
+     * lost session, however, the role that was last seen is no longer trusted. */
+    if (is_session_lost(answer) || state->stale)
         state->queryable = false;
     state->view.crashed |= state->answered && strcmp(answer->sqlstate, "57P03") == 0;
     state->facts.queryable = state->queryable;
-    probe->knocks++;
-    log_trouble(probe, answer->err->text);
+    probe->failures++;
+    record_error(probe, answer->err->text);
     end_round(probe);
 }
 
@@ -264,7 +269,7 @@ static int64_t stalled_ms(const struct probe_state *last, const struct probe_sta
     return last->view.stalled_ms + mono_diff(next->viewed_at, last->viewed_at);
 }
 
-static void take_over(struct probe *probe)
+static void publish_round(struct probe *probe)
 {
     struct probe_state *next = &probe->round.next;
     next->queryable = true;
@@ -283,7 +288,7 @@ static void take_over(struct probe *probe)
     struct probe_lists spare = probe->lists;
     probe->lists = probe->round_lists;
     probe->round_lists = spare;
-    probe->knocks = 0;
+    probe->failures = 0;
     end_round(probe);
 }
 
@@ -292,9 +297,9 @@ static void take_over(struct probe *probe)
 static void read_history(void *arg)
 {
     struct history_job *job = arg;
-    job->code = datadir_history(&job->place, job->tli, &job->timeline, &job->err);
+    job->code = datadir_history(&job->paths, job->tli, &job->timeline, &job->err);
     if (job->code == ERR_OK && job->timeline.n == LIMIT_TIMELINES)
-        job->file = datadir_history_file(&job->place, job->tli);
+        job->file = datadir_history_file(&job->paths, job->tli);
 }
 
 static void free_history_job(void *arg)
@@ -318,7 +323,7 @@ static void on_history(void *arg)
         probe->round.next.view.timeline = job->timeline;
         free(probe->history_file);
         probe->history_file = job->file;
-        take_over(probe);
+        publish_round(probe);
     } else {
         const struct session_answer answer = { .code = ERR_PROTOCOL, .err = &job->err };
         fail_round(probe, &answer);
@@ -326,25 +331,25 @@ static void on_history(void *arg)
     free(job);
 }
 
-/* Timelines are compared by content (design part 6), so that a round without it is not taken over:
- * positions of a new timeline under an old history would be wrong. */
-static void ask_history(struct probe *probe)
+/* Timelines are compared by their histories, so a round is not published without the history:
+ * positions on a new timeline would be misread with the old one. */
+static void load_history(struct probe *probe)
 {
     if (probe->round.next.view.timeline.tli == probe->round.timeline) {
-        take_over(probe);
+        publish_round(probe);
         return;
     }
     struct history_job *job = mem_struct(struct history_job);
     job->probe = probe;
-    job->place = *probe->place;
+    job->paths = *probe->paths;
     job->tli = probe->round.timeline;
     probe->history = loop_work(probe->loop, read_history, on_history, free_history_job, job);
 }
 
-/* ---- questions ---- */
+/* ---- queries ---- */
 
-static void ask(struct probe *probe, struct session *session, const char *sql, int columns,
-                session_done_fn *done)
+static void send_query(struct probe *probe, struct session *session, const char *sql, int columns,
+                       session_done_fn *done)
 {
     const struct session_query query = {
         .sql = sql,
@@ -362,27 +367,27 @@ static void on_identify(void *arg, const struct session_answer *answer)
 {
     struct probe *probe = arg;
     lsn_t position = LSN_NONE;
-    /* Without a free walsender there is still what the main query tells. */
+    /* If this fails, for example without a free WAL sender, the main query's values are used. */
     if (answer->code != ERR_OK) {
         log_debug("probe: IDENTIFY_SYSTEM: %s", answer->err->text);
     } else if (lsn_parse(PQgetvalue(answer->result, 0, 2), &position)) {
         probe->round.timeline = (uint32_t)strtoul(PQgetvalue(answer->result, 0, 1), NULL, 10);
         probe->round.position = position;
     }
-    ask_history(probe);
+    load_history(probe);
 }
 
-static void ask_replication(struct probe *probe)
+static void identify_if_standby(struct probe *probe)
 {
     if (probe->round.in_recovery) {
-        ask(probe, probe->replication, "IDENTIFY_SYSTEM", 3, on_identify);
+        send_query(probe, probe->replication, "IDENTIFY_SYSTEM", 3, on_identify);
         return;
     }
     session_close(probe->replication);
-    ask_history(probe);
+    load_history(probe);
 }
 
-static void on_pending(void *arg, const struct session_answer *answer)
+static void on_pending_settings(void *arg, const struct session_answer *answer)
 {
     struct probe *probe = arg;
     if (answer->code != ERR_OK) {
@@ -392,7 +397,7 @@ static void on_pending(void *arg, const struct session_answer *answer)
     probe->settings_due = false;
     probe_lists_read_settings(probe->round.lists, PQgetvalue(answer->result, 0, 0),
                               &probe->round.next);
-    ask_replication(probe);
+    identify_if_standby(probe);
 }
 
 static bool settings_due(struct probe *probe)
@@ -403,7 +408,7 @@ static bool settings_due(struct probe *probe)
     return true;
 }
 
-static void on_main(void *arg, const struct session_answer *answer)
+static void on_main_result(void *arg, const struct session_answer *answer)
 {
     struct probe *probe = arg;
     struct err err = { .code = ERR_OK };
@@ -411,9 +416,9 @@ static void on_main(void *arg, const struct session_answer *answer)
         fail_round(probe, answer);
         return;
     }
-    if (session_connections(probe->session) != probe->hello_for) {
-        probe->again = true; /* another connection than the one that was greeted */
-        probe->hello_for = 0;
+    if (session_connections(probe->session) != probe->identified_connection) {
+        probe->repeat = true; /* the session has reconnected since probe_hello_sql ran */
+        probe->identified_connection = 0;
         end_round(probe);
         return;
     }
@@ -421,18 +426,18 @@ static void on_main(void *arg, const struct session_answer *answer)
         const struct session_answer bad = { .code = ERR_PROTOCOL, .err = &err };
         fail_round(probe, &bad);
     } else if (settings_due(probe)) {
-        ask(probe, probe->session, probe_pending_sql, 1, on_pending);
+        send_query(probe, probe->session, probe_pending_sql, 1, on_pending_settings);
     } else {
-        ask_replication(probe);
+        identify_if_standby(probe);
     }
 }
 
-static void ask_main(struct probe *probe)
+static void send_main_query(struct probe *probe)
 {
-    ask(probe, probe->session, probe_main_sql, PROBE_MAIN_COLUMNS, on_main);
+    send_query(probe, probe->session, probe_main_sql, PROBE_MAIN_COLUMNS, on_main_result);
 }
 
-/* Only people are told of them: a server that cannot say is none the worse. */
+/* Collation mismatches are only reported to users, so a failure does not end the round. */
 static void on_collations(void *arg, const struct session_answer *answer)
 {
     struct probe *probe = arg;
@@ -441,19 +446,19 @@ static void on_collations(void *arg, const struct session_answer *answer)
         text_copy(facts->collations, sizeof(facts->collations), PQgetvalue(answer->result, 0, 0));
     else
         log_debug("probe: collations: %s", answer->err->text);
-    ask_main(probe);
+    send_main_query(probe);
 }
 
-static void on_hello(void *arg, const struct session_answer *answer)
+static void on_server_info(void *arg, const struct session_answer *answer)
 {
     struct probe *probe = arg;
     if (answer->code != ERR_OK) {
         fail_round(probe, answer);
         return;
     }
-    probe->hello_for = session_connections(probe->session);
+    probe->identified_connection = session_connections(probe->session);
     probe_read_hello(answer->result, &probe->round.next);
-    ask(probe, probe->session, probe_collations_sql, 1, on_collations);
+    send_query(probe, probe->session, probe_collations_sql, 1, on_collations);
 }
 
 static void begin_round(void *arg)
@@ -464,8 +469,8 @@ static void begin_round(void *arg)
     probe->round = (struct probe_round){ .next = probe->state,
                                          .lists = &probe->round_lists,
                                          .members = &probe->members };
-    if (probe->hello_for == 0 || session_backend_pid(probe->session) == 0)
-        ask(probe, probe->session, probe_hello_sql, PROBE_HELLO_COLUMNS, on_hello);
+    if (probe->identified_connection == 0 || session_backend_pid(probe->session) == 0)
+        send_query(probe, probe->session, probe_hello_sql, PROBE_HELLO_COLUMNS, on_server_info);
     else
-        ask_main(probe);
+        send_main_query(probe);
 }

@@ -1,7 +1,7 @@
 #pragma once
-/* Asks the running Postgres how it is: one combined query on a kept session, on a standby also
- * IDENTIFY_SYSTEM (the only exact word on its timeline), and the timeline's history from the disk.
- * A round is taken over as a whole or not at all. Decides nothing. */
+/* Polls the running PostgreSQL server. Each round runs one combined query on a persistent session.
+ * On a standby it also runs IDENTIFY_SYSTEM, the only exact source of the timeline. The timeline
+ * history is read from the disk. The results of a round are published together or not at all. */
 #include <stdbool.h>
 
 #include "loop/loop.h"
@@ -14,54 +14,59 @@
 struct probe;
 typedef void probe_changed_fn(void *arg);
 
-/* A parameter as the running server has it. */
+/* A parameter's value in the running server. */
 struct probe_setting {
     char name[LIMIT_NAME];
-    char value[PG_VALUE_MAX]; /* cut where longer */
-    bool pending;             /* the server itself says that it waits for a restart */
+    char value[PG_VALUE_MAX]; /* truncated if longer */
+    bool pending;             /* pending_restart in pg_settings */
 };
 
-/* What the last rounds brought, of the postmaster that runs now. */
+/* The results of the latest rounds, for the current postmaster. */
 struct probe_state {
-    bool answered;  /* this postmaster has answered a query at least once */
-    bool queryable; /* and the last attempt did, too, or failed for want of a connection slot */
-    bool stale;     /* rounds have been failing for seconds; implies !queryable */
-    struct mono answered_at; /* any word of a living server; MONO_NEVER: none */
-    struct mono viewed_at;   /* when `view` was taken over; MONO_NEVER: there is none */
+    bool answered; /* this postmaster has answered a query at least once */
+    /* The results are usable. A slow or full server keeps this set until `stale`. */
+    bool queryable;
+    bool stale;              /* rounds have been failing for seconds; implies !queryable */
+    struct mono answered_at; /* time of the last response, even an error; MONO_NEVER: none */
+    struct mono viewed_at;   /* when `view` was last updated; MONO_NEVER: not yet */
     uint64_t system_id;
     int64_t oldest_waiter; /* identifies the oldest commit that waits for a standby; 0: none */
     lsn_t oldest_waiter_lsn;
     struct stall_sample stall;
-    struct pg_view view;     /* in_recovery, timeline, position, streaming, ssn, ssn_names, waiters,
-                               walsenders, checkpointed: the rest is empty */
-    struct pg_facts facts;   /* state, role, pending, progress are others' to fill */
-    unsigned settings_round; /* counts answers; 0: none yet */
-    size_t n_settings;       /* those of the command line, and those that wait for a restart */
+    /* Only the fields that the server reports are set: role, timeline, positions, replication state
+     * and waiting commits. */
+    struct pg_view view;
+    struct pg_facts facts;   /* state, role, pending and progress are filled in by facts_fill */
+    unsigned settings_round; /* number of times `settings` was read; 0: not yet */
+    size_t n_settings;       /* command-line parameters, and those that are pending a restart */
     struct probe_setting *settings;
-    struct mono not_streaming_since;   /* standby; MONO_NEVER once a stream works */
+    struct mono not_streaming_since;   /* on a standby; MONO_NEVER once streaming works */
     lsn_t stream_lost_at;              /* the replay position at that time */
-    struct mono stream_seen_since;     /* 0: the last round saw none */
+    struct mono stream_seen_since;     /* 0: the last round saw no streaming */
     struct mono shown_streaming_until; /* MONO_NEVER while it streams; 0: it never did */
-    char trouble[512];                 /* why it cannot be asked; "" */
+    char trouble[512];                 /* why the server cannot be queried, or "" */
 };
 
-/* `config` as in session_options; the place is borrowed. `changed` is called after every round, good or bad. */
+/* `config` is as in session_options, and `paths` is borrowed. `changed` is called after every
+ * round, even a failed one. */
 struct probe *probe_new(struct loop *loop, const struct config *const *config,
-                        const struct place *place, probe_changed_fn *changed, void *arg);
+                        const struct place *paths, probe_changed_fn *changed, void *arg);
 struct probe *probe_free(struct probe *probe);
 const struct probe_state *probe_state(const struct probe *probe);
 /* The server's history file, if it may have more entries than the view; else NULL. */
 const char *probe_history_file(const struct probe *probe);
 
-/* A postmaster runs, or may run (`child` tells one from the next): ask. Otherwise: close and forget. */
+/* Starts probing if a postmaster is or may be running. Otherwise closes the sessions and discards
+ * the state. `child` distinguishes one postmaster from the next. */
 void probe_set_running(struct probe *probe, bool running, uint64_t child);
-/* In every cycle: the members, whose WAL senders must be in the view. */
-void probe_see_members(struct probe *probe, const struct store_view *store);
-/* Look often: something is going on. */
+/* Call once per cycle. Sets the members whose WAL senders must be in the view. */
+void probe_see_members(struct probe *probe, const struct store_view *dcs);
+/* While `busy` is set, rounds run at a short interval. */
 void probe_set_busy(struct probe *probe, bool busy);
-/* Look now, or right after the round that runs. */
+/* Starts a round now, or right after the current one. */
 void probe_look(struct probe *probe);
-/* A reload was sent, or settings have changed: ask for parameters that wait for a restart, too. */
+/* Like probe_look, and also reads the parameters that are pending a restart. Call after a reload or
+ * a change of the settings. */
 void probe_look_at_settings(struct probe *probe);
-/* Forget since when nothing was streamed: there is another upstream. */
+/* Resets the time since which the standby has not streamed. Call when its upstream changes. */
 void probe_restart_follow(struct probe *probe);

@@ -98,7 +98,7 @@ static bool holds_slot(const struct pg_facts *facts, const struct pg_walsender_f
     return slot != NULL && slot->physical && slot->active_pid == sender->pid;
 }
 
-/* One row for each name; PostgreSQL compares names of synchronous standbys without regard to case. */
+/* Keeps one entry for each name. PostgreSQL compares standby names without regard to case. */
 static void add_sender(struct pg_view *view, const struct pg_facts *facts,
                        const struct pg_walsender_fact *fact, const json_t *row)
 {
@@ -135,7 +135,8 @@ static bool is_among(const struct names *names, const char *name)
 
 enum rank { RANK_MEMBER, RANK_SYNCHRONOUS, RANK_OTHER, RANKS };
 
-static enum rank rank_of(const char *name, const struct names *members, const struct pg_view *view)
+static enum rank sender_rank(const char *name, const struct names *members,
+                             const struct pg_view *view)
 {
     if (is_among(members, name))
         return RANK_MEMBER;
@@ -154,7 +155,7 @@ enum err_code probe_lists_read_senders(struct probe_lists *lists, const char *js
     for (enum rank rank = 0; rank < RANKS; rank++) {
         for (size_t i = 0; i < json_array_size(rows); i++) {
             const json_t *row = json_array_get(rows, i);
-            if (rank_of(string_at(row, 2), members, view) != rank)
+            if (sender_rank(string_at(row, 2), members, view) != rank)
                 continue;
             struct pg_walsender_fact *fact = &facts->walsenders[facts->n_walsenders++];
             read_sender(row, fact);

@@ -1,6 +1,6 @@
 #pragma once
-/* The replication slots, WAL senders and parameters of one probe round. The lists are always complete: a slot that they
- * lack does not exist. Only the server's settings bound them. */
+/* The replication slots, WAL senders and parameters of one probe round. The lists are always
+ * complete: a slot that they lack does not exist. Only the server's settings bound them. */
 #include "base/err.h"
 #include "sidecar/postgres/probe/probe.h"
 
@@ -19,12 +19,13 @@ void probe_lists_done(struct probe_lists *lists);
 /* `json` is a column of probe_main_sql. Errors: ERR_PROTOCOL. */
 enum err_code probe_lists_read_slots(struct probe_lists *lists, const char *json,
                                      struct pg_facts *facts, struct err *err);
-/* After the slots and view->ssn_names. The view has room for few senders, so those of `members` come first,
- * then those in synchronous_standby_names. Errors: ERR_PROTOCOL. */
+/* Call after the slots and synchronous_standby_names have been read. The view has room for only a
+ * few senders, so those of `members` come first, then those in synchronous_standby_names. Errors:
+ * ERR_PROTOCOL. */
 enum err_code probe_lists_read_senders(struct probe_lists *lists, const char *json,
                                        const struct names *members, struct pg_facts *facts,
                                        struct pg_view *view, struct err *err);
-/* Most rounds do not ask for parameters, and keep those of `state`. */
+/* Copies the parameters of `state` into `lists`. Most rounds do not query them again. */
 void probe_lists_keep_settings(struct probe_lists *lists, struct probe_state *state);
 /* `json` is the result of probe_pending_sql. */
 void probe_lists_read_settings(struct probe_lists *lists, const char *json,

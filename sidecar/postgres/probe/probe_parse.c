@@ -16,7 +16,8 @@ const char *const probe_hello_sql =
     " current_setting('data_checksums'), current_setting('wal_log_hints'),"
     " current_setting('archive_mode')";
 
-/* The version is the C library's or ICU's: the one that the database was made with, and this server's. */
+/* Lists the databases whose recorded collation version differs from that of this server's C library
+ * or ICU. */
 const char *const probe_collations_sql =
     "SELECT CASE WHEN sum(octet_length(datname::text) + 2) < 300"
     " THEN string_agg(datname, ', ' ORDER BY datname) ELSE"
@@ -24,8 +25,8 @@ const char *const probe_collations_sql =
     " || ' more' END FROM pg_database"
     " WHERE datcollversion <> coalesce(pg_database_collation_actual_version(oid), '')";
 
-/* Parameters that wait for a restart. What we gave on the command line never says so itself
- * (patroni-compat 1.3): its owner compares. */
+/* Reads the parameters that are pending a restart. PostgreSQL never sets pending_restart for those
+ * on the command line, so they are always returned, and the caller compares them. */
 const char *const probe_pending_sql =
     "SELECT coalesce(json_agg(json_build_array(name, current_setting(name, true),"
     " pending_restart)), '[]') FROM pg_settings WHERE pending_restart OR name IN"
@@ -43,7 +44,7 @@ enum column {
     COL_REPLAY_TIME,
     COL_PAUSED,
     COL_PRIMARY_TLI,
-    COL_SSN,
+    COL_SYNC_NAMES,
     COL_RESTORE,
     COL_WAITERS,
     COL_CHECKPOINT_TLI,
@@ -61,10 +62,11 @@ enum column {
 };
 _Static_assert((int)COL_MAX == (int)PROBE_MAIN_COLUMNS, "as many as are selected");
 
-/* `rec` is asked once (OFFSET 0 keeps the planner from asking again for each use). The probe of S2
- * waits on purpose and is not counted. Before PostgreSQL 17, a slot has no `failover` and `synced`, and the
- * names refer to the outer query. The functions are those under the system views, whose joins
- * made most of the planning; a promotion has every session plan anew, just when clients wait for it. */
+/* OFFSET 0 makes the planner evaluate `rec` only once. The probe commit of S2 waits on purpose and
+ * is not counted. Before PostgreSQL 17, a slot has no `failover` and `synced`, and those names
+ * refer to the outer query. The query calls the functions behind the system views, because the
+ * views' joins dominate planning time, and a promotion makes every session plan again while clients
+ * are waiting. */
 const char *const probe_main_sql =
     "SELECT rec::int,"
     " CASE WHEN NOT rec THEN pg_current_wal_flush_lsn() END,"
@@ -92,8 +94,9 @@ const char *const probe_main_sql =
     " (SELECT json_build_array(status, received_tli, written_lsn, latest_end_lsn)"
     "   FROM pg_stat_get_wal_receiver() WHERE pid IS NOT NULL),"
     " current_setting('primary_conninfo') <> '',"
-    /* After a restart, a standby reports less WAL than it has flushed until replay has reached the end. It
-     * has then asked for a stream, or waits to try again. CASE reads the position last. */
+    /* After a restart, a standby reports less WAL than it has flushed until replay has reached the
+     * end. By then it has requested streaming, or is waiting to retry. CASE ensures that the
+     * position is read last. */
     " CASE WHEN rec AND current_setting('primary_conninfo') = '' THEN CASE WHEN"
     "   (SELECT bool_and(CASE backend_type WHEN 'walreceiver' THEN false WHEN 'startup' THEN"
     "   pg_last_wal_receive_lsn() IS NOT NULL OR wait_event = 'RecoveryRetrieveRetryInterval' END)"
@@ -162,7 +165,8 @@ static uint32_t read_receiver(const char *text, struct pg_facts *facts)
 
 /* ---- the round ---- */
 
-/* A commit is flushed locally before it waits, so the flush position at first sight bounds it. */
+/* A commit is flushed locally before it waits, so the flush position at which the waiter is first
+ * seen is an upper bound of its LSN. */
 static void read_oldest_waiter(const PGresult *result, struct probe_round *round)
 {
     struct probe_state *next = &round->next;
@@ -187,9 +191,10 @@ static void read_primary(const PGresult *result, struct probe_round *round)
     round->next.not_streaming_since = MONO_NEVER;
 }
 
-/* The receiver reports "streaming" for a moment on each attempt that the upstream refuses, for example
- * because it has removed the WAL. A stream works once replay has advanced or it has lasted. */
-static void follow_stream(struct probe_state *next, bool has_upstream, struct mono now)
+/* The receiver reports "streaming" for a moment on each attempt that the upstream refuses, for
+ * example because it has removed the WAL. Streaming counts as working once replay has advanced, or
+ * after STEADY_STREAM_MS. */
+static void track_streaming(struct probe_state *next, bool has_upstream, struct mono now)
 {
     const struct pg_facts *facts = &next->facts;
     mono_keep_since(&next->stream_seen_since, facts->streaming, now);
@@ -224,7 +229,8 @@ static enum replay_wait replay_wait_of(const char *event)
     return REPLAY_UNKNOWN;
 }
 
-/* While it has no WAL, the startup process alternates between the stream, the archive and a sleep. */
+/* While it has no WAL, the startup process alternates between the stream, the archive and a
+ * sleep. */
 static void read_replay(const PGresult *result, const struct pg_facts *facts, struct pg_view *view)
 {
     enum replay_wait wait =
@@ -249,7 +255,7 @@ static void read_standby(const PGresult *result, struct mono now, struct probe_r
     facts->paused = strcmp(column(result, COL_PAUSED), "1") == 0;
     uint32_t receiver = read_receiver(column(result, COL_RECEIVER), facts);
     facts->archive_recovery = !facts->streaming && *column(result, COL_RESTORE) != '\0';
-    /* Only until IDENTIFY_SYSTEM has told. */
+    /* Provisional values, which IDENTIFY_SYSTEM replaces. */
     round->position = facts->replayed;
     round->timeline = receiver > recovery ? receiver : recovery;
     if (checkpoint > round->timeline)
@@ -262,7 +268,7 @@ static void read_standby(const PGresult *result, struct mono now, struct probe_r
     else if (shown_until->ms == MONO_NEVER.ms)
         *shown_until = mono_add(now, SHOWN_STREAMING_MS);
     facts->shown_streaming = mono_before(now, *shown_until);
-    follow_stream(&round->next, strcmp(column(result, COL_CONNINFO), "t") == 0, now);
+    track_streaming(&round->next, strcmp(column(result, COL_CONNINFO), "t") == 0, now);
 }
 
 static void clear_round(struct probe_round *round)
@@ -286,7 +292,7 @@ enum err_code probe_read_main(const PGresult *result, struct mono now, struct pr
     probe_lists_keep_settings(ret->lists, &ret->next);
     ret->in_recovery = strcmp(column(result, COL_RECOVERY), "1") == 0;
     facts->archiver_failed = strcmp(column(result, COL_ARCHIVER_FAILED), "t") == 0;
-    text_copy(facts->ssn, sizeof(facts->ssn), column(result, COL_SSN));
+    text_copy(facts->ssn, sizeof(facts->ssn), column(result, COL_SYNC_NAMES));
     view->ssn = ssn_parse(facts->ssn, &view->ssn_names, &view->ssn_any);
     view->final_position = to_lsn(column(result, COL_FINAL));
     if (probe_lists_read_slots(ret->lists, column(result, COL_SLOTS), facts, err) != ERR_OK ||

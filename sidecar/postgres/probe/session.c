@@ -13,8 +13,8 @@
 #include "sidecar/postgres/datadir/place.h"
 #include "sidecar/postgres/probe/session_settings.h"
 
-/*   closed -> connecting -> idle -> sending -> reading -> idle
- *      ^__________|__________|_________|__________|            */
+/* The states are passed in this order, and a finished query returns to SESSION_IDLE. A failure in
+ * any state leads to SESSION_CLOSED. */
 enum session_state {
     SESSION_CLOSED,
     SESSION_CONNECTING,
@@ -23,7 +23,7 @@ enum session_state {
     SESSION_READING
 };
 
-/* What a step waits for (style A11). */
+/* What a non-blocking step is waiting for. */
 enum want { WANT_READ, WANT_WRITE, WANT_BOTH, WANT_NOTHING, FAILED };
 
 enum { MAX_KEYWORDS = 24, SQL_MAX = 1 << 16 };
@@ -35,9 +35,9 @@ struct session {
     char *application_name, *settings;
     const struct config *const *config;
     bool replication;
-    bool crowded;  /* clients have every connection: by one of the walsenders' */
-    bool previous; /* this attempt logs in with the previous password */
-    int version;   /* of the server, from the last connection; 0: not known */
+    bool as_walsender;          /* max_connections is exhausted: connect as a WAL sender */
+    bool use_previous_password; /* this attempt logs in with the previous password */
+    int version;                /* the server's version at the last connection; 0: not known */
     session_lost_fn *lost;
     void *lost_arg;
 
@@ -52,8 +52,8 @@ struct session {
     bool sent;
     bool timed_out;
     char *sql;
-    bool again;
-    char *prepared; /* the text that this connection can be asked again; NULL: none */
+    bool prepare;
+    char *prepared; /* the SQL of this connection's prepared statement; NULL: none */
     const struct session_message *messages;
     size_t n_messages;
     enum session_shape shape;
@@ -65,7 +65,7 @@ struct session {
 
 static void on_socket(void *arg, int events);
 static void on_deadline(void *arg);
-static void advance(void *arg);
+static void advance_session(void *arg);
 
 struct session *session_new(struct loop *loop, const struct session_options *options,
                             session_lost_fn *lost, void *arg)
@@ -82,7 +82,7 @@ struct session *session_new(struct loop *loop, const struct session_options *opt
     session->lost = lost;
     session->lost_arg = arg;
     session->deadline = loop_timer(loop, on_deadline, session);
-    session->begin = loop_defer(loop, advance, session);
+    session->begin = loop_defer(loop, advance_session, session);
     return session;
 }
 
@@ -113,7 +113,7 @@ static void disconnect(struct session *session)
     session->state = SESSION_CLOSED;
 }
 
-static void forget_query(struct session *session)
+static void reset_query(struct session *session)
 {
     session->busy = false;
     session->sent = false;
@@ -125,7 +125,7 @@ static void forget_query(struct session *session)
 
 void session_close(struct session *session)
 {
-    forget_query(session);
+    reset_query(session);
     disconnect(session);
 }
 
@@ -146,7 +146,7 @@ unsigned session_connections(const struct session *session)
     return session->connections;
 }
 
-static void ignore_notice(void *arg, const PGresult *notice)
+static void log_notice(void *arg, const PGresult *notice)
 {
     (void)arg;
     log_debug("postgres: %s", PQresultErrorField(notice, PG_DIAG_MESSAGE_PRIMARY));
@@ -158,7 +158,7 @@ struct keywords {
     const char *value[MAX_KEYWORDS + 1];
 };
 
-static void put(struct keywords *keywords, const char *name, const char *value)
+static void add_keyword(struct keywords *keywords, const char *name, const char *value)
 {
     if (value == NULL)
         return;
@@ -168,24 +168,25 @@ static void put(struct keywords *keywords, const char *name, const char *value)
     keywords->n++;
 }
 
-static void put_login(struct keywords *keywords, const struct config_login *login, bool local)
+static void add_login_keywords(struct keywords *keywords, const struct config_login *login,
+                               bool local)
 {
-    put(keywords, "user", login->username);
-    /* Never NULL: libpq would look for a file. */
-    put(keywords, "password", login->password != NULL ? login->password : "");
-    put(keywords, "sslmode", local ? "disable" : login->sslmode);
-    put(keywords, "sslkey", login->sslkey);
-    put(keywords, "sslcert", login->sslcert);
-    put(keywords, "sslpassword", login->sslpassword);
-    put(keywords, "sslrootcert", login->sslrootcert);
-    put(keywords, "sslcrl", login->sslcrl);
-    put(keywords, "sslcrldir", login->sslcrldir);
+    add_keyword(keywords, "user", login->username);
+    /* Never NULL, or libpq would read the password file. */
+    add_keyword(keywords, "password", login->password != NULL ? login->password : "");
+    add_keyword(keywords, "sslmode", local ? "disable" : login->sslmode);
+    add_keyword(keywords, "sslkey", login->sslkey);
+    add_keyword(keywords, "sslcert", login->sslcert);
+    add_keyword(keywords, "sslpassword", login->sslpassword);
+    add_keyword(keywords, "sslrootcert", login->sslrootcert);
+    add_keyword(keywords, "sslcrl", login->sslcrl);
+    add_keyword(keywords, "sslcrldir", login->sslcrldir);
     if (!local && PQlibVersion() >= 170000)
-        put(keywords, "sslnegotiation", login->sslnegotiation);
-    /* Kerberos libraries block; whoever configured it wants it. */
-    put(keywords, "gssencmode", login->gssencmode != NULL ? login->gssencmode : "disable");
-    put(keywords, "krbsrvname", login->krbsrvname);
-    put(keywords, "channel_binding", login->channel_binding);
+        add_keyword(keywords, "sslnegotiation", login->sslnegotiation);
+    /* Kerberos libraries block, so GSS encryption is off unless it is configured. */
+    add_keyword(keywords, "gssencmode", login->gssencmode != NULL ? login->gssencmode : "disable");
+    add_keyword(keywords, "krbsrvname", login->krbsrvname);
+    add_keyword(keywords, "channel_binding", login->channel_binding);
 }
 
 static enum want connect_start(struct session *session)
@@ -200,34 +201,36 @@ static enum want connect_start(struct session *session)
     snprintf(port, sizeof(port), "%d", *session->port);
     char name[LIMIT_URL];
     bool named = !local && config_listen_name(pg->listen, name);
-    put(&keywords, "host", named ? name : place_host_name(session->host));
-    put(&keywords, "hostaddr", local ? NULL : session->host); /* the name is not looked up */
-    put(&keywords, "port", port);
-    put(&keywords, "dbname", session->database != NULL ? session->database : pg->database);
-    put(&keywords, "application_name", session->application_name);
-    put(&keywords, "options", text_str(&options));
-    put(&keywords, "replication", session->replication || session->crowded ? "database" : NULL);
-    put(&keywords, "client_encoding", "UTF8");
+    add_keyword(&keywords, "host", named ? name : place_host_name(session->host));
+    add_keyword(&keywords, "hostaddr",
+                local ? NULL : session->host); /* the name is not looked up */
+    add_keyword(&keywords, "port", port);
+    add_keyword(&keywords, "dbname", session->database != NULL ? session->database : pg->database);
+    add_keyword(&keywords, "application_name", session->application_name);
+    add_keyword(&keywords, "options", text_str(&options));
+    add_keyword(&keywords, "replication",
+                session->replication || session->as_walsender ? "database" : NULL);
+    add_keyword(&keywords, "client_encoding", "UTF8");
     struct config_login login = pg->superuser;
-    if (session->previous && login.previous_password != NULL)
+    if (session->use_previous_password && login.previous_password != NULL)
         login.password = login.previous_password;
-    put_login(&keywords, &login, local);
+    add_login_keywords(&keywords, &login, local);
     session->conn = PQconnectStartParams(keywords.name, keywords.value, 0);
     if (session->conn == NULL)
-        abort(); /* out of memory, as mem_new */
+        abort(); /* out of memory, handled as in mem_new */
     session->state = SESSION_CONNECTING;
     if (PQstatus(session->conn) == CONNECTION_BAD)
         return FAILED;
     /* The text of a refused connection carries no SQLSTATE otherwise. */
     PQsetErrorVerbosity(session->conn, PQERRORS_VERBOSE);
-    PQsetNoticeReceiver(session->conn, ignore_notice, NULL);
+    PQsetNoticeReceiver(session->conn, log_notice, NULL);
     return WANT_WRITE;
 }
 
-static enum want connected(struct session *session)
+static enum want finish_connect(struct session *session)
 {
     session->connections++;
-    session->crowded = false; /* the next one is tried as usual again */
+    session->as_walsender = false; /* the next connection is tried as a normal one first */
     session->state = SESSION_IDLE;
     PQsetErrorVerbosity(session->conn, PQERRORS_DEFAULT);
     return PQsetnonblocking(session->conn, 1) == 0 ? WANT_NOTHING : FAILED;
@@ -241,7 +244,8 @@ static enum want connect_step(struct session *session)
         const char *reported = PQparameterStatus(session->conn, "server_version");
         version = reported != NULL ? (int)strtol(reported, NULL, 10) * 10000 : 0;
     }
-    /* A server refuses parameters that it does not know, so the first connection omits newer ones. */
+    /* A server refuses parameters that it does not know, so the first connection omits newer
+     * ones. */
     if ((status == PGRES_POLLING_OK || status == PGRES_POLLING_FAILED) &&
         version > session->version && session_settings_differ(session->version, version)) {
         session->version = version;
@@ -254,7 +258,7 @@ static enum want connect_step(struct session *session)
     case PGRES_POLLING_WRITING:
         return WANT_WRITE;
     case PGRES_POLLING_OK:
-        return connected(session);
+        return finish_connect(session);
     case PGRES_POLLING_ACTIVE:
     case PGRES_POLLING_FAILED:
         return FAILED;
@@ -278,8 +282,8 @@ static enum want send_step(struct session *session)
     return WANT_READ;
 }
 
-/* As SQL: a walsender knows no other prepared statements. */
-static int send_again(struct session *session)
+/* Uses SQL PREPARE, because a WAL sender does not support the extended query protocol. */
+static int send_prepared(struct session *session)
 {
     if (session->prepared != NULL && strcmp(session->prepared, session->sql) == 0)
         return PQsendQuery(session->conn, "EXECUTE again");
@@ -291,7 +295,7 @@ static int send_again(struct session *session)
 static enum want query_start(struct session *session)
 {
     session->sent = true;
-    if ((session->again ? send_again(session) : PQsendQuery(session->conn, session->sql)) == 0)
+    if ((session->prepare ? send_prepared(session) : PQsendQuery(session->conn, session->sql)) == 0)
         return FAILED;
     session->state = SESSION_SENDING;
     return send_step(session);
@@ -303,7 +307,7 @@ static bool is_error(const PGresult *result)
     return status != PGRES_TUPLES_OK && status != PGRES_COMMAND_OK;
 }
 
-/* Several statements give several results: the first error stands, else the last result. */
+/* Several statements give several results. Keeps the first error, or else the last result. */
 static void keep_result(struct session *session, PGresult *result)
 {
     if (strcmp(PQcmdStatus(result), "PREPARE") == 0) {
@@ -368,8 +372,8 @@ static enum want read_step(struct session *session)
 
 /* ---- answers ---- */
 
-/* "FATAL:  57P03: the database system is starting up" in libpq's verbose form, which is the only
- * place where the code of a refused connection is told. */
+/* Extracts the SQLSTATE from libpq's verbose message, such as "FATAL:  57P03: the database system
+ * is starting up". It is not available in any other way for a refused connection. */
 static void find_sqlstate(const char *text, char ret_sqlstate[6])
 {
     for (const char *at = strstr(text, ":  "); at != NULL; at = strstr(at + 1, ":  ")) {
@@ -396,30 +400,31 @@ static const char *first_line(const char *text, char *buffer, size_t size)
     return buffer;
 }
 
-static void finish(struct session *session, struct session_answer *answer, struct err *err)
+static void complete_query(struct session *session, struct session_answer *answer, struct err *err)
 {
     session_done_fn *done = session->done;
     void *arg = session->done_arg;
     PGresult *result = session->result;
     session->result = NULL;
     answer->sent = session->sent;
-    forget_query(session);
+    reset_query(session);
     answer->err = err;
     done(arg, answer); /* may free the session or begin the next query */
     PQclear(result);
 }
 
-/* Those of walsenders are counted by themselves (PostgreSQL 12 and later), and take SQL as well. */
+/* Retries as a WAL sender after "too many connections". Since PostgreSQL 12, WAL senders do not
+ * count against max_connections, and they accept SQL. */
 static bool try_as_walsender(struct session *session)
 {
     char sqlstate[6] = "";
     if (session->state != SESSION_CONNECTING || session->timed_out || session->replication)
         return false;
     find_sqlstate(PQerrorMessage(session->conn), sqlstate);
-    session->crowded = !session->crowded && strcmp(sqlstate, "53300") == 0;
-    if (session->crowded)
+    session->as_walsender = !session->as_walsender && strcmp(sqlstate, "53300") == 0;
+    if (session->as_walsender)
         disconnect(session);
-    return session->crowded;
+    return session->as_walsender;
 }
 
 /* During a rotation the server may not have the configured password yet. */
@@ -429,29 +434,29 @@ static bool try_previous_password(struct session *session)
     if (session->state != SESSION_CONNECTING)
         return false;
     find_sqlstate(PQerrorMessage(session->conn), sqlstate);
-    if (session->previous || strcmp(sqlstate, "28P01") != 0 ||
+    if (session->use_previous_password || strcmp(sqlstate, "28P01") != 0 ||
         (*session->config)->postgresql.superuser.previous_password == NULL)
         return false;
-    session->previous = true;
+    session->use_previous_password = true;
     disconnect(session);
     return true;
 }
 
-static void answer_failed_connection(struct session *session)
+static void report_connection_failure(struct session *session)
 {
     struct session_answer answer = { .code = ERR_UNREACHABLE };
     struct err err = { .code = ERR_OK };
     char line[ERR_TEXT_MAX];
     const char *text = session->conn != NULL ? PQerrorMessage(session->conn) : "";
     if (session->result != NULL && is_error(session->result)) {
-        /* The server said why before it closed: 57P01 and the like. */
+        /* The server sent an error, such as 57P01, before it closed the connection. */
         const char *state = PQresultErrorField(session->result, PG_DIAG_SQLSTATE);
         text_copy(answer.sqlstate, sizeof(answer.sqlstate), state != NULL ? state : "");
         text = PQresultErrorMessage(session->result);
     } else if (session->state == SESSION_CONNECTING) {
         find_sqlstate(text, answer.sqlstate);
     }
-    if (strcmp(answer.sqlstate, "42704") == 0) /* unknown parameter: an older server by now */
+    if (strcmp(answer.sqlstate, "42704") == 0) /* unknown parameter: the server is now older */
         session->version = 0;
     if (session->timed_out)
         answer.code = ERR_TIMEOUT;
@@ -463,10 +468,10 @@ static void answer_failed_connection(struct session *session)
     PQclear(session->result);
     session->result = NULL;
     disconnect(session);
-    finish(session, &answer, &err);
+    complete_query(session, &answer, &err);
 }
 
-static void answer_query(struct session *session)
+static void report_query_result(struct session *session)
 {
     struct session_answer answer = { .code = ERR_OK, .result = session->result };
     struct err err = { .code = ERR_OK };
@@ -487,14 +492,14 @@ static void answer_query(struct session *session)
     }
     if (answer.code != ERR_OK)
         answer.result = NULL;
-    finish(session, &answer, &err);
+    complete_query(session, &answer, &err);
 }
 
-/* ---- the machine ---- */
+/* ---- state machine ---- */
 
-/* libpq may close the descriptor and open another one while it connects (TLS refused, next address),
- * so it is not polled then while libpq runs. */
-static enum want step(struct session *session)
+/* While it connects, libpq may close the socket and open another one (TLS refused, next address),
+ * so the socket is removed from the loop before each PQconnectPoll. */
+static enum want run_state_step(struct session *session)
 {
     switch (session->state) {
     case SESSION_CLOSED:
@@ -512,7 +517,7 @@ static enum want step(struct session *session)
     return FAILED;
 }
 
-static void wait_for(struct session *session, int interest)
+static void wait_for_socket(struct session *session, int interest)
 {
     if (session->socket == NULL)
         session->socket =
@@ -521,31 +526,31 @@ static void wait_for(struct session *session, int interest)
         source_interest(session->socket, interest);
 }
 
-static void advance(void *arg)
+static void advance_session(void *arg)
 {
     struct session *session = arg;
     while (session->busy) {
-        switch (step(session)) {
+        switch (run_state_step(session)) {
         case WANT_READ:
-            wait_for(session, LOOP_READ);
+            wait_for_socket(session, LOOP_READ);
             return;
         case WANT_WRITE:
-            wait_for(session, LOOP_WRITE);
+            wait_for_socket(session, LOOP_WRITE);
             return;
         case WANT_BOTH:
-            wait_for(session, LOOP_READ | LOOP_WRITE);
+            wait_for_socket(session, LOOP_READ | LOOP_WRITE);
             return;
         case FAILED:
             if (try_previous_password(session) || try_as_walsender(session))
                 continue;
-            answer_failed_connection(session);
+            report_connection_failure(session);
             return;
         case WANT_NOTHING:
             break;
         }
-        wait_for(session, LOOP_READ);
+        wait_for_socket(session, LOOP_READ);
         if (session->state == SESSION_IDLE && session->sent) {
-            answer_query(session);
+            report_query_result(session);
             return;
         }
     }
@@ -556,10 +561,10 @@ static void on_socket(void *arg, int events)
     struct session *session = arg;
     (void)events;
     if (session->busy) {
-        advance(session);
+        advance_session(session);
         return;
     }
-    /* Idle, and the server says something: a notice, or good-bye. */
+    /* Input on an idle connection is a notice, or the server closing it. */
     if (PQconsumeInput(session->conn) != 0 && PQstatus(session->conn) == CONNECTION_OK)
         return;
     disconnect(session);
@@ -571,7 +576,7 @@ static void on_deadline(void *arg)
 {
     struct session *session = arg;
     session->timed_out = true;
-    answer_failed_connection(session);
+    report_connection_failure(session);
 }
 
 void session_query(struct session *session, const struct session_query *query)
@@ -581,9 +586,9 @@ void session_query(struct session *session, const struct session_query *query)
     session->busy = true;
     session->sent = false;
     session->timed_out = false;
-    session->previous = false;
+    session->use_previous_password = false;
     session->sql = mem_strdup(query->sql);
-    session->again = query->again;
+    session->prepare = query->again;
     session->messages = query->messages;
     session->n_messages = query->n_messages;
     session->shape = query->shape;
@@ -594,7 +599,7 @@ void session_query(struct session *session, const struct session_query *query)
     source_trigger(session->begin);
 }
 
-/* ---- texts ---- */
+/* ---- strings ---- */
 
 char *session_verifier(const struct session *session, const char *user, const char *password)
 {
@@ -606,17 +611,17 @@ char *session_verifier(const struct session *session, const char *user, const ch
     return copy;
 }
 
-static char *quote(const char *text, char mark, const char *prefix)
+static char *quote(const char *text, char quote_char, const char *prefix)
 {
     char *quoted = mem_new(2 * strlen(text) + strlen(prefix) + 3);
     char *to = stpcpy(quoted, prefix);
-    *to++ = mark;
+    *to++ = quote_char;
     for (; *text != '\0'; text++) {
-        if (*text == mark || (*text == '\\' && mark == '\''))
+        if (*text == quote_char || (*text == '\\' && quote_char == '\''))
             *to++ = *text;
         *to++ = *text;
     }
-    *to++ = mark;
+    *to++ = quote_char;
     return quoted;
 }
 

@@ -1,10 +1,11 @@
 #pragma once
-/* One connection to a Postgres server on the loop, one query at a time (libpq, never blocking). It
- * connects when a query needs it, and again when the connection was lost; it does not repeat a query
- * by itself. Where clients hold every connection it takes one of the walsenders'. There is no pool and no
- * transaction over several calls.
+/* A non-blocking libpq connection on the event loop that runs one query at a time. It connects when
+ * a query needs it, also after a lost connection, but never repeats a query. If clients hold all of
+ * max_connections, it connects as a WAL sender. There is no pool, and no transaction spans several
+ * calls.
  *
- * Names are not resolved here (libpq would block): the host is a socket directory or an address. */
+ * Host names are not resolved, because libpq would block: the host is a socket directory or an IP
+ * address. */
 #include <libpq-fe.h>
 #include <stdbool.h>
 
@@ -17,31 +18,32 @@
 struct session;
 
 struct session_options {
-    /* These three are borrowed, and read whenever it connects: the server may have been started at another
-     * address, and a reload may bring another password. */
-    const char *host; /* directory of a unix socket, or an address in numbers */
+    /* These three are borrowed and read at each connection attempt, because a restart may change
+     * the server's address, and a reload the password. */
+    const char *host; /* a Unix socket directory or an IP address */
     const int *port;
-    /* The database, and the superuser's login, of which nothing is ever logged. */
+    /* Supplies the database and the superuser's credentials, which are never logged. */
     const struct config *const *config;
     const char *database;         /* borrowed; NULL: the configuration's */
     const char *application_name; /* never a member's name (S7) */
-    const char *settings;         /* "-c name=value …" over session_settings.h; may be NULL */
+    const char *settings;         /* "-c name=value …", overrides session_settings.h; may be NULL */
     bool replication;             /* replication=database: SQL and IDENTIFY_SYSTEM */
 };
 
-/* What a result must look like; anything else is ERR_PROTOCOL. */
+/* The expected shape of a result. Any other gives ERR_PROTOCOL. */
 enum session_shape {
     SESSION_ANY,
     SESSION_ROW, /* exactly one row */
 };
 
 struct session_answer {
-    enum err_code code; /* TIMEOUT, UNREACHABLE (no word from a server), REFUSED (the server's
-                               error, also on connecting), PROTOCOL */
+    /* ERR_OK, ERR_TIMEOUT, ERR_UNREACHABLE (no response from a server), ERR_REFUSED (an error from
+     * the server, also while connecting) or ERR_PROTOCOL. */
+    enum err_code code;
     const struct err *err;
     const PGresult *result; /* with ERR_OK; borrowed during the callback */
-    char sqlstate[6];       /* of the server's error: "53300", "57P03"; "" when it said none */
-    bool sent;              /* the query was on its way: it may have happened */
+    char sqlstate[6];       /* the server's SQLSTATE, such as "53300"; "" if it sent none */
+    bool sent;              /* the query was sent, so it may have been executed */
 };
 
 typedef void session_done_fn(void *arg, const struct session_answer *answer);
@@ -54,40 +56,44 @@ struct session_message {
 
 struct session_query {
     const char *sql; /* copied */
-    /* A SELECT that is asked again and again: a connection plans it once, which is most of its work. It keeps
-     * one such text, the last. */
+    /* Runs `sql`, a frequently repeated SELECT, as a prepared statement, because planning is most
+     * of its cost. A connection keeps only the last such statement. */
     bool again;
-    /* If the command starts streaming, these are sent and the stream is ended. Borrowed until `done`. */
+    /* If the command starts streaming, these are sent and the stream is ended. Borrowed until
+     * `done`. */
     const struct session_message *messages;
     size_t n_messages;
     enum session_shape shape;
-    int columns;           /* with SESSION_ROW: at least so many */
-    struct mono deadline;  /* of connecting and the query together */
-    session_done_fn *done; /* once, from the loop; not after session_free or session_close */
+    int columns;          /* with SESSION_ROW: the minimum number of columns */
+    struct mono deadline; /* covers both connecting and the query */
+    /* called once, from the loop; not after session_free or session_close */
+    session_done_fn *done;
     void *arg;
 };
 
-/* The other strings are copied. `lost` (may be NULL): the server closed an idle connection. */
+/* Copies application_name and settings. `lost` (may be NULL) is called when the server closes an
+ * idle connection. */
 struct session *session_new(struct loop *loop, const struct session_options *options,
                             session_lost_fn *lost, void *arg);
 struct session *session_free(struct session *session);
 
-/* Must not be busy. */
+/* The session must not be busy. */
 void session_query(struct session *session, const struct session_query *query);
 bool session_busy(const struct session *session);
-/* Closes the connection; a query under way is forgotten. The server goes on with it until it notices. */
+/* Closes the connection and drops a running query without calling `done`. The server continues the
+ * query until it notices. */
 void session_close(struct session *session);
-/* The server's process; 0 while not connected. */
+/* Returns the backend's PID, or 0 while not connected. */
 int session_backend_pid(const struct session *session);
-/* Counts the connections made: tells whether "the same session" is still the same. */
+/* Returns the number of connections made so far, so that a caller can detect a reconnect. */
 unsigned session_connections(const struct session *session);
 
-/* The SCRAM verifier of a password, so that the password itself never travels; heap, freed by the
- * caller; NULL while not connected. */
+/* Returns the SCRAM verifier of a password, so that the password itself is never sent, or NULL
+ * while not connected. The caller frees it. */
 char *session_verifier(const struct session *session, const char *user, const char *password);
 
-/* Quoted for SQL, in heap memory that the caller frees. */
+/* These quote `text` for SQL. The caller frees the result. */
 char *session_quote_literal(const char *text);
 char *session_quote_identifier(const char *text);
-/* Cuts a value into a fixed field; NULL gives "". */
+/* Copies a column of the first row into `ret_text`, truncating it. SQL NULL gives "". */
 void session_text(const PGresult *result, int column, char *ret_text, size_t size);

@@ -28,7 +28,8 @@ static const struct {
     { "session_preload_libraries=", SESSION_SUPERUSER, 0 },
     { "event_triggers=off", SESSION_SUPERUSER, 170000 },
 
-    /* These change how SQL is parsed or output is formatted. SQL_ASCII leaves file names unconverted. */
+    /* These change how SQL is parsed or output is formatted. SQL_ASCII leaves file names
+     * unconverted. */
     { "client_encoding=SQL_ASCII", SESSION_TOOL, 0 },
     { "standard_conforming_strings=on", SESSION_TOOL, 0 },
     { "array_nulls=on", SESSION_TOOL, 0 },

@@ -1,6 +1,6 @@
 #pragma once
-/* The parameters that pgvigil sets on its own connections. They are sent in the startup packet, which
- * overrides postgresql.conf, ALTER SYSTEM, ALTER DATABASE and ALTER ROLE. */
+/* The parameters that pgvigil sets on its own connections. They are sent in the startup packet,
+ * which overrides postgresql.conf, ALTER SYSTEM, ALTER DATABASE and ALTER ROLE. */
 #include "base/text.h"
 
 enum { SESSION_SETTINGS_MAX = 2048 };
@@ -9,7 +9,7 @@ enum { SESSION_SETTINGS_MAX = 2048 };
 enum session_level {
     SESSION_STREAMING, /* primary_conninfo, which PostgreSQL limits to 1023 bytes */
     SESSION_SCRIPT,    /* a user's script, which keeps the user's search_path and formats */
-    SESSION_TOOL,      /* our SQL and PostgreSQL's client programs, as any role */
+    SESSION_TOOL,      /* pgvigil's SQL and PostgreSQL's client programs, as any role */
     SESSION_SUPERUSER,
 };
 

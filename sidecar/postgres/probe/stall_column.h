@@ -2,8 +2,9 @@
 /* The column of the probe's query from which a stall is recognized (core/stall_tracker.h). */
 #include "sidecar/core/stall_tracker.h"
 
-/* `rec` is pg_is_in_recovery(). The spelling of wait events changed in PostgreSQL 17. A WAL receiver reports
- * none while it writes, nor while it resolves a name before it has connected. The checkpointer prepares WAL files ahead of time, and holds no lock meanwhile. */
+/* `rec` is pg_is_in_recovery(). The spelling of wait events changed in PostgreSQL 17. A WAL
+ * receiver reports no wait event while it writes, or while it resolves a name before connecting.
+ * The checkpointer is excluded because it preallocates WAL files without holding a lock. */
 #define STALL_COLUMN_SQL                                                                              \
     "(SELECT json_build_array("                                                                       \
     "  bool_or(CASE WHEN rec THEN backend_type = 'walreceiver'"                                       \

@@ -1,7 +1,7 @@
 #pragma once
-/* What the upstream of a standby that does not stream is asked: does it accept the standby, and has it
- * still the WAL that comes next?
- * Between the sources of struct postgres only. */
+/* Checks the upstream of a standby that does not stream: whether it accepts the standby's
+ * connection, and whether it still has the WAL that the standby needs next. Private to the sources
+ * under sidecar/postgres. */
 #include <stdbool.h>
 
 #include "base/instant.h"
@@ -13,21 +13,24 @@ struct postgres;
 struct upstream {
     struct tool_call *tool;
     struct source *work;
-    struct mono asked_at; /* 0: not since it is stuck */
-    lsn_t next;           /* where the WAL goes on that is here */
-    lsn_t gone;           /* the upstream has none there any more; LSN_NONE: it has */
+    struct mono asked_at; /* start of the last check; 0: the next one is due at once */
+    lsn_t next;           /* the end of the local WAL, where streaming must resume */
+    lsn_t gone;           /* an LSN whose segment the upstream has removed; LSN_NONE: none */
     bool wal_missing;
-    int64_t changed_s; /* while it starts: of the last wal_end */
-    bool needs_wal;    /* replay cannot go on without WAL from `next` on */
+    int64_t changed_s; /* during startup: modification time of the WAL at the last check */
+    bool needs_wal;    /* replay cannot continue without the WAL from `next` on */
     long slot_pid;     /* of the process that was last seen using the slot; 0: none */
     enum upstream_check check;
     char fault[LIMIT_REASON];
 };
 
-/* The upstream may have sent that WAL just before it removed it: missing is what has not come here a moment
- * later. An archive takes longer for a segment: then it is what has not come until the next regular look. */
+/* Returns whether to repeat the check at once. The upstream may have sent the WAL just before
+ * removing it, so it counts as missing only if a second check finds the same position. Fetching
+ * from an archive takes longer, so with `archive` the second check waits for the regular
+ * interval. */
 bool upstream_must_ask_again(const struct upstream *upstream, bool archive);
-/* After each round of the probe. */
+/* Call after each probe round. Starts a check if the standby is `stuck` and one is due. */
 void upstream_look(struct postgres *postgres, bool stuck);
-/* What was asked and told was of another upstream, or is not wanted any more. */
+/* Cancels the check and discards its results, when the upstream has changed or they are
+ * obsolete. */
 void upstream_forget(struct postgres *postgres);
