@@ -16,8 +16,8 @@ enum { TICK_MS = 1000, RELOAD_MS = 3000, HUNG_S = 10 };
 
 enum phase {
     PHASE_RUNNING,
-    PHASE_UNREADY,  /* stop_delay */
-    PHASE_DRAINING, /* stop_timeout */
+    PHASE_UNREADY,  /* still serving but not ready, for stop_delay */
+    PHASE_DRAINING, /* waiting for transactions, up to stop_timeout */
     PHASE_LEAVING,
 };
 
@@ -31,7 +31,7 @@ struct agent {
     struct mono hold_began;
     struct hold_totals holds;
     struct mono reload_at;
-    char rejected[ERR_TEXT_MAX]; /* why the files cannot be applied; "": they can */
+    char rejected[ERR_TEXT_MAX]; /* why the last reload failed; "" if it succeeded */
     struct members *members;
     struct bouncer *bouncer;
     struct status_server *server;
@@ -40,7 +40,7 @@ struct agent {
     timer_t watchdog;
 };
 
-/* --- following --- */
+/* ---- following the primary ------------------------------------------------------------------- */
 
 static void log_intent(struct agent *agent, enum intent before)
 {
@@ -96,7 +96,7 @@ static void on_change(void *arg)
         loop_stop(agent->loop);
 }
 
-/* --- the configuration --- */
+/* ---- configuration reload -------------------------------------------------------------------- */
 
 static enum err_code load_changed(struct agent *agent, struct err *err)
 {
@@ -135,7 +135,7 @@ void agent_reload(struct agent *agent)
     (void)text_copy(agent->rejected, sizeof(agent->rejected), err.text);
 }
 
-/* --- time --- */
+/* ---- timers ---------------------------------------------------------------------------------- */
 
 /* P2: the kernel kills an agent that hangs or was stopped, and its successor resumes PgBouncer. */
 static enum err_code create_watchdog(struct agent *agent, struct err *err)
@@ -178,7 +178,7 @@ void agent_stop(struct agent *agent)
     source_arm_in(agent->stop_delay, agent->config->stop_delay_s * 1000);
 }
 
-/* --- building --- */
+/* ---- setup and teardown ---------------------------------------------------------------------- */
 
 static int on_request(void *arg, const char *path, struct text *to)
 {
@@ -196,7 +196,7 @@ static int on_request(void *arg, const char *path, struct text *to)
     return status_answer(&status, path, to);
 }
 
-static enum err_code build(struct agent *agent, int version, struct err *err)
+static enum err_code start_components(struct agent *agent, int version, struct err *err)
 {
     const struct listen_at *at = &agent->config->status;
     const struct status_server_spec server = { agent->loop, at->host, at->port, on_request, agent };
@@ -227,7 +227,7 @@ enum err_code agent_new(struct loop *loop, const char *path, struct pooler_confi
 {
     struct agent *agent = mem_struct(struct agent);
     *agent = (struct agent){ .loop = loop, .path = path, .config = config, .lock_fd = -1 };
-    enum err_code code = build(agent, version, err);
+    enum err_code code = start_components(agent, version, err);
     if (code == ERR_OK)
         *ret_agent = agent;
     else

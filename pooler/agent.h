@@ -1,11 +1,13 @@
 #pragma once
-/* Connects the members' reports to PgBouncer, reloads the configuration and shuts down in order. */
+/* The pooler agent. It applies the members' reports to PgBouncer, reloads the configuration and
+ * shuts down gracefully. */
 #include "loop/loop.h"
 #include "pooler/config.h"
 
 struct agent;
 
-/* Takes `config`, also on failure. `path` is borrowed. `version` is PgBouncer's (pooler/files.h). */
+/* Takes ownership of `config`, even on failure. `path` is borrowed. `version` is PgBouncer's
+ * version (pooler/files.h). */
 enum err_code agent_new(struct loop *loop, const char *path, struct pooler_config *config,
                         int version, struct agent **ret_agent, struct err *err);
 void agent_free(struct agent *agent);

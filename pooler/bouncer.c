@@ -14,9 +14,9 @@
 
 enum {
     RECONNECT_MS = 10,
-    RESTART_MS = 1000,       /* between two starts */
-    UNRESPONSIVE_MS = 10000, /* then PgBouncer is killed */
-    EVICT_MAX = 4096,        /* clients of one pass */
+    RESTART_MS = 1000,       /* minimum time between two starts */
+    UNRESPONSIVE_MS = 10000, /* PgBouncer is killed after this long without a response */
+    EVICT_MAX = 4096,        /* most clients disconnected in one pass */
 };
 
 /* What the command connection is doing. */
@@ -29,14 +29,14 @@ struct bouncer {
     struct drive drive;
     enum task task;
     struct pool_counts counting;
-    size_t n_victims;
-    int64_t victims[EVICT_MAX];
+    size_t n_evictions;
+    int64_t evictions[EVICT_MAX];
     struct bouncer_status status;
     bool stopping;
     struct mono start_at, connect_at, totals_at;
-    struct source *timer;   /* advance */
-    struct source *killer;  /* PgBouncer hangs, or stop_timeout has passed */
-    struct source *changed; /* tells the owner */
+    struct source *timer;      /* runs advance() */
+    struct source *kill_timer; /* fires if PgBouncer hangs or stop_timeout passes */
+    struct source *changed;    /* calls spec.changed */
 };
 
 static void advance(void *arg);
@@ -51,21 +51,21 @@ static struct mono now_of(const struct bouncer *bouncer)
     return loop_now(bouncer->spec.loop);
 }
 
-/* --- responses --- */
+/* ---- responses ------------------------------------------------------------------------------- */
 
-static int64_t number(const PGresult *row, const char *column)
+static int64_t column_int(const PGresult *row, const char *column)
 {
     return strtoll(console_value(row, column), NULL, 10);
 }
 
 static void count_pool(struct pool_counts *counts, const PGresult *row)
 {
-    int64_t wait_us = number(row, "maxwait") * 1000000 + number(row, "maxwait_us");
-    counts->clients_active += number(row, "cl_active");
-    counts->clients_waiting += number(row, "cl_waiting");
-    counts->servers_active += number(row, "sv_active");
-    counts->servers_idle += number(row, "sv_idle") + number(row, "sv_used");
-    counts->servers_login += number(row, "sv_login");
+    int64_t wait_us = column_int(row, "maxwait") * 1000000 + column_int(row, "maxwait_us");
+    counts->clients_active += column_int(row, "cl_active");
+    counts->clients_waiting += column_int(row, "cl_waiting");
+    counts->servers_active += column_int(row, "sv_active");
+    counts->servers_idle += column_int(row, "sv_idle") + column_int(row, "sv_used");
+    counts->servers_login += column_int(row, "sv_login");
     if (wait_us > counts->longest_wait_us)
         counts->longest_wait_us = wait_us;
 }
@@ -74,11 +74,11 @@ static void read_total(struct bouncer_status *status, const PGresult *row)
 {
     const char *name = console_value(row, "name");
     if (strcmp(name, "total_xact_count") == 0)
-        status->transactions = number(row, "value");
+        status->transactions = column_int(row, "value");
     if (strcmp(name, "total_query_count") == 0)
-        status->queries = number(row, "value");
+        status->queries = column_int(row, "value");
     if (strcmp(name, "total_wait_time") == 0)
-        status->wait_us = number(row, "value");
+        status->wait_us = column_int(row, "value");
 }
 
 static void on_row(void *arg, const PGresult *row)
@@ -93,8 +93,8 @@ static void on_row(void *arg, const PGresult *row)
     if (bouncer->task != TASK_CLIENTS || console_value(row, "link")[0] == '\0' ||
         bouncer->spec.version < PGBOUNCER_SUPPORTED)
         return;
-    if (bouncer->n_victims < EVICT_MAX)
-        bouncer->victims[bouncer->n_victims++] = number(row, "id");
+    if (bouncer->n_evictions < EVICT_MAX)
+        bouncer->evictions[bouncer->n_evictions++] = column_int(row, "id");
     else
         bouncer->drive.evict = true;
 }
@@ -107,10 +107,10 @@ static void finish_task(struct bouncer *bouncer, bool succeeded, const char *err
         drive_counted(&bouncer->drive, counts->servers_active, counts->servers_login,
                       now_of(bouncer));
     }
-    if (bouncer->task == TASK_CLIENTS && bouncer->n_victims > 0)
+    if (bouncer->task == TASK_CLIENTS && bouncer->n_evictions > 0)
         log_warn("pgbouncer: disconnecting %zu clients whose transactions were running on the "
                  "former primary",
-                 bouncer->n_victims);
+                 bouncer->n_evictions);
     if (bouncer->task == TASK_KILL && succeeded)
         bouncer->status.evicted++;
     /* The client may have left, and after an adoption PgBouncer may not have been paused. */
@@ -118,14 +118,14 @@ static void finish_task(struct bouncer *bouncer, bool succeeded, const char *err
         log_warn("pgbouncer: a console command failed: %s", error);
 }
 
-static void disconnect(struct bouncer *bouncer)
+static void close_consoles(struct bouncer *bouncer)
 {
     if (bouncer->status.responding)
         drive_forget(&bouncer->drive);
     bouncer->commands = console_free(bouncer->commands);
     bouncer->pauses = console_free(bouncer->pauses);
-    bouncer->drive.evict |= bouncer->n_victims > 0;
-    bouncer->n_victims = 0;
+    bouncer->drive.evict |= bouncer->n_evictions > 0;
+    bouncer->n_evictions = 0;
     bouncer->status.responding = false;
     bouncer->connect_at = mono_add(now_of(bouncer), RECONNECT_MS);
 }
@@ -135,10 +135,10 @@ static void on_command_event(void *arg, enum console_event event, const char *er
     struct bouncer *bouncer = arg;
     if (event == CONSOLE_LOST) {
         log_debug("pgbouncer: no console connection: %s", error);
-        disconnect(bouncer);
+        close_consoles(bouncer);
     } else {
         bouncer->status.responding = true;
-        source_disarm(bouncer->killer);
+        source_disarm(bouncer->kill_timer);
     }
     if (event == CONSOLE_DONE || event == CONSOLE_REFUSED)
         finish_task(bouncer, event == CONSOLE_DONE, error);
@@ -150,14 +150,14 @@ static void on_pause_event(void *arg, enum console_event event, const char *erro
     struct bouncer *bouncer = arg;
     (void)error;
     if (event == CONSOLE_LOST)
-        disconnect(bouncer);
+        close_consoles(bouncer);
     else if (event != CONSOLE_CONNECTED)
         drive_paused(&bouncer->drive, event == CONSOLE_DONE);
     bouncer->drive.pause_is_out = false;
     advance(bouncer);
 }
 
-/* --- commands --- */
+/* ---- commands -------------------------------------------------------------------------------- */
 
 static struct console *connect_console(struct bouncer *bouncer,
                                        void (*event)(void *, enum console_event, const char *))
@@ -173,7 +173,7 @@ static struct console *connect_console(struct bouncer *bouncer,
 static void send_task(struct bouncer *bouncer, enum task task, const char *command)
 {
     bouncer->task = task;
-    source_arm_in(bouncer->killer, UNRESPONSIVE_MS);
+    source_arm_in(bouncer->kill_timer, UNRESPONSIVE_MS);
     console_send(bouncer->commands, command);
 }
 
@@ -193,10 +193,10 @@ static void send_reload(struct bouncer *bouncer)
         send_task(bouncer, TASK_RELOAD, "RELOAD");
         return;
     }
-    /* The pause has an end even so (P2). */
+    /* P2: the pause must end even if the files cannot be written. SIGUSR2 means RESUME. */
     if (bouncer->drive.intent != INTENT_HOLD)
         pooler_child_signal(bouncer->child, SIGUSR2);
-    disconnect(bouncer);
+    close_consoles(bouncer);
     bouncer->connect_at = mono_add(now_of(bouncer), RESTART_MS);
     source_arm_at(bouncer->timer, bouncer->connect_at);
 }
@@ -206,13 +206,13 @@ static void send_resume(struct bouncer *bouncer)
     send_task(bouncer, TASK_RESUME, "RESUME");
     if (!bouncer->drive.pause_is_out)
         return;
-    /* A PAUSE that was overtaken would return with the next one. */
+    /* Reconnect, because the reply to the cancelled PAUSE would arrive only with the next PAUSE. */
     bouncer->drive.pause_is_out = false;
     console_free(bouncer->pauses);
     bouncer->pauses = connect_console(bouncer, on_pause_event);
 }
 
-static void rest_until(struct bouncer *bouncer, struct mono at)
+static void idle_until(struct bouncer *bouncer, struct mono at)
 {
     source_arm_at(bouncer->timer, at);
     if (bouncer->drive.intent != INTENT_SERVE || mono_before(now_of(bouncer), bouncer->totals_at))
@@ -221,13 +221,14 @@ static void rest_until(struct bouncer *bouncer, struct mono at)
     send_task(bouncer, TASK_TOTALS, "SHOW TOTALS");
 }
 
-/* False: the command connection is still free for another one. */
+/* Sends the next command. Returns false if that was a PAUSE, which leaves the command connection
+ * free for another command. */
 static bool send_next(struct bouncer *bouncer)
 {
     struct mono again_at;
     switch (drive_next(&bouncer->drive, now_of(bouncer), &again_at)) {
     case COMMAND_NONE:
-        rest_until(bouncer, again_at);
+        idle_until(bouncer, again_at);
         break;
     case COMMAND_COUNT:
         bouncer->counting = (struct pool_counts){ 0 };
@@ -250,22 +251,22 @@ static bool send_next(struct bouncer *bouncer)
     return true;
 }
 
-static void command(struct bouncer *bouncer)
+static void send_pending_commands(struct bouncer *bouncer)
 {
     if (!console_idle(bouncer->commands) ||
         !(console_idle(bouncer->pauses) || bouncer->drive.pause_is_out))
         return;
-    if (bouncer->n_victims > 0) {
+    if (bouncer->n_evictions > 0) {
         char text[LIMIT_NAME];
         (void)snprintf(text, sizeof(text), "KILL_CLIENT %" PRId64,
-                       bouncer->victims[--bouncer->n_victims]);
+                       bouncer->evictions[--bouncer->n_evictions]);
         send_task(bouncer, TASK_KILL, text);
     } else if (!send_next(bouncer)) {
         (void)send_next(bouncer);
     }
 }
 
-/* --- the process --- */
+/* ---- the process ----------------------------------------------------------------------------- */
 
 static void on_exited(void *arg)
 {
@@ -273,15 +274,15 @@ static void on_exited(void *arg)
     if (!bouncer->stopping)
         log_error("pgbouncer: exited, which disconnects its clients; its own log lines give the "
                   "cause; starting it again");
-    disconnect(bouncer);
-    source_disarm(bouncer->killer);
+    close_consoles(bouncer);
+    source_disarm(bouncer->kill_timer);
     bouncer->child = pooler_child_free(bouncer->child);
     bouncer->status.pools = (struct pool_counts){ 0 };
     source_trigger(bouncer->changed);
     advance(bouncer);
 }
 
-static void on_overdue(void *arg)
+static void on_kill_timer(void *arg)
 {
     struct bouncer *bouncer = arg;
     if (bouncer->stopping)
@@ -292,7 +293,7 @@ static void on_overdue(void *arg)
     pooler_child_signal(bouncer->child, SIGKILL);
 }
 
-static bool adopt(struct bouncer *bouncer)
+static bool adopt_pgbouncer(struct bouncer *bouncer)
 {
     bouncer->child = pooler_child_adopt(bouncer->spec.loop, config_of(bouncer), on_exited, bouncer);
     if (bouncer->child == NULL)
@@ -302,14 +303,14 @@ static bool adopt(struct bouncer *bouncer)
     return true;
 }
 
-static void start(struct bouncer *bouncer)
+static void start_pgbouncer(struct bouncer *bouncer)
 {
     struct err err;
     if (bouncer->spec.follow->confirmed_at.ms == 0)
         return;
     if (!mono_before(now_of(bouncer), bouncer->start_at)) {
         bouncer->start_at = mono_add(now_of(bouncer), RESTART_MS);
-        if (!adopt(bouncer) && write_files(bouncer)) {
+        if (!adopt_pgbouncer(bouncer) && write_files(bouncer)) {
             bouncer->drive = (struct drive){ .pause = PAUSE_OFF };
             bouncer->status.starts++;
             if (pooler_child_start(bouncer->spec.loop, config_of(bouncer), on_exited, bouncer,
@@ -326,18 +327,18 @@ static void advance(void *arg)
     if (bouncer->stopping)
         return;
     if (bouncer->child == NULL)
-        start(bouncer);
+        start_pgbouncer(bouncer);
     if (bouncer->child == NULL)
         return;
     bouncer->drive.intent = bouncer->spec.follow->intent;
     bouncer->drive.planned = follow_pause(bouncer->spec.follow) != 0;
     if (bouncer->commands != NULL) {
-        command(bouncer);
+        send_pending_commands(bouncer);
     } else if (mono_before(now_of(bouncer), bouncer->connect_at)) {
         source_arm_at(bouncer->timer, bouncer->connect_at);
     } else {
-        if (!source_armed(bouncer->killer))
-            source_arm_in(bouncer->killer, UNRESPONSIVE_MS);
+        if (!source_armed(bouncer->kill_timer))
+            source_arm_in(bouncer->kill_timer, UNRESPONSIVE_MS);
         bouncer->drive.pause_is_out = false;
         bouncer->commands = connect_console(bouncer, on_command_event);
         bouncer->pauses = connect_console(bouncer, on_pause_event);
@@ -353,9 +354,9 @@ struct bouncer *bouncer_new(const struct bouncer_spec *spec)
     struct bouncer *bouncer = mem_struct(struct bouncer);
     bouncer->spec = *spec;
     bouncer->timer = loop_timer(spec->loop, advance, bouncer);
-    bouncer->killer = loop_timer(spec->loop, on_overdue, bouncer);
+    bouncer->kill_timer = loop_timer(spec->loop, on_kill_timer, bouncer);
     bouncer->changed = loop_defer(spec->loop, spec->changed, spec->arg);
-    (void)adopt(bouncer);
+    (void)adopt_pgbouncer(bouncer);
     source_arm_in(bouncer->timer, 0);
     return bouncer;
 }
@@ -364,10 +365,10 @@ void bouncer_free(struct bouncer *bouncer)
 {
     if (bouncer == NULL)
         return;
-    disconnect(bouncer);
+    close_consoles(bouncer);
     pooler_child_free(bouncer->child);
     source_free(bouncer->timer);
-    source_free(bouncer->killer);
+    source_free(bouncer->kill_timer);
     source_free(bouncer->changed);
     free(bouncer);
 }
@@ -383,12 +384,12 @@ void bouncer_update(struct bouncer *bouncer, enum target_change change)
 void bouncer_stop(struct bouncer *bouncer)
 {
     bouncer->stopping = true;
-    disconnect(bouncer);
+    close_consoles(bouncer);
     source_trigger(bouncer->changed);
     if (bouncer->child == NULL)
         return;
     pooler_child_signal(bouncer->child, SIGINT);
-    source_arm_in(bouncer->killer, config_of(bouncer)->stop_timeout_s * 1000);
+    source_arm_in(bouncer->kill_timer, config_of(bouncer)->stop_timeout_s * 1000);
 }
 
 struct bouncer_status bouncer_status(const struct bouncer *bouncer)

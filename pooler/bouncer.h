@@ -1,6 +1,6 @@
 #pragma once
-/* Keeps one PgBouncer running and brings it to the state that pooler/core/follow.h asks for. It is first
- * started when a primary is known. */
+/* Keeps one PgBouncer running and brings it to the state that pooler/core/follow.h asks for. It is
+ * first started when a primary is known. */
 #include "loop/loop.h"
 #include "pooler/config.h"
 #include "pooler/core/follow.h"
@@ -16,7 +16,7 @@ struct pool_counts {
 
 struct bouncer_status {
     bool running;
-    bool responding; /* on its console */
+    bool responding; /* its admin console responds */
     bool drained;    /* no transaction is running, and none can begin */
     struct pool_counts pools;
     int64_t transactions, queries, wait_us; /* since PgBouncer started */
@@ -28,16 +28,16 @@ struct bouncer_spec {
     struct pooler_config *const *config; /* read at each use: a reload replaces it */
     const struct follow *follow;
     int version;      /* as in pooler/files.h */
-    loop_fn *changed; /* running or drained; from the loop */
+    loop_fn *changed; /* called from the loop when `running` or `drained` changes */
     void *arg;
 };
 
 /* Adopts a PgBouncer that is running already. */
 struct bouncer *bouncer_new(const struct bouncer_spec *spec);
-/* PgBouncer is left running. NULL is fine. */
+/* Leaves PgBouncer running. Accepts NULL. */
 void bouncer_free(struct bouncer *bouncer);
 
-/* After follow_update, and with TARGET_READDRESSED after a change of the configuration. */
+/* Call after follow_update(), and with TARGET_READDRESSED after a configuration change. */
 void bouncer_update(struct bouncer *bouncer, enum target_change change);
 /* Refuses new transactions, and lets running ones finish for stop_timeout. */
 void bouncer_stop(struct bouncer *bouncer);

@@ -31,12 +31,12 @@ static void on_exited(void *arg, int events)
     struct child *child = arg;
     siginfo_t info;
     (void)events;
-    (void)waitid(P_PIDFD, (id_t)child->pid_fd, &info, WEXITED | WNOHANG); /* unless adopted */
+    (void)waitid(P_PIDFD, (id_t)child->pid_fd, &info, WEXITED | WNOHANG); /* fails if adopted */
     child->source = source_free(child->source);
     child->exited(child->arg);
 }
 
-static struct child *watch(struct loop *loop, pid_t pid, loop_fn *exited, void *arg)
+static struct child *watch_process(struct loop *loop, pid_t pid, loop_fn *exited, void *arg)
 {
     int pid_fd = pidfd_open(pid, 0);
     if (pid_fd < 0)
@@ -56,8 +56,9 @@ static bool is_supervised(void)
            strcmp(text_str(&name), "pgvigil-guard\n") == 0;
 }
 
-/* In the forked process. If no agent will follow this one, PgBouncer must not stay behind paused (P2). */
-static _Noreturn void execute(const char *bin, const char *ini, bool supervised)
+/* Runs in the forked process. Without a supervisor no new agent would resume a paused PgBouncer, so
+ * it must die with this one (P2). */
+static _Noreturn void exec_pgbouncer(const char *bin, const char *ini, bool supervised)
 {
     struct rlimit files;
     if (!supervised)
@@ -83,8 +84,8 @@ enum err_code pooler_child_start(struct loop *loop, const struct pooler_config *
     if (pid < 0)
         return err_errno(err, errno, "could not fork");
     if (pid == 0)
-        execute(config->bin, ini, supervised);
-    struct child *child = watch(loop, pid, exited, arg);
+        exec_pgbouncer(config->bin, ini, supervised);
+    struct child *child = watch_process(loop, pid, exited, arg);
     if (child == NULL) {
         enum err_code code = err_errno(err, errno, "pidfd_open");
         (void)kill(pid, SIGKILL);
@@ -107,7 +108,7 @@ struct child *pooler_child_adopt(struct loop *loop, const struct pooler_config *
     if (fd < 0 || connect(fd, (struct sockaddr *)&address, sizeof(address)) != 0 ||
         getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) != 0 || peer.uid != getuid())
         return NULL;
-    return watch(loop, peer.pid, exited, arg);
+    return watch_process(loop, peer.pid, exited, arg);
 }
 
 struct child *pooler_child_free(struct child *child)

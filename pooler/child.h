@@ -1,7 +1,7 @@
 #pragma once
-/* The PgBouncer process. Under `pgvigil-guard --supervise` it outlives a crashed agent, so that clients
- * keep their connections, and the next agent adopts it. That is why loop/process.h, whose children write
- * to their parent's pipe, is not used. */
+/* The PgBouncer process. Under `pgvigil-guard --supervise` it outlives a crashed agent, so that
+ * clients keep their connections, and the next agent adopts it. That is why loop/process.h, whose
+ * children write to their parent's pipe, is not used. */
 #include "base/err.h"
 #include "loop/loop.h"
 #include "pooler/config.h"
@@ -12,10 +12,10 @@ struct child;
 enum err_code pooler_child_start(struct loop *loop, const struct pooler_config *config,
                                  loop_fn *exited, void *arg, struct child **ret_child,
                                  struct err *err);
-/* The PgBouncer that listens in run_dir; NULL if none does. */
+/* Adopts the PgBouncer that listens in run_dir. Returns NULL if there is none. */
 struct child *pooler_child_adopt(struct loop *loop, const struct pooler_config *config,
                                  loop_fn *exited, void *arg);
-/* The process is left running. NULL is fine; returns NULL. */
+/* Leaves the process running. Accepts NULL, and returns NULL. */
 struct child *pooler_child_free(struct child *child);
 
 int pooler_child_pid(const struct child *child);

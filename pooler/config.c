@@ -56,7 +56,7 @@ static const struct option rows[] = {
         .help = "plain or json; PgBouncer's own lines are always plain"),
 };
 
-/* The agent depends on its own values for these. */
+/* PgBouncer settings that the agent manages and the user cannot set. */
 static const char *const reserved[] = {
     "auth_dbname", "auth_file",       "auth_hba_file",    "auth_user",
     "conffile",    "listen_addr",     "listen_port",      "pidfile",
@@ -97,8 +97,9 @@ static bool is_one_line(const char *text)
     return strpbrk(text, "\r\n") == NULL;
 }
 
-/* New reference; NULL if it is not a scalar. PgBouncer's switches are 0 and 1. */
-static json_t *as_setting(json_t *value)
+/* Returns a new reference, or NULL if the value is not a one-line scalar. Booleans become 0 and 1,
+ * as PgBouncer expects. */
+static json_t *to_setting_string(json_t *value)
 {
     if (json_is_boolean(value))
         return json_string(json_is_true(value) ? "1" : "0");
@@ -123,7 +124,7 @@ static enum err_code check_settings(struct pooler_config *config, struct err *er
                 return err_set(err, ERR_INVALID,
                                "pgbouncer.settings.%s is managed by pgvigil-pooler; remove it",
                                name);
-        json_t *text = as_setting(value);
+        json_t *text = to_setting_string(value);
         if (text == NULL)
             return err_set(err, ERR_INVALID,
                            "pgbouncer.settings.%s: expected a number or one line of text", name);
@@ -202,8 +203,8 @@ static enum err_code add_file(struct text *inputs, const char *key, const char *
 }
 
 /* `inputs` holds the configuration file. */
-static enum err_code take_fingerprint(struct pooler_config *config, struct text *inputs,
-                                      struct err *err)
+static enum err_code compute_fingerprint(struct pooler_config *config, struct text *inputs,
+                                         struct err *err)
 {
     const char *name;
     json_t *value;
@@ -223,7 +224,8 @@ static enum err_code take_fingerprint(struct pooler_config *config, struct text 
     return code;
 }
 
-static enum err_code complete(struct pooler_config *config, struct text *inputs, struct err *err)
+static enum err_code validate_config(struct pooler_config *config, struct text *inputs,
+                                     struct err *err)
 {
     enum err_code code = read_listen("listen", config->listen, &config->clients, err);
     if (code == ERR_OK)
@@ -236,7 +238,7 @@ static enum err_code complete(struct pooler_config *config, struct text *inputs,
         code = check_settings(config, err);
     if (code == ERR_OK)
         code = read_password(config, err);
-    return code == ERR_OK ? take_fingerprint(config, inputs, err) : code;
+    return code == ERR_OK ? compute_fingerprint(config, inputs, err) : code;
 }
 
 enum err_code pooler_config_load(const char *path, struct pooler_config **ret_config,
@@ -251,7 +253,7 @@ enum err_code pooler_config_load(const char *path, struct pooler_config **ret_co
         return code;
     struct pooler_config *config = mem_struct(struct pooler_config);
     code = read_options(tree, path, config, err);
-    if (code == ERR_OK && complete(config, &inputs, err) != ERR_OK)
+    if (code == ERR_OK && validate_config(config, &inputs, err) != ERR_OK)
         code = err_wrap(err, "%s", path);
     if (code == ERR_OK)
         *ret_config = take(config);

@@ -27,14 +27,14 @@ struct pooler_config {
     int64_t stop_timeout_s;
     char *cacert, *certfile, *keyfile; /* for the members' REST API */
     char *bin;
-    json_t *settings; /* of PgBouncer: an object of strings */
+    json_t *settings; /* PgBouncer's settings, as an object of strings */
     struct text_list hba;
     char *log_level_name;
     int log_type; /* 1: JSON */
 
     struct listen_at clients, status;
     enum log_level log_level;
-    char fingerprint[FINGERPRINT_MAX]; /* of the file and of the files that it names */
+    char fingerprint[FINGERPRINT_MAX]; /* hash of the file and of the files that it names */
 };
 
 /* Errors name the file and the key. Unknown keys are errors. */

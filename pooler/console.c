@@ -26,7 +26,7 @@ static void note_error(struct console *console, const char *error)
 }
 
 /* The callback may free the console, and with it the error. */
-static void report(struct console *console, enum console_event event)
+static void report_event(struct console *console, enum console_event event)
 {
     char error[ERR_TEXT_MAX];
     (void)text_copy(error, sizeof(error), console->error);
@@ -35,10 +35,10 @@ static void report(struct console *console, enum console_event event)
 
 static void on_lost(void *arg)
 {
-    report(arg, CONSOLE_LOST);
+    report_event(arg, CONSOLE_LOST);
 }
 
-static void fail(struct console *console)
+static void fail_connection(struct console *console)
 {
     note_error(console, PQerrorMessage(console->conn));
     console->state = STATE_BROKEN;
@@ -49,37 +49,37 @@ static void fail(struct console *console)
 static void on_ready(void *arg, int events);
 
 /* libpq closes its socket when it fails, so none is watched during its calls. */
-static void await(struct console *console, int interest)
+static void watch_socket(struct console *console, int interest)
 {
     console->io = loop_fd(console->spec.loop, PQsocket(console->conn), interest, on_ready, console);
 }
 
-static void go_on_connecting(struct console *console)
+static void continue_connecting(struct console *console)
 {
     PostgresPollingStatusType status = PQconnectPoll(console->conn);
     if (status == PGRES_POLLING_FAILED) {
-        fail(console);
+        fail_connection(console);
         return;
     }
-    await(console, status == PGRES_POLLING_WRITING ? LOOP_WRITE : LOOP_READ);
+    watch_socket(console, status == PGRES_POLLING_WRITING ? LOOP_WRITE : LOOP_READ);
     if (status != PGRES_POLLING_OK)
         return;
     console->state = STATE_IDLE;
-    report(console, CONSOLE_CONNECTED);
+    report_event(console, CONSOLE_CONNECTED);
 }
 
-static void go_on_reading(struct console *console)
+static void continue_reading(struct console *console)
 {
     if (PQconsumeInput(console->conn) == 0) {
-        fail(console);
+        fail_connection(console);
         return;
     }
-    await(console, LOOP_READ);
+    watch_socket(console, LOOP_READ);
     while (console->state == STATE_BUSY && PQisBusy(console->conn) == 0) {
         PGresult *result = PQgetResult(console->conn);
         if (result == NULL) {
             console->state = STATE_IDLE;
-            report(console, console->error[0] == '\0' ? CONSOLE_DONE : CONSOLE_REFUSED);
+            report_event(console, console->error[0] == '\0' ? CONSOLE_DONE : CONSOLE_REFUSED);
             return;
         }
         if (PQresultStatus(result) == PGRES_SINGLE_TUPLE)
@@ -96,9 +96,9 @@ static void on_ready(void *arg, int events)
     (void)events;
     console->io = source_free(console->io);
     if (console->state == STATE_CONNECTING)
-        go_on_connecting(console);
+        continue_connecting(console);
     else
-        go_on_reading(console);
+        continue_reading(console);
 }
 
 struct console *console_new(const struct console_spec *spec)
@@ -112,9 +112,9 @@ struct console *console_new(const struct console_spec *spec)
     console->lost = loop_defer(spec->loop, on_lost, console);
     console->conn = PQconnectStartParams(keys, values, 0);
     if (PQstatus(console->conn) == CONNECTION_BAD)
-        fail(console);
+        fail_connection(console);
     else
-        await(console, LOOP_WRITE);
+        watch_socket(console, LOOP_WRITE);
     return console;
 }
 
@@ -143,9 +143,9 @@ void console_send(struct console *console, const char *command)
     console->io = source_free(console->io);
     if (PQsendQuery(console->conn, command) == 0 || PQsetSingleRowMode(console->conn) == 0 ||
         PQsocket(console->conn) < 0)
-        fail(console);
+        fail_connection(console);
     else
-        await(console, LOOP_READ);
+        watch_socket(console, LOOP_READ);
 }
 
 const char *console_value(const PGresult *row, const char *column)

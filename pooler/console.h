@@ -1,7 +1,7 @@
 #pragma once
-/* One connection to PgBouncer's admin console, one command at a time. PgBouncer admits its own user on
- * the Unix socket without a password. Rows are delivered singly, so memory does not grow with the number
- * of clients. */
+/* One connection to PgBouncer's admin console, one command at a time. PgBouncer admits its own user
+ * on the Unix socket without a password. Rows are delivered singly, so memory does not grow with
+ * the number of clients. */
 #include <libpq-fe.h>
 #include <stdbool.h>
 
@@ -18,16 +18,16 @@ enum console_event {
 
 struct console_spec {
     struct loop *loop;
-    const char *dir; /* of the socket */
+    const char *dir; /* directory of the Unix socket */
     int port;
     void (*row)(void *arg, const PGresult *row); /* must not free the console */
-    /* From the loop. May free the console. `error` is "" on success. */
+    /* Called from the loop, and may free the console. `error` is "" on success. */
     void (*event)(void *arg, enum console_event event, const char *error);
     void *arg;
 };
 
 struct console *console_new(const struct console_spec *spec);
-/* NULL is fine; returns NULL. */
+/* Accepts NULL, and returns NULL. */
 struct console *console_free(struct console *console);
 
 /* Connected, and no command is under way. False for NULL. */

@@ -33,7 +33,7 @@ static const struct {
     { "tcp_keepidle", "10" },
     { "tcp_keepintvl", "5" },
     { "tcp_keepcnt", "4" },
-    /* Without KILL_CLIENT, only TCP ends a transaction on a lost node. */
+    /* Without KILL_CLIENT, only a TCP timeout ends a transaction on a lost node. */
     { "tcp_user_timeout", "10000", .before = PGBOUNCER_SUPPORTED },
     { "log_connections", "0" },
     { "log_disconnections", "0" },
@@ -55,8 +55,8 @@ enum err_code files_lock(const struct pooler_config *config, int *ret_fd, struct
     return ERR_OK;
 }
 
-static void add_managed(const struct pooler_config *config, const struct target *target,
-                        int version, struct text *to)
+static void add_managed_settings(const struct pooler_config *config, const struct target *target,
+                                 int version, struct text *to)
 {
     text_addf(to,
               "listen_addr = %s\nlisten_port = %d\nunix_socket_dir = %s\nunix_socket_mode = 0700\n"
@@ -91,7 +91,7 @@ void files_render_ini(const struct pooler_config *config, const struct target *t
     text_addf(to, "[users]\n" POOLER_ROLE " = %s\n[pgbouncer]\n",
               version >= PGBOUNCER_SUPPORTED ? "pool_size=4 query_timeout=2"
                                              : "max_user_connections=4");
-    add_managed(config, target, version, to);
+    add_managed_settings(config, target, version, to);
     for (size_t i = 0; i < sizeof(defaults) / sizeof(defaults[0]); i++)
         if (version >= defaults[i].since &&
             (defaults[i].before == 0 || version < defaults[i].before) &&
@@ -103,7 +103,7 @@ void files_render_ini(const struct pooler_config *config, const struct target *t
         text_addf(to, "%s = %s\n", name, json_string_value(value));
 }
 
-/* PgBouncer rereads the password file by itself, so it must never see half of one. */
+/* PgBouncer rereads the password file by itself, so the files are replaced atomically. */
 enum err_code files_write(const struct pooler_config *config, const struct target *target,
                           int version, struct err *err)
 {

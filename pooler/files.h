@@ -1,11 +1,13 @@
 #pragma once
-/* PgBouncer's configuration files in run_dir. Writing them blocks, so run_dir should be in memory. */
+/* PgBouncer's configuration files in run_dir. Writing them blocks, so run_dir should be in
+ * memory. */
 #include "pooler/config.h"
 #include "pooler/core/follow.h"
 
 #define FILES_INI "pgbouncer.ini"
 
-/* PgBouncer versions are major * 100 + minor. This one has everything that the agent uses. */
+/* PgBouncer versions are encoded as major * 100 + minor. This is the oldest version with every
+ * feature that the agent uses. */
 enum { PGBOUNCER_SUPPORTED = 124 };
 
 /* Creates run_dir if needed and locks it. The lock lasts until the descriptor is closed. */

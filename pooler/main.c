@@ -1,4 +1,4 @@
-/* pgvigil-pooler: parse, build, run, free. */
+/* The entry point of pgvigil-pooler. */
 #include <libpq-fe.h>
 #include <malloc.h>
 #include <signal.h>
@@ -79,7 +79,7 @@ static void on_signal(void *arg, int signum)
         agent_stop(arg);
 }
 
-/* Takes `config`. */
+/* Takes ownership of `config`. */
 static int run(const char *path, struct pooler_config *config, int version)
 {
     struct agent *agent;

@@ -23,7 +23,7 @@ enum {
 struct link {
     struct members *members; /* NULL: the slot is free */
     struct sighting *sighting;
-    char url[LIMIT_URL]; /* with REST_POOLER */
+    char url[LIMIT_URL]; /* the poll URL, ending in REST_POOLER */
     char host[LIMIT_URL];
     bool configured;
     char name[LIMIT_NAME];
@@ -32,7 +32,7 @@ struct link {
     bool by_dns; /* the next request does not use `address` */
     char tag[LIMIT_NAME];
     int64_t paused;
-    int status; /* of the last response; 0: there was none; -1: nothing was tried yet */
+    int status; /* last HTTP status; 0 after a failure, -1 before the first poll */
     int64_t retry_ms;
     struct http_call *call;
     struct source *timer;
@@ -51,9 +51,9 @@ struct members {
 
 static void on_response(void *arg, const struct http_result *result);
 
-/* --- requests --- */
+/* ---- requests -------------------------------------------------------------------------------- */
 
-static const char *address_of(void *arg, const char *host)
+static const char *cached_address(void *arg, const char *host)
 {
     struct members *members = arg;
     for (const struct link *link = members->links; link < members->links + MEMBERS_MAX; link++) {
@@ -86,26 +86,27 @@ static void send_poll(void *arg)
         .tls = members->tls,
     };
     source_disarm(link->timer);
-    http_call_release(link->call); /* its connection serves the next acknowledgement */
+    http_call_release(link->call); /* keeps the connection for reuse */
     link->call = http_start(members->http, &request, on_response, link);
 }
 
-/* --- the set of links --- */
+/* ---- the set of links ------------------------------------------------------------------------ */
 
-static bool poll_url(const char *api_url, char ret_url[LIMIT_URL])
+static bool build_poll_url(const char *api_url, char ret_url[LIMIT_URL])
 {
     auto_text struct text url = text_new(LIMIT_URL - 1);
     return url_with_path(&url, api_url, REST_POOLER) &&
            text_copy(ret_url, LIMIT_URL, text_str(&url));
 }
 
-/* The link with that URL or member name, or a new one. NULL: the URL is invalid, or no slot is free. */
-static struct link *link_for(struct members *members, const char *api_url, const char *name)
+/* The link with that URL or member name, or a new one. NULL: the URL is invalid, or no slot is
+ * free. */
+static struct link *find_or_add_link(struct members *members, const char *api_url, const char *name)
 {
     char url[LIMIT_URL];
     struct url parts;
     size_t vacant = MEMBERS_MAX;
-    if (!url_parse(api_url, &parts) || !poll_url(api_url, url))
+    if (!url_parse(api_url, &parts) || !build_poll_url(api_url, url))
         return NULL;
     for (size_t i = 0; i < MEMBERS_MAX; i++) {
         struct link *link = &members->links[i];
@@ -126,7 +127,7 @@ static struct link *link_for(struct members *members, const char *api_url, const
     return link;
 }
 
-static void drop(struct link *link)
+static void drop_link(struct link *link)
 {
     if (link->members == NULL)
         return;
@@ -151,12 +152,12 @@ static void note_address(struct link *link, const char *address)
     source_arm_in(link->timer, 0);
 }
 
-static void discover(struct members *members, const struct pooler_answer *answer)
+static void discover_members(struct members *members, const struct pooler_answer *answer)
 {
     bool listed[MEMBERS_MAX] = { false };
     for (size_t i = 0; i < answer->n_members; i++) {
         const struct pooler_member *member = &answer->members[i];
-        struct link *link = link_for(members, member->api_url, member->name);
+        struct link *link = find_or_add_link(members, member->api_url, member->name);
         if (link == NULL)
             continue;
         listed[link - members->links] = true;
@@ -164,10 +165,10 @@ static void discover(struct members *members, const struct pooler_answer *answer
     }
     for (size_t i = 0; i < MEMBERS_MAX && answer->report.server == POOLER_SERVER_PRIMARY; i++)
         if (!listed[i] && !members->links[i].configured && members->links[i].status == 0)
-            drop(&members->links[i]);
+            drop_link(&members->links[i]);
 }
 
-/* --- responses --- */
+/* ---- responses ------------------------------------------------------------------------------- */
 
 /* PgBouncer gets the address that has just worked, unless it has to verify the host name. */
 static enum err_code read_server(const struct link *link, const struct pooler_answer *answer,
@@ -193,8 +194,8 @@ static enum err_code read_server(const struct link *link, const struct pooler_an
     return ERR_OK;
 }
 
-/* An address can pass to a member of another cluster, even one with the same scope. That member does
- * not know the password, and has another URL. */
+/* An address can pass to a member of another cluster, even one with the same scope. That member
+ * does not know the password, and has another URL. */
 static enum err_code read_answer(const struct link *link, const struct http_result *result,
                                  struct pooler_answer *ret_answer, struct err *err)
 {
@@ -213,7 +214,7 @@ static enum err_code read_answer(const struct link *link, const struct http_resu
         return err_set(err, ERR_REFUSED, "its scope is \"%s\", not \"%s\"", ret_answer->scope,
                        scope);
     if (result->status == 401 &&
-        !(poll_url(ret_answer->api_url, url) && text_equal(url, link->url)))
+        !(build_poll_url(ret_answer->api_url, url) && text_equal(url, link->url)))
         return err_set(err, ERR_REFUSED,
                        "it rejects the password; set the same one as its pooler.password");
     return ERR_OK;
@@ -260,12 +261,13 @@ static void note_answer(struct link *link, const struct http_result *result,
     log_status(link, result->status);
     link->status = result->status;
     if (link->paused != answer->report.pause)
-        link->paused = 0; /* a late poll with it would replace the next acknowledgement */
+        /* A delayed poll with the stale pause would overwrite the next acknowledgement. */
+        link->paused = 0;
     link->by_dns = false;
     link->retry_ms = 0;
     members->login_ready |= result->status == 200 && answer->login_ready;
     source_arm_in(link->timer, result->status == 200 ? 0 : UNREGISTERED_MS);
-    discover(members, answer);
+    discover_members(members, answer);
 }
 
 static void on_response(void *arg, const struct http_result *result)
@@ -276,7 +278,7 @@ static void on_response(void *arg, const struct http_result *result)
     struct err err;
     link->call = http_call_free(link->call);
     if (members->leaving)
-        drop(link);
+        drop_link(link);
     else if (read_answer(link, result, &answer, &err) == ERR_OK &&
              read_server(link, &answer, result->address, &link->sighting->server, &err) == ERR_OK)
         note_answer(link, result, &answer);
@@ -285,14 +287,14 @@ static void on_response(void *arg, const struct http_result *result)
     members->spec.changed(members->spec.arg);
 }
 
-/* --- the owner's calls --- */
+/* ---- public functions ------------------------------------------------------------------------ */
 
 struct members *members_new(const struct members_spec *spec)
 {
     struct members *members = mem_struct(struct members);
     members->spec = *spec;
     members->http = http_new(spec->loop, DEAD_PEER_MS);
-    http_set_hosts(members->http, address_of, members);
+    http_set_hosts(members->http, cached_address, members);
     return members;
 }
 
@@ -301,7 +303,7 @@ void members_free(struct members *members)
     if (members == NULL)
         return;
     for (size_t i = 0; i < MEMBERS_MAX; i++)
-        drop(&members->links[i]);
+        drop_link(&members->links[i]);
     http_free(members->http);
     http_tls_free(members->tls);
     free(members);
@@ -319,7 +321,7 @@ enum err_code members_configure(struct members *members, struct err *err)
     for (size_t i = 0; i < MEMBERS_MAX; i++)
         members->links[i].configured = false;
     for (size_t i = 0; i < config->members.n; i++) {
-        struct link *link = link_for(members, config->members.item[i], NULL);
+        struct link *link = find_or_add_link(members, config->members.item[i], NULL);
         if (link != NULL)
             link->configured = true;
     }
@@ -364,5 +366,5 @@ void members_leave(struct members *members)
         if (link->status == 200)
             send_poll(link);
         else
-            drop(link);
+            drop_link(link);
 }

@@ -1,8 +1,9 @@
 #pragma once
-/* A long poll to every data member's GET /pgvigil/pooler. The configured members name the others.
+/* Keeps a long poll on GET /pgvigil/pooler open to every data member. Further members are
+ * discovered from the responses of the configured ones.
  *
- * A member is reached at the address that last worked, so DNS is not needed during a handover. After a
- * failure, DNS and the address that the primary reports are tried in turn. */
+ * A member is reached at the address that last worked, so DNS is not needed during a handover.
+ * After a failure, DNS and the address that the primary reports are tried in turn. */
 #include "loop/loop.h"
 #include "pooler/config.h"
 #include "pooler/core/follow.h"
@@ -14,28 +15,30 @@ struct members;
 struct members_spec {
     struct loop *loop;
     struct pooler_config *const *config; /* read at each use: a reload replaces it */
-    loop_fn *changed;                    /* from the loop */
+    loop_fn *changed;                    /* called from the loop after each poll */
     void *arg;
 };
 
 struct members_status {
     unsigned responding;
-    bool login_ready; /* a primary has accepted the password and set up its role, at some time */
+    bool login_ready; /* a primary has ever accepted the password and set up the role */
 };
 
 struct members *members_new(const struct members_spec *spec);
 void members_free(struct members *members);
 
-/* At the start and after each reload. On an error the previous certificates and members stay. */
+/* Call at startup and after each reload. On an error, the previous certificates and members stay in
+ * use. */
 enum err_code members_configure(struct members *members, struct err *err);
 
-/* MEMBERS_MAX of them; borrowed. */
+/* Returns a borrowed array of MEMBERS_MAX entries. */
 const struct sighting *members_sightings(const struct members *members);
 struct members_status members_status(const struct members *members);
-/* Has this member accepted the last poll, so that it would wait for this pooler? */
+/* True if the member accepted the last poll, so that it waits for this pooler before a planned
+ * stop. */
 bool members_registered_with(const struct members *members, const char *member);
 
-/* Tells that member at once, and in every later poll. */
+/* Acknowledges the member's pause request, immediately and in every later poll. */
 void members_acknowledge(struct members *members, const char *member, int64_t pause);
 /* Deregisters and stops polling; `responding` falls to 0 within a second. */
 void members_leave(struct members *members);

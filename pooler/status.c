@@ -4,8 +4,8 @@
 
 #include "base/clean.h"
 
-/* A pooler stays ready while it holds transactions or finds no primary: clients that connect then are
- * better off waiting than refused. NULL: it is ready. */
+/* Returns NULL if the pooler is ready. It stays ready while it holds transactions or has lost the
+ * primary, because it is better for new clients to wait than to be refused. */
 static const char *why_not_ready(const struct pooler_status *status)
 {
     if (status->stopping)

@@ -1,5 +1,5 @@
 #pragma once
-/* What /readiness and /metrics show. */
+/* The pooler's /readiness, /liveness and /metrics endpoints. */
 #include "base/text.h"
 #include "pooler/bouncer.h"
 #include "pooler/members.h"
@@ -15,7 +15,7 @@ struct pooler_status {
     struct bouncer_status bouncer;
     struct members_status members;
     struct hold_totals holds;
-    bool registered; /* with the primary */
+    bool registered; /* registered with the primary */
     bool config_rejected;
     bool stopping;
 };

@@ -1,7 +1,7 @@
 #include "pooler/core/drive.h"
 
-static enum command count_every(struct drive *drive, int64_t pace_ms, struct mono now,
-                                struct mono *ret_again_at)
+static enum command count_when_due(struct drive *drive, int64_t pace_ms, struct mono now,
+                                   struct mono *ret_again_at)
 {
     *ret_again_at = mono_add(drive->counted_at, pace_ms);
     if (mono_before(now, *ret_again_at))
@@ -10,9 +10,10 @@ static enum command count_every(struct drive *drive, int64_t pace_ms, struct mon
     return COMMAND_COUNT;
 }
 
-/* PAUSE and RELOAD close a server connection that is logging in, and PgBouncer records that as a failed
- * login. Until the next login succeeds, it disconnects clients that find their pool empty. */
-static bool logins_have_settled(struct drive *drive, struct mono now)
+/* PAUSE and RELOAD close a server connection that is logging in, and PgBouncer records that as a
+ * failed login. Until the next login succeeds, it disconnects clients that find their pool
+ * empty. */
+static bool login_wait_is_over(struct drive *drive, struct mono now)
 {
     if (drive->settling_since.ms == 0) {
         drive->settling_since = now;
@@ -23,17 +24,17 @@ static bool logins_have_settled(struct drive *drive, struct mono now)
 
 static enum command begin_pause(struct drive *drive, struct mono now, struct mono *ret_again_at)
 {
-    if (drive->planned && !logins_have_settled(drive, now))
-        return count_every(drive, DRIVE_HURRY_MS, now, ret_again_at);
+    if (drive->planned && !login_wait_is_over(drive, now))
+        return count_when_due(drive, DRIVE_HURRY_MS, now, ret_again_at);
     drive->settling_since = (struct mono){ 0 };
     drive->pause = PAUSE_SENT;
     return COMMAND_PAUSE;
 }
 
-static enum command reload(struct drive *drive, struct mono now, struct mono *ret_again_at)
+static enum command begin_reload(struct drive *drive, struct mono now, struct mono *ret_again_at)
 {
-    if (drive->pause == PAUSE_OFF && !logins_have_settled(drive, now))
-        return count_every(drive, DRIVE_HURRY_MS, now, ret_again_at);
+    if (drive->pause == PAUSE_OFF && !login_wait_is_over(drive, now))
+        return count_when_due(drive, DRIVE_HURRY_MS, now, ret_again_at);
     drive->settling_since = (struct mono){ 0 };
     drive->reload = false;
     return COMMAND_RELOAD;
@@ -47,20 +48,20 @@ enum command drive_next(struct drive *drive, struct mono now, struct mono *ret_a
         return begin_pause(drive, now, ret_again_at);
     /* One round trip, so that no command on this connection overtakes the PAUSE on the other. */
     if (drive->pause == PAUSE_SENT)
-        return count_every(drive, 0, now, ret_again_at);
+        return count_when_due(drive, 0, now, ret_again_at);
     bool evict = drive->evict && drive->pause != PAUSE_DRAINED;
     drive->evict = false;
     if (evict)
         return COMMAND_EVICT;
     if (drive->reload)
-        return reload(drive, now, ret_again_at);
+        return begin_reload(drive, now, ret_again_at);
     drive->settling_since = (struct mono){ 0 };
     if (drive->intent == INTENT_SERVE && drive->pause != PAUSE_OFF) {
         drive->pause = PAUSE_OFF;
         return COMMAND_RESUME;
     }
     bool polls = drive->pause == PAUSE_DRAINING && drive->planned && !drive->pause_is_out;
-    return count_every(drive, polls ? DRIVE_HURRY_MS : DRIVE_CALM_MS, now, ret_again_at);
+    return count_when_due(drive, polls ? DRIVE_HURRY_MS : DRIVE_CALM_MS, now, ret_again_at);
 }
 
 void drive_counted(struct drive *drive, int64_t active, int64_t logging_in, struct mono now)

@@ -1,9 +1,9 @@
 #pragma once
-/* The order of commands on PgBouncer's admin console. Pure: what is wanted and what is known go in, and
- * the next command comes out.
+/* Chooses the next command for PgBouncer's admin console from the desired and the known state. Does
+ * no I/O.
  *
- * PAUSE returns only when no transaction is running, so it has a connection of its own. The other commands
- * run one at a time on a second one. */
+ * PAUSE returns only when no transaction is running, so it has a connection of its own. The other
+ * commands run one at a time on a second connection. */
 #include <stdbool.h>
 
 #include "base/instant.h"
@@ -11,7 +11,7 @@
 
 enum {
     DRIVE_SETTLE_MS = 250, /* a planned PAUSE or RELOAD waits this long for logins to finish */
-    DRIVE_HURRY_MS = 2,    /* between two COMMAND_COUNT while something waits for the result */
+    DRIVE_HURRY_MS = 2,    /* interval of COMMAND_COUNT while its result is awaited */
     DRIVE_CALM_MS = 2000,
 };
 
@@ -42,17 +42,17 @@ struct drive {
 
     enum pause_state pause;
     struct mono counted_at;
-    bool counted_after_pause;   /* the COMMAND_COUNT under way was sent after the PAUSE */
+    bool counted_after_pause;   /* the pending COMMAND_COUNT was sent after the PAUSE */
     bool no_logins;             /* at counted_at, no server connection was being opened */
-    struct mono settling_since; /* 0: no command is waiting for that */
+    struct mono settling_since; /* start of the wait for logins; 0 if not waiting */
 };
 
-/* Call while no command other than a PAUSE is under way, and send what it returns. With COMMAND_NONE,
- * `ret_again_at` is when to ask again if nothing happens. */
+/* Call while no command other than a PAUSE is under way, and send what it returns. With
+ * COMMAND_NONE, `ret_again_at` is when to ask again if nothing happens. */
 enum command drive_next(struct drive *drive, struct mono now, struct mono *ret_again_at);
 
 void drive_counted(struct drive *drive, int64_t active, int64_t logging_in, struct mono now);
-/* PAUSE has returned. It fails if PgBouncer was paused already. */
+/* Call when PAUSE has returned. PAUSE fails if PgBouncer was already paused. */
 void drive_paused(struct drive *drive, bool succeeded);
-/* The console was lost, perhaps with a command under way. */
+/* Call when the console connection is lost, possibly with a command in progress. */
 void drive_forget(struct drive *drive);

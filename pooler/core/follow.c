@@ -7,21 +7,21 @@ struct follow follow_start(const struct target *former, struct mono now)
     return (struct follow){ .target = *former, .intent = INTENT_UNDECIDED, .waiting_since = now };
 }
 
-static bool is_fresh(struct mono at, struct mono now)
+static bool is_recent(struct mono at, struct mono now)
 {
     return at.ms != 0 && mono_diff(now, at) <= POOLER_FRESH_MS;
 }
 
-/* Of the members that report holding the leader key, the one whose key is the newest. The target's key
- * counts only as long as a report does, because revisions start again in a rebuilt etcd. */
+/* Returns the member that reports the newest leader key. The current target's revision is a lower
+ * bound only while its report is recent, because revisions start again in a rebuilt etcd. */
 static const struct sighting *find_leader(const struct follow *follow,
                                           const struct sighting *sightings, size_t n,
                                           struct mono now)
 {
     const struct sighting *leader = NULL;
-    int64_t least = is_fresh(follow->confirmed_at, now) ? follow->target.revision : 1;
+    int64_t least = is_recent(follow->confirmed_at, now) ? follow->target.revision : 1;
     for (size_t i = 0; i < n; i++) {
-        if (!is_fresh(sightings[i].at, now) || sightings[i].report.leader_revision < least)
+        if (!is_recent(sightings[i].at, now) || sightings[i].report.leader_revision < least)
             continue;
         leader = &sightings[i];
         least = leader->report.leader_revision + 1;
@@ -29,21 +29,22 @@ static const struct sighting *find_leader(const struct follow *follow,
     return leader;
 }
 
-/* Silence is not evidence: PostgreSQL serves clients while its sidecar restarts. */
-static bool target_is_out(const struct follow *follow, const struct sighting *sightings, size_t n,
-                          const struct sighting *leader, struct mono now)
+/* A missing response does not count, because PostgreSQL keeps serving while its sidecar
+ * restarts. */
+static bool target_is_unavailable(const struct follow *follow, const struct sighting *sightings,
+                                  size_t n, const struct sighting *leader, struct mono now)
 {
     if (leader != NULL && strcmp(leader->server.member, follow->target.member) != 0)
         return true;
     for (size_t i = 0; i < n; i++)
-        if (is_fresh(sightings[i].at, now) &&
+        if (is_recent(sightings[i].at, now) &&
             sightings[i].report.server == POOLER_SERVER_UNAVAILABLE &&
             strcmp(sightings[i].server.member, follow->target.member) == 0)
             return true;
     return false;
 }
 
-static enum target_change adopt(struct follow *follow, const struct sighting *primary)
+static enum target_change set_target(struct follow *follow, const struct sighting *primary)
 {
     const struct target former = follow->target;
     struct target *target = &follow->target;
@@ -58,7 +59,7 @@ static enum target_change adopt(struct follow *follow, const struct sighting *pr
     return former.revision == target->revision ? TARGET_READDRESSED : TARGET_REPLACED;
 }
 
-static void hold(struct follow *follow, int64_t pause, struct mono now)
+static void set_intent_hold(struct follow *follow, int64_t pause, struct mono now)
 {
     if (follow->timed_out && pause != follow->pause)
         follow->waiting_since = now;
@@ -67,7 +68,7 @@ static void hold(struct follow *follow, int64_t pause, struct mono now)
     follow->intent = INTENT_HOLD;
 }
 
-static void serve(struct follow *follow)
+static void set_intent_serve(struct follow *follow)
 {
     follow->waiting_since = (struct mono){ 0 };
     follow->pause = 0;
@@ -80,13 +81,13 @@ enum target_change follow_update(struct follow *follow, const struct sighting *s
     const struct sighting *leader = find_leader(follow, sightings, n, now);
     enum target_change change = TARGET_SAME;
     if (leader != NULL && leader->report.server == POOLER_SERVER_PRIMARY) {
-        change = adopt(follow, leader);
+        change = set_target(follow, leader);
         if (leader->report.pause != 0)
-            hold(follow, leader->report.pause, now);
+            set_intent_hold(follow, leader->report.pause, now);
         else
-            serve(follow);
-    } else if (target_is_out(follow, sightings, n, leader, now)) {
-        hold(follow, follow->pause, now);
+            set_intent_serve(follow);
+    } else if (target_is_unavailable(follow, sightings, n, leader, now)) {
+        set_intent_hold(follow, follow->pause, now);
     }
     follow->timed_out = mono_is_so_for(follow->waiting_since, now, hold_timeout_ms);
     if (follow->timed_out) /* P2 */

@@ -1,6 +1,6 @@
 #pragma once
-/* Which member is the primary, and whether new transactions are held. Pure: the agent and the simulation
- * both run it (design part 6, P2). */
+/* Decides which member is the primary and whether new transactions are held (P2). Does no I/O, so
+ * both the agent and the simulation run it. */
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -9,7 +9,7 @@
 
 struct target {
     char member[LIMIT_NAME]; /* "": no primary has been seen */
-    int64_t revision;        /* of its leader key */
+    int64_t revision;        /* create_revision of its leader key */
     char host[LIMIT_URL];
     int port;
     char database[LIMIT_NAME]; /* for auth_query */
@@ -18,7 +18,7 @@ struct target {
 
 /* The last response of one member. */
 struct sighting {
-    struct mono at; /* 0: none, or its last request failed */
+    struct mono at; /* when it arrived; 0 if there is none or the last request failed */
     struct pooler_report report;
     struct target server; /* revision is not used */
 };
@@ -31,20 +31,21 @@ enum intent {
 
 struct follow {
     struct target target;
-    struct mono confirmed_at; /* when the target last reported as primary; 0: not to this process */
+    /* When the target last reported as primary; 0 if never seen by this process. */
+    struct mono confirmed_at;
     enum intent intent;
-    struct mono waiting_since; /* for a primary that serves; 0: there is one */
-    bool timed_out;            /* that wait has reached its limit */
+    struct mono waiting_since; /* start of the wait for a serving primary; 0 if not waiting */
+    bool timed_out;            /* the wait has exceeded hold_timeout */
     int64_t pause;             /* the last request to pause, until a primary serves again */
 };
 
 enum target_change {
     TARGET_SAME,
-    TARGET_READDRESSED, /* the same server by another address: its transactions may finish */
-    TARGET_REPLACED,    /* transactions on the former one cannot finish (I1) */
+    TARGET_READDRESSED, /* same server at another address; transactions may finish */
+    TARGET_REPLACED,    /* a new primary; old transactions cannot commit (I1) */
 };
 
-/* `former`: what a running PgBouncer was configured with, or an empty target. */
+/* `former` is the target of an already running PgBouncer, or an empty target. */
 struct follow follow_start(const struct target *former, struct mono now);
 enum target_change follow_update(struct follow *follow, const struct sighting *sightings, size_t n,
                                  struct mono now, int64_t hold_timeout_ms);
