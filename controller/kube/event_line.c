@@ -21,7 +21,7 @@ static bool is_expired(const json_t *status)
            (reason != NULL && (strcmp(reason, "Expired") == 0 || strcmp(reason, "Gone") == 0));
 }
 
-static bool kind_of(const char *type, const json_t *object, enum kube_event_kind *ret_kind)
+static bool parse_event_kind(const char *type, const json_t *object, enum kube_event_kind *ret_kind)
 {
     static const struct {
         const char *type;
@@ -55,7 +55,7 @@ enum err_code kube_event_parse(const char *line, size_t len, struct kube_event *
         code = json_get_object(reader, "object", &object, err);
     if (code != ERR_OK)
         return code;
-    if (!kind_of(type, object, &event.kind))
+    if (!parse_event_kind(type, object, &event.kind))
         return err_set(err, ERR_PROTOCOL, "event: unknown type %.40s", type);
     if (event.kind != KUBE_EVENT_EXPIRED && event.kind != KUBE_EVENT_ERROR)
         code = kube_version_of(object, event.version, err);

@@ -1,15 +1,15 @@
 #pragma once
-/* One line of a watch (pure). Errors come in two forms: as an HTTP status before the stream, and as
- * an ERROR event in it. */
+/* Parses one line of a Kubernetes watch stream. No I/O. A watch reports errors either as an HTTP
+ * status before the stream or as an ERROR event within it. */
 #include "base/err.h"
 #include "json/json.h"
 
 enum kube_event_kind {
     KUBE_EVENT_PUT,      /* ADDED, MODIFIED */
-    KUBE_EVENT_DELETED,  /* the object as it was last */
-    KUBE_EVENT_BOOKMARK, /* nothing up to `version` */
-    KUBE_EVENT_EXPIRED,  /* 410: what was asked for is compacted, list anew */
-    KUBE_EVENT_ERROR,    /* any other: the watch is over */
+    KUBE_EVENT_DELETED,  /* carries the last state of the object */
+    KUBE_EVENT_BOOKMARK, /* no further changes up to `version` */
+    KUBE_EVENT_EXPIRED,  /* 410 Gone: the resource version was compacted, so list again */
+    KUBE_EVENT_ERROR,    /* any other error; the watch has ended */
 };
 
 enum { KUBE_VERSION_MAX = 64 };

@@ -11,7 +11,8 @@
 
 enum {
     QUEUE = 64,
-    AFTER_MS = 1000, /* labels and routes go first: clients wait for those */
+    /* Initial delay; label and routing updates go first because clients wait for them. */
+    DELAY_MS = 1000,
     WRITE_MS = 5000,
     RETRY_MS = 1000,
     TRIES = 20,
@@ -22,10 +23,10 @@ struct kube_events {
     struct source *timer;
     struct http_call *call;
     size_t n;
-    json_t *queue[QUEUE]; /* oldest first; the first is under way */
+    json_t *queue[QUEUE]; /* oldest first; only the first is being sent */
     int tries;
-    uint64_t made;
-    char uid[LIMIT_UID]; /* "": not known yet */
+    uint64_t name_counter;
+    char uid[LIMIT_UID]; /* the StatefulSet's UID; "" until it is known */
 };
 
 static void send_first(struct kube_events *events);
@@ -44,7 +45,7 @@ static void on_sent(void *arg, const struct http_result *result)
     struct err err;
     events->call = http_call_free(events->call);
     enum err_code code = kube_outcome(events->spec.kube, result, &err);
-    if (code == ERR_OK || code == ERR_CONFLICT) { /* it is there already */
+    if (code == ERR_OK || code == ERR_CONFLICT) { /* a conflict means that it exists */
         drop_first(events);
         send_first(events);
         return;
@@ -74,7 +75,7 @@ static void on_timer(void *arg)
     send_first(arg);
 }
 
-static json_t *involved(const struct kube_events *events, const struct pod *pod)
+static json_t *involved_object(const struct kube_events *events, const struct pod *pod)
 {
     if (pod == NULL)
         return json_pack("{s:s,s:s,s:s,s:s,s:s*}", "apiVersion", "apps/v1", "kind", "StatefulSet",
@@ -99,21 +100,22 @@ void kube_events_add(struct kube_events *events, const struct kube_event_text *e
         text_add(&name, event->name);
     else
         text_addf(&name, "%s.%" PRIx64 "%" PRIx64, events->spec.release, (uint64_t)clock_wall().ms,
-                  ++events->made);
-    json_t *json = json_pack(
-        "{s:{s:s,s:s},s:o,s:s,s:s,s:s,s:{s:s,s:s},s:s,s:s,s:s,s:s,s:i}", "metadata", "name",
-        text_str(&name), "namespace", events->spec.ns, "involvedObject",
-        involved(events, event->pod), "reason", event->reason, "message", event->message, "type",
-        event->warning ? "Warning" : "Normal", "source", "component", "pgvigil-controller", "host",
-        events->spec.instance, "reportingComponent", "pgvigil-controller", "reportingInstance",
-        events->spec.instance, "firstTimestamp", at, "lastTimestamp", at, "count", 1);
+                  ++events->name_counter);
+    json_t *json =
+        json_pack("{s:{s:s,s:s},s:o,s:s,s:s,s:s,s:{s:s,s:s},s:s,s:s,s:s,s:s,s:i}", "metadata",
+                  "name", text_str(&name), "namespace", events->spec.ns, "involvedObject",
+                  involved_object(events, event->pod), "reason", event->reason, "message",
+                  event->message, "type", event->warning ? "Warning" : "Normal", "source",
+                  "component", "pgvigil-controller", "host", events->spec.instance,
+                  "reportingComponent", "pgvigil-controller", "reportingInstance",
+                  events->spec.instance, "firstTimestamp", at, "lastTimestamp", at, "count", 1);
     if (events->n == QUEUE) {
         events->call = http_call_free(events->call);
         drop_first(events);
     }
     events->queue[events->n++] = json;
     if (events->call == NULL && !source_armed(events->timer))
-        source_arm_in(events->timer, AFTER_MS);
+        source_arm_in(events->timer, DELAY_MS);
 }
 
 struct kube_events *kube_events_new(const struct kube_events_spec *spec)

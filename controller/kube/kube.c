@@ -11,13 +11,13 @@
 #include "controller/kube/place.h"
 
 enum {
-    LOOK_AGAIN_MS = 60000,    /* kubelet renews a token when a fifth of its life is left */
-    LOOK_AFTER_401_MS = 1000, /* not in a circle */
+    RELOAD_MS = 60000, /* the kubelet renews a token when a fifth of its lifetime is left */
+    RELOAD_AFTER_401_MS = 1000, /* avoids a tight loop of reloads */
     CONNECT_MS = 3000,
 };
 
-/* Reading beside the loop; owned by the source while it runs. */
-struct look {
+/* A reload of the credentials in the thread pool. The loop source owns it while it runs. */
+struct reload {
     struct kube *kube;
     struct kube_place *found;
     struct err err;
@@ -26,67 +26,67 @@ struct look {
 struct kube {
     struct loop *loop;
     struct http *http;
-    struct kube_place *place;
+    struct kube_place *config;
     struct http_tls *tls;
     char *ns;
-    char *authorization; /* the header; NULL: none */
+    char *authorization; /* the Authorization header, or NULL */
     struct source *timer;
     struct source *work;
-    bool complained;
+    bool warned;
 };
 
-/* ---- who we are ------------------------------------------------------------------------------- */
+/* ---- credentials ----------------------------------------------------------------------------- */
 
-static void take_place(struct kube *kube, struct kube_place *place)
+static void adopt_config(struct kube *kube, struct kube_place *config)
 {
     const struct http_tls_pem pem = {
-        .ca = place->ca, .cert = place->cert, .key = place->key, .insecure = place->insecure
+        .ca = config->ca, .cert = config->cert, .key = config->key, .insecure = config->insecure
     };
-    kube_place_free(kube->place);
+    kube_place_free(kube->config);
     http_tls_free(kube->tls);
     free(kube->authorization);
-    kube->place = place;
+    kube->config = config;
     kube->tls = http_tls_new(&pem);
     kube->authorization = NULL;
-    if (place->token == NULL)
+    if (config->token == NULL)
         return;
     struct text header = text_new(LIMIT_HTTP_HEADER);
-    text_addf(&header, "Authorization: Bearer %s", place->token);
+    text_addf(&header, "Authorization: Bearer %s", config->token);
     kube->authorization = text_take(&header);
 }
 
-static void look(void *arg)
+static void reload_credentials(void *arg)
 {
-    struct look *work = arg;
+    struct reload *work = arg;
     (void)kube_place_find(&work->found, &work->err);
 }
 
-static void look_dropped(void *arg)
+static void reload_free(void *arg)
 {
-    struct look *work = arg;
+    struct reload *work = arg;
     kube_place_free(work->found);
     free(work);
 }
 
-static void looked(void *arg)
+static void reload_done(void *arg)
 {
-    struct look *work = arg;
+    struct reload *work = arg;
     struct kube *kube = work->kube;
     kube->work = source_free(kube->work);
-    source_arm_in(kube->timer, LOOK_AGAIN_MS);
+    source_arm_in(kube->timer, RELOAD_MS);
     if (work->found == NULL) {
-        if (!kube->complained)
+        if (!kube->warned)
             log_warn("kubernetes: could not reload the credentials: %s; keeping the previous ones",
                      work->err.text);
-        kube->complained = true;
+        kube->warned = true;
     } else {
-        kube->complained = false;
-        if (!kube_place_equal(work->found, kube->place)) {
+        kube->warned = false;
+        if (!kube_place_equal(work->found, kube->config)) {
             log_info("kubernetes: loaded a new token or new certificates");
-            take_place(kube, take(work->found));
+            adopt_config(kube, take(work->found));
         }
     }
-    look_dropped(work);
+    reload_free(work);
 }
 
 static void on_timer(void *arg)
@@ -94,25 +94,25 @@ static void on_timer(void *arg)
     struct kube *kube = arg;
     if (kube->work != NULL)
         return;
-    struct look *work = mem_struct(struct look);
+    struct reload *work = mem_struct(struct reload);
     work->kube = kube;
-    kube->work = loop_work(kube->loop, look, looked, look_dropped, work);
+    kube->work = loop_work(kube->loop, reload_credentials, reload_done, reload_free, work);
 }
 
 enum err_code kube_new(struct loop *loop, struct http *http, struct kube **ret_kube,
                        struct err *err)
 {
-    struct kube_place *place;
-    enum err_code code = kube_place_find(&place, err);
+    struct kube_place *config;
+    enum err_code code = kube_place_find(&config, err);
     if (code != ERR_OK)
         return err_wrap(err, "kubernetes");
     struct kube *kube = mem_struct(struct kube);
     kube->loop = loop;
     kube->http = http;
-    kube->ns = mem_strdup(place->ns);
-    take_place(kube, place);
+    kube->ns = mem_strdup(config->ns);
+    adopt_config(kube, config);
     kube->timer = loop_timer(loop, on_timer, kube);
-    source_arm_in(kube->timer, LOOK_AGAIN_MS);
+    source_arm_in(kube->timer, RELOAD_MS);
     *ret_kube = kube;
     return ERR_OK;
 }
@@ -123,7 +123,7 @@ struct kube *kube_free(struct kube *kube)
         return NULL;
     source_free(kube->work);
     source_free(kube->timer);
-    kube_place_free(kube->place);
+    kube_place_free(kube->config);
     http_tls_free(kube->tls);
     free(kube->authorization);
     free(kube->ns);
@@ -144,7 +144,7 @@ struct http_call *kube_send(struct kube *kube, const struct kube_request *reques
     auto_text struct text url = text_new(LIMIT_HTTP_HEADER);
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     bool patch = request->method != NULL && strcmp(request->method, "PATCH") == 0;
-    text_add(&url, kube->place->server);
+    text_add(&url, kube->config->server);
     text_add(&url, request->path);
     if (request->body != NULL)
         json_write(&body, request->body);
@@ -170,7 +170,7 @@ struct http_call *kube_send(struct kube *kube, const struct kube_request *reques
     return http_start(kube->http, &http, done, arg);
 }
 
-static enum err_code code_of(int status)
+static enum err_code status_to_err_code(int status)
 {
     if (status / 100 == 2)
         return ERR_OK;
@@ -185,11 +185,11 @@ enum err_code kube_outcome(struct kube *kube, const struct http_result *result, 
 {
     if (result->code != ERR_OK)
         return err_set(err, result->code, "kubernetes: %s", result->error);
-    enum err_code code = code_of(result->status);
+    enum err_code code = status_to_err_code(result->status);
     if (code == ERR_OK)
         return ERR_OK;
     if (result->status == 401)
-        source_arm_in(kube->timer, LOOK_AFTER_401_MS);
+        source_arm_in(kube->timer, RELOAD_AFTER_401_MS);
     auto_json json_t *status = NULL;
     (void)json_parse(result->body, result->body_len, "status", &status, NULL);
     const char *message = json_string_value(json_object_get(status, "message"));

@@ -10,11 +10,11 @@
 
 enum {
     PATCH_MS = 5000,
-    PAUSE_MIN_MS = 100,
-    PAUSE_MAX_MS = 3000,
+    BACKOFF_MIN_MS = 100,
+    BACKOFF_MAX_MS = 3000,
 };
 
-/* One pod's patch, from its sending until it succeeded or the pause after a failure is over. */
+/* One pod's label patch, from sending until success or the end of the backoff after a failure. */
 struct patch {
     struct labeller *labeller;
     struct patch *next;
@@ -22,14 +22,14 @@ struct patch {
     char uid[LIMIT_UID];
     bool to_primary;
     struct http_call *call;
-    struct source *timer; /* of the pause */
+    struct source *timer; /* ends the backoff */
     struct mono sent;
 };
 
-/* How often in a row a pod's patches failed: kept by slot, a name may change places. */
+/* A pod's current backoff after consecutive failures, keyed by UID. */
 struct failures {
     char uid[LIMIT_UID];
-    int64_t pause_ms;
+    int64_t backoff_ms;
 };
 
 struct labeller {
@@ -53,9 +53,9 @@ static struct patch *patch_free(struct patch *patch)
     return NULL;
 }
 
-/* ---- pauses ----------------------------------------------------------------------------------- */
+/* ---- backoff --------------------------------------------------------------------------------- */
 
-static struct failures *failures_of(struct labeller *labeller, const char *uid)
+static struct failures *find_or_add_failures(struct labeller *labeller, const char *uid)
 {
     for (size_t i = 0; i < LIMIT_PODS; i++)
         if (strcmp(labeller->failures[i].uid, uid) == 0)
@@ -66,8 +66,8 @@ static struct failures *failures_of(struct labeller *labeller, const char *uid)
     return failures;
 }
 
-/* The pod may be patched again. */
-static void finish(struct patch *patch)
+/* Frees the patch, so that the pod may be patched again. */
+static void finish_patch(struct patch *patch)
 {
     struct labeller *labeller = patch->labeller;
     struct pod *pod = pod_table_find(labeller->spec.table, patch->name, patch->uid);
@@ -77,30 +77,30 @@ static void finish(struct patch *patch)
     patch_free(patch);
 }
 
-static void on_pause_end(void *arg)
+static void on_backoff_end(void *arg)
 {
-    finish(arg);
+    finish_patch(arg);
 }
 
-static void fail(struct patch *patch, const struct http_result *result, const char *why)
+static void patch_failed(struct patch *patch, const struct http_result *result, const char *why)
 {
-    struct failures *failures = failures_of(patch->labeller, patch->uid);
-    int64_t pause_ms = failures->pause_ms == 0 ? PAUSE_MIN_MS : failures->pause_ms * 2;
-    failures->pause_ms = pause_ms > PAUSE_MAX_MS ? PAUSE_MAX_MS : pause_ms;
+    struct failures *failures = find_or_add_failures(patch->labeller, patch->uid);
+    int64_t backoff_ms = failures->backoff_ms == 0 ? BACKOFF_MIN_MS : failures->backoff_ms * 2;
+    failures->backoff_ms = backoff_ms > BACKOFF_MAX_MS ? BACKOFF_MAX_MS : backoff_ms;
     patch->labeller->counts.failed++;
-    int64_t delay_ms = kube_retry_ms(result, failures->pause_ms);
+    int64_t delay_ms = kube_retry_ms(result, failures->backoff_ms);
     log_warn("label: could not patch pod %s: %s; retrying in %d ms", patch->name, why,
              (int)delay_ms);
     source_arm_in(patch->timer, delay_ms);
 }
 
-/* ---- answers ---------------------------------------------------------------------------------- */
+/* ---- responses ------------------------------------------------------------------------------- */
 
-static void gone(struct patch *patch)
+static void handle_pod_gone(struct patch *patch)
 {
     log_info("label: pod %s no longer exists; treating it as unlabelled", patch->name);
     (void)pod_table_remove(patch->labeller->spec.table, patch->name, patch->uid);
-    finish(patch);
+    finish_patch(patch);
 }
 
 static enum err_code read_pod(const struct patch *patch, const struct http_result *result,
@@ -111,8 +111,9 @@ static enum err_code read_pod(const struct patch *patch, const struct http_resul
     return code != ERR_OK ? code : pod_from_json(object, patch->labeller->spec.key, ret_pod, err);
 }
 
-/* 422 is another uid, 409 a busy object: the pod itself tells. */
-static void on_looked(void *arg, const struct http_result *result)
+/* After a 422 (another UID) or a 409 (concurrent update), the pod is read to find out whether it
+ * still exists. */
+static void on_pod_fetched(void *arg, const struct http_result *result)
 {
     struct patch *patch = arg;
     struct err err;
@@ -120,9 +121,10 @@ static void on_looked(void *arg, const struct http_result *result)
     patch->call = http_call_free(patch->call);
     enum err_code code = read_pod(patch, result, &pod, &err);
     if (code == ERR_NOT_FOUND || (code == ERR_OK && strcmp(pod.uid, patch->uid) != 0))
-        gone(patch);
+        handle_pod_gone(patch);
     else
-        fail(patch, result, code == ERR_OK ? "conflict with a concurrent update" : err.text);
+        patch_failed(patch, result,
+                     code == ERR_OK ? "conflict with a concurrent update" : err.text);
 }
 
 static void pod_path(const struct patch *patch, struct text *to)
@@ -130,27 +132,27 @@ static void pod_path(const struct patch *patch, struct text *to)
     text_addf(to, "/api/v1/namespaces/%s/pods/%s", patch->labeller->spec.ns, patch->name);
 }
 
-static void look(struct patch *patch)
+static void fetch_pod(struct patch *patch)
 {
     auto_text struct text path = text_new(LIMIT_PATH);
     pod_path(patch, &path);
     const struct kube_request request = { .path = text_str(&path), .timeout_ms = PATCH_MS };
-    patch->call = kube_send(patch->labeller->spec.kube, &request, on_looked, patch);
+    patch->call = kube_send(patch->labeller->spec.kube, &request, on_pod_fetched, patch);
 }
 
-static void succeed(struct patch *patch, const struct pod *answer)
+static void patch_succeeded(struct patch *patch, const struct pod *answer)
 {
     struct labeller *labeller = patch->labeller;
     int64_t took_ms = mono_diff(clock_mono(), patch->sent);
     labeller->counts.last_ms = took_ms;
-    failures_of(labeller, patch->uid)->pause_ms = 0;
+    find_or_add_failures(labeller, patch->uid)->backoff_ms = 0;
     (void)pod_table_put(labeller->spec.table, answer);
     struct pod *pod = pod_table_find(labeller->spec.table, patch->name, patch->uid);
     if (pod != NULL)
         pod->maybe_primary = false;
     log_info("label: pod %s: %s=%s written in %d ms", patch->name, labeller->spec.key,
              answer->label, (int)took_ms);
-    finish(patch);
+    finish_patch(patch);
 }
 
 static void on_patched(void *arg, const struct http_result *result)
@@ -161,13 +163,13 @@ static void on_patched(void *arg, const struct http_result *result)
     patch->call = http_call_free(patch->call);
     enum err_code code = read_pod(patch, result, &pod, &err);
     if (code == ERR_OK)
-        succeed(patch, &pod);
+        patch_succeeded(patch, &pod);
     else if (code == ERR_NOT_FOUND)
-        gone(patch);
+        handle_pod_gone(patch);
     else if (code == ERR_CONFLICT || (result->code == ERR_OK && result->status == 422))
-        look(patch);
+        fetch_pod(patch);
     else
-        fail(patch, result, err.text);
+        patch_failed(patch, result, err.text);
 }
 
 /* ---- sending ---------------------------------------------------------------------------------- */
@@ -181,17 +183,17 @@ void labeller_send(struct labeller *labeller, struct pod *pod, const char *value
     memcpy(patch->name, pod->name, sizeof(patch->name));
     memcpy(patch->uid, pod->uid, sizeof(patch->uid));
     patch->to_primary = value != NULL && strcmp(value, labeller->spec.primary) == 0;
-    patch->timer = loop_timer(labeller->spec.loop, on_pause_end, patch);
+    patch->timer = loop_timer(labeller->spec.loop, on_backoff_end, patch);
     pod->patching = true;
     pod->maybe_primary |= patch->to_primary;
     auto_json json_t *body = json_pack("{s:{s:s,s:{s:s?}}}", "metadata", "uid", patch->uid,
                                        "labels", labeller->spec.key, value);
     auto_text struct text path = text_new(LIMIT_PATH);
     pod_path(patch, &path);
-    int64_t patience_ms = kube_lease_patience(labeller->spec.lease, PATCH_MS);
-    text_addf(&path, "?fieldManager=pgvigil-controller&timeout=%dms", (int)patience_ms);
+    int64_t timeout_ms = kube_lease_patience(labeller->spec.lease, PATCH_MS);
+    text_addf(&path, "?fieldManager=pgvigil-controller&timeout=%dms", (int)timeout_ms);
     const struct kube_request request = {
-        .method = "PATCH", .path = text_str(&path), .body = body, .timeout_ms = patience_ms
+        .method = "PATCH", .path = text_str(&path), .body = body, .timeout_ms = timeout_ms
     };
     labeller->counts.sent++;
     patch->sent = clock_mono();

@@ -1,7 +1,8 @@
 #pragma once
-/* Writes role labels: a JSON merge patch with the pod's uid and our field manager, at most one under
- * way for each pod. Answers are believed and put into the table at once; a pod that is gone (404, or
- * another uid) is taken out of it; after a failure the pod waits, longer each time. */
+/* Writes role labels with a JSON merge patch that carries the pod's UID and the controller's field
+ * manager. At most one patch per pod is in flight. The pod in the response goes into the pod table
+ * at once, and a pod that is gone (404, or another UID) is removed from it. After a failure, the
+ * pod is retried with exponential backoff. */
 #include "controller/kube/kube.h"
 #include "controller/kube/lease.h"
 #include "controller/kube/pods.h"
@@ -11,24 +12,24 @@ struct labeller;
 struct labeller_spec {
     struct loop *loop;
     struct kube *kube;
-    const struct kube_lease *lease; /* no patch outlasts it */
-    const char *ns;                 /* borrowed, like all texts */
-    const char *key;                /* of the label */
-    const char *primary;            /* its value for the primary */
-    struct pod_table *table;        /* whose patching and maybe_primary it keeps */
-    loop_fn *changed;               /* the table is; from the loop */
+    const struct kube_lease *lease; /* patches time out before this Lease expires */
+    const char *ns;                 /* borrowed, like all strings here */
+    const char *key;                /* the role label's key */
+    const char *primary;            /* the role label's value for the primary */
+    struct pod_table *table;        /* the labeller maintains `patching` and `maybe_primary` here */
+    loop_fn *changed;               /* called from the event loop when the table has changed */
     void *arg;
 };
 
 struct labeller *labeller_new(const struct labeller_spec *spec);
 struct labeller *labeller_free(struct labeller *labeller);
 
-/* `value` NULL: no label. The pod must not be `patching`. */
+/* Sets the pod's label, or removes it if `value` is NULL. The pod must not be `patching`. */
 void labeller_send(struct labeller *labeller, struct pod *pod, const char *value);
 
 /* For the metrics. */
 struct labeller_counts {
     uint64_t sent, failed;
-    int64_t last_ms; /* from sending to the answer of the last one that succeeded */
+    int64_t last_ms; /* duration of the last successful patch */
 };
 const struct labeller_counts *labeller_counts(const struct labeller *labeller);

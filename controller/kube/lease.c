@@ -9,43 +9,43 @@
 #include "base/mem.h"
 
 enum {
-    NODE_IS_LOST_MS = 60000, /* Kubernetes takes 50 s to see it */
-    ENDS_MS = 2000,          /* from the order to end to the Lease handed back, at most */
-    ENDS_LOOK_MS = 50,
+    NODE_IS_LOST_MS = 60000, /* Kubernetes takes 50 s to notice a lost node */
+    RELEASE_WAIT_MS = 2000,  /* how long a terminating holder may take to release the Lease */
+    RELEASE_POLL_MS = 50,
 };
 
 struct kube_lease {
     struct kube_lease_spec spec;
-    char *path; /* of the collection */
+    char *path; /* API path of the Lease collection */
     char *name;
     char *self;
     struct election_times times;
     bool beside_primary;
     char successor[LIMIT_KUBE_NAME];
 
-    struct source *timer; /* the next look */
-    struct source *end;   /* of our holding */
+    struct source *timer;        /* the next read or renewal */
+    struct source *expiry_timer; /* fires at `held_until` */
     struct source *changed;
     struct http_call *call;
-    json_t *record; /* as last read; NULL: none, or not known */
-    bool known;     /* the record, or its absence, is */
+    json_t *record; /* the Lease as last read; NULL if it is absent or unknown */
+    bool known;     /* `record` reflects the last known state, including absence */
     struct mono seen;
-    struct mono sent;       /* of the write under way */
+    struct mono sent;       /* when the write in flight was sent */
     struct mono held_until; /* 0: not held */
-    bool writing_self;      /* the write under way names us */
-    int64_t sent_for_ms;    /* and lets us hold it for so long from `sent` on */
+    bool writing_self;      /* the write in flight names this controller as holder */
+    int64_t sent_for_ms;    /* how long after `sent` that write lets it hold the Lease */
     bool resigned;
-    struct mono doubted_until; /* the others */
-    bool holder_ends;
-    struct mono ends_until; /* it hands the Lease back by then, or not at all */
-    struct mono not_before; /* Retry-After */
+    struct mono no_handover_until; /* no handover to another controller before this time */
+    bool holder_terminating;
+    struct mono fast_poll_until; /* poll rapidly until then, for a terminating holder's release */
+    struct mono not_before;      /* Retry-After */
     char holder[LIMIT_KUBE_NAME];
 };
 
-static void act(struct kube_lease *lease);
-static void look(struct kube_lease *lease);
+static void run_election(struct kube_lease *lease);
+static void read_record(struct kube_lease *lease);
 
-/* ---- the record ------------------------------------------------------------------------------- */
+/* ---- the Lease object ------------------------------------------------------------------------ */
 
 static const json_t *spec_of(const json_t *record)
 {
@@ -67,8 +67,8 @@ static bool same_version(const json_t *a, const json_t *b)
     return in_a != NULL && in_b != NULL && strcmp(in_a, in_b) == 0;
 }
 
-/* Takes the reference; NULL: there is no record. */
-static void take_record(struct kube_lease *lease, json_t *record)
+/* Stores the Lease object, stealing the reference. NULL means that it does not exist. */
+static void adopt_record(struct kube_lease *lease, json_t *record)
 {
     if (!lease->known || record == NULL || !same_version(record, lease->record))
         lease->seen = clock_mono();
@@ -78,7 +78,7 @@ static void take_record(struct kube_lease *lease, json_t *record)
     (void)text_copy(lease->holder, sizeof(lease->holder), holder_of(record));
 }
 
-/* "2026-11-23T07:00:00.000000Z": MicroTime. */
+/* Returns the current time as a Kubernetes MicroTime, such as "2026-11-23T07:00:00.000000Z". */
 static json_t *micro_time(void)
 {
     char iso[CLOCK_ISO_MAX];
@@ -89,7 +89,7 @@ static json_t *micro_time(void)
     return json_string(iso);
 }
 
-/* The record as it shall be. New reference. */
+/* Builds the Lease object to write, with the given holder. Returns a new reference. */
 static json_t *next_record(const struct kube_lease *lease, const char *holder)
 {
     json_t *record = lease->record != NULL
@@ -101,13 +101,13 @@ static json_t *next_record(const struct kube_lease *lease, const char *holder)
         spec = json_object();
         json_object_set_new(record, "spec", spec);
     }
-    bool taken = strcmp(lease->holder, holder) != 0;
+    bool holder_changes = strcmp(lease->holder, holder) != 0;
     json_int_t transitions = json_integer_value(json_object_get(spec, "leaseTransitions"));
     json_object_set_new(spec, "holderIdentity", json_string(holder));
     json_object_set_new(spec, "leaseDurationSeconds",
                         json_integer((json_int_t)lease->times.duration_ms / 1000));
     json_object_set_new(spec, "renewTime", micro_time());
-    if (!taken)
+    if (!holder_changes)
         return record;
     json_object_set_new(spec, "acquireTime", micro_time());
     json_object_set_new(spec, "leaseTransitions", json_integer(transitions + 1));
@@ -116,33 +116,34 @@ static json_t *next_record(const struct kube_lease *lease, const char *holder)
 
 /* ---- writing ---------------------------------------------------------------------------------- */
 
-static void lose(struct kube_lease *lease, const char *why)
+static void become_standby(struct kube_lease *lease, const char *why)
 {
     if (lease->held_until.ms == 0)
         return;
     log_info("lease: %s; this controller is now on standby", why);
     lease->held_until = (struct mono){ 0 };
-    source_disarm(lease->end);
+    source_disarm(lease->expiry_timer);
     source_trigger(lease->changed);
 }
 
-static void on_end(void *arg)
+static void on_expiry(void *arg)
 {
-    lose(arg, "not renewed in time");
+    become_standby(arg, "not renewed in time");
 }
 
-static void hold(struct kube_lease *lease)
+static void extend_hold(struct kube_lease *lease)
 {
     bool first = lease->held_until.ms == 0;
     lease->held_until = mono_add(lease->sent, lease->sent_for_ms);
-    source_arm_at(lease->end, lease->held_until);
+    source_arm_at(lease->expiry_timer, lease->held_until);
     if (!first)
         return;
     log_info("lease: acquired; this controller is now active");
     source_trigger(lease->changed);
 }
 
-static void schedule(struct kube_lease *lease, const struct http_result *result, int64_t usual_ms)
+static void schedule_next_request(struct kube_lease *lease, const struct http_result *result,
+                                  int64_t usual_ms)
 {
     lease->not_before = mono_add(clock_mono(), kube_retry_ms(result, 0));
     source_arm_in(lease->timer, kube_retry_ms(result, usual_ms));
@@ -155,21 +156,21 @@ static void on_written(void *arg, const struct http_result *result)
     json_t *record = NULL;
     lease->call = http_call_free(lease->call);
     enum err_code code = kube_answer(lease->spec.kube, result, "lease", &record, &err);
-    schedule(lease, result, lease->times.retry_ms);
+    schedule_next_request(lease, result, lease->times.retry_ms);
     if (lease->resigned)
         source_trigger(lease->changed);
     if (code != ERR_OK) {
         log_debug("lease: %s", err.text);
         lease->known = false;
-        if (code == ERR_CONFLICT && lease->resigned) /* with the renewal that was under way */
-            look(lease);
+        if (code == ERR_CONFLICT && lease->resigned) /* raced with a renewal in flight */
+            read_record(lease);
         else if (code == ERR_CONFLICT || code == ERR_NOT_FOUND)
-            source_arm_in(lease->timer, 0); /* somebody else wrote: look who */
+            source_arm_in(lease->timer, 0); /* another controller wrote it; read it again */
         return;
     }
-    take_record(lease, record);
+    adopt_record(lease, record);
     if (lease->writing_self && !lease->resigned)
-        hold(lease);
+        extend_hold(lease);
 }
 
 static void write_record(struct kube_lease *lease, const char *holder)
@@ -191,7 +192,7 @@ static void write_record(struct kube_lease *lease, const char *holder)
     lease->call = kube_send(lease->spec.kube, &request, on_written, lease);
 }
 
-/* ---- looking ---------------------------------------------------------------------------------- */
+/* ---- reading --------------------------------------------------------------------------------- */
 
 static void on_read(void *arg, const struct http_result *result)
 {
@@ -200,24 +201,24 @@ static void on_read(void *arg, const struct http_result *result)
     json_t *record = NULL;
     lease->call = http_call_free(lease->call);
     enum err_code code = kube_answer(lease->spec.kube, result, "lease", &record, &err);
-    bool ends = mono_before(clock_mono(), lease->ends_until);
-    schedule(lease, result, ends ? ENDS_LOOK_MS : lease->times.retry_ms);
+    bool holder_leaving = mono_before(clock_mono(), lease->fast_poll_until);
+    schedule_next_request(lease, result, holder_leaving ? RELEASE_POLL_MS : lease->times.retry_ms);
     if (lease->resigned)
         source_trigger(lease->changed);
     if (code != ERR_OK && code != ERR_NOT_FOUND) {
         log_debug("lease: %s", err.text);
         return;
     }
-    take_record(lease, record);
+    adopt_record(lease, record);
     if (strcmp(lease->holder, lease->self) != 0)
-        lose(lease, "held by another controller");
+        become_standby(lease, "held by another controller");
     else if (lease->resigned)
         write_record(lease, "");
     if (!lease->resigned)
-        act(lease);
+        run_election(lease);
 }
 
-static void look(struct kube_lease *lease)
+static void read_record(struct kube_lease *lease)
 {
     auto_text struct text path = text_new(LIMIT_PATH);
     text_addf(&path, "%s/%s", lease->path, lease->name);
@@ -226,7 +227,7 @@ static void look(struct kube_lease *lease)
     lease->call = kube_send(lease->spec.kube, &request, on_read, lease);
 }
 
-static void act(struct kube_lease *lease)
+static void run_election(struct kube_lease *lease)
 {
     const json_t *seconds = json_object_get(spec_of(lease->record), "leaseDurationSeconds");
     struct mono now = clock_mono();
@@ -236,14 +237,14 @@ static void act(struct kube_lease *lease)
         .holder = lease->record != NULL ? lease->holder : NULL,
         .duration_ms = json_integer_value(seconds) * 1000,
         .changed = lease->seen,
-        .beside_primary = lease->beside_primary && !mono_before(now, lease->doubted_until),
+        .beside_primary = lease->beside_primary && !mono_before(now, lease->no_handover_until),
         .successor = lease->successor[0] != '\0' ? lease->successor : NULL,
     };
     switch (election_move(&view)) {
     case ELECTION_WAIT:
         break;
     case ELECTION_TAKE:
-        if (lease->holder[0] != '\0') /* it let the Lease run out */
+        if (lease->holder[0] != '\0') /* the holder let the Lease expire */
             kube_lease_doubt_others(lease);
         write_record(lease, lease->self);
         break;
@@ -251,7 +252,7 @@ static void act(struct kube_lease *lease)
         write_record(lease, lease->self);
         break;
     case ELECTION_HAND_OVER:
-        lose(lease, "released because the primary runs on this node");
+        become_standby(lease, "released because the primary runs on this node");
         write_record(lease, lease->successor);
         break;
     }
@@ -262,14 +263,14 @@ static void on_timer(void *arg)
     struct kube_lease *lease = arg;
     if (lease->call != NULL || lease->resigned)
         return;
-    /* A holder writes on what it wrote last; a conflict tells it if that was not the last word. */
+    /* The holder renews without reading first; a conflict shows that the Lease has changed. */
     if (lease->known && strcmp(lease->holder, lease->self) == 0)
-        act(lease);
+        run_election(lease);
     else
-        look(lease);
+        read_record(lease);
 }
 
-/* ---- life ------------------------------------------------------------------------------------- */
+/* ---- setup and teardown ---------------------------------------------------------------------- */
 
 struct kube_lease *kube_lease_new(const struct kube_lease_spec *spec)
 {
@@ -282,7 +283,7 @@ struct kube_lease *kube_lease_new(const struct kube_lease_spec *spec)
     lease->self = mem_strdup(spec->self);
     lease->times = election_times(10000);
     lease->timer = loop_timer(spec->loop, on_timer, lease);
-    lease->end = loop_timer(spec->loop, on_end, lease);
+    lease->expiry_timer = loop_timer(spec->loop, on_expiry, lease);
     lease->changed = loop_defer(spec->loop, spec->changed, spec->arg);
     source_arm_in(lease->timer, 0);
     return lease;
@@ -294,7 +295,7 @@ struct kube_lease *kube_lease_free(struct kube_lease *lease)
         return NULL;
     http_call_free(lease->call);
     source_free(lease->timer);
-    source_free(lease->end);
+    source_free(lease->expiry_timer);
     source_free(lease->changed);
     json_decref(lease->record);
     free(lease->path);
@@ -307,7 +308,7 @@ struct kube_lease *kube_lease_free(struct kube_lease *lease)
 bool kube_lease_resign(struct kube_lease *lease)
 {
     bool held = lease->held_until.ms != 0;
-    lose(lease, "released for shutdown");
+    become_standby(lease, "released for shutdown");
     lease->resigned = true;
     if (!held || lease->record == NULL)
         return false;
@@ -330,7 +331,7 @@ int64_t kube_lease_patience(const struct kube_lease *lease, int64_t ms)
 {
     int64_t left_ms = mono_diff(lease->held_until, clock_mono());
     if (left_ms < 1)
-        return 1; /* 0 would be for ever */
+        return 1; /* 0 would mean no timeout */
     return left_ms < ms ? left_ms : ms;
 }
 
@@ -346,16 +347,16 @@ void kube_lease_set_ttl(struct kube_lease *lease, int64_t ttl_ms)
 
 void kube_lease_doubt_others(struct kube_lease *lease)
 {
-    lease->doubted_until = mono_add(clock_mono(), NODE_IS_LOST_MS);
+    lease->no_handover_until = mono_add(clock_mono(), NODE_IS_LOST_MS);
 }
 
-void kube_lease_set_holder_ends(struct kube_lease *lease, bool ends)
+void kube_lease_set_holder_ends(struct kube_lease *lease, bool terminating)
 {
-    bool news = ends && !lease->holder_ends;
-    lease->holder_ends = ends;
-    if (!news || strcmp(lease->holder, lease->self) == 0)
+    bool began = terminating && !lease->holder_terminating;
+    lease->holder_terminating = terminating;
+    if (!began || strcmp(lease->holder, lease->self) == 0)
         return;
-    lease->ends_until = mono_add(clock_mono(), ENDS_MS);
+    lease->fast_poll_until = mono_add(clock_mono(), RELEASE_WAIT_MS);
     if (lease->call == NULL && !mono_before(clock_mono(), lease->not_before))
         source_arm_in(lease->timer, 0);
 }

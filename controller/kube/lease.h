@@ -1,5 +1,5 @@
 #pragma once
-/* The Lease of the controllers, read and written at the pace of core/election.h. */
+/* Reads and writes the controllers' Lease, following the election rules in core/election.h. */
 #include "controller/core/election.h"
 #include "controller/kube/kube.h"
 
@@ -8,31 +8,35 @@ struct kube_lease;
 struct kube_lease_spec {
     struct loop *loop;
     struct kube *kube;
-    const char *ns;   /* copied, like all texts */
+    const char *ns;   /* copied, like all strings here */
     const char *name; /* "db-controller" */
     const char *self;
-    loop_fn *changed; /* it was taken, or is over; from the loop */
+    loop_fn *changed; /* called from the event loop when the Lease is acquired or lost */
     void *arg;
 };
 
 struct kube_lease *kube_lease_new(const struct kube_lease_spec *spec);
-/* The end: ours is over at once; true: the record is being handed back, see kube_lease_resigned. */
+/* Gives up the Lease for shutdown, with immediate local effect. Returns true if a request to
+ * release it is in flight; kube_lease_resigned reports when that has finished. */
 bool kube_lease_resign(struct kube_lease *lease);
 bool kube_lease_resigned(const struct kube_lease *lease);
 struct kube_lease *kube_lease_free(struct kube_lease *lease);
 
-/* True: nobody else writes, until this turn of the loop ends. */
+/* Returns true if no other controller can write during this iteration of the event loop. */
 bool kube_lease_held(const struct kube_lease *lease, struct mono now);
-/* How long a write that begins now may take: at most `ms`, and no longer than the Lease is held, since
- * after that another controller's words would be overwritten. */
+/* Returns the timeout for a write that starts now: at most `ms`, and no longer than the Lease
+ * remains valid, because a later write could overwrite the next holder's changes. */
 int64_t kube_lease_patience(const struct kube_lease *lease, int64_t ms);
-/* Who holds it as last read; "" nobody. Borrowed. */
+/* Returns the holder as last read, or "". Borrowed. */
 const char *kube_lease_holder(const struct kube_lease *lease);
 
 void kube_lease_set_ttl(struct kube_lease *lease, int64_t ttl_ms);
-/* `successor` is copied; NULL: none. */
+/* Sets whether this controller shares the primary's node, and which controller could take over the
+ * Lease. `successor` is copied and may be NULL. */
 void kube_lease_set_place(struct kube_lease *lease, bool beside_primary, const char *successor);
-/* Its pod is told to end: then it hands the Lease back in a moment, and that is looked for closely. */
-void kube_lease_set_holder_ends(struct kube_lease *lease, bool ends);
-/* A node may have been lost: whoever seems ready is no successor until Kubernetes has seen it. */
+/* Sets whether the holder's pod is terminating. The Lease is then polled rapidly, because it is
+ * about to be released. */
+void kube_lease_set_holder_ends(struct kube_lease *lease, bool terminating);
+/* Suspends Lease handovers for a minute. Call when a node may have been lost, because a controller
+ * on it appears ready until Kubernetes notices. */
 void kube_lease_doubt_others(struct kube_lease *lease);

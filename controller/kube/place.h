@@ -1,28 +1,29 @@
 #pragma once
-/* Where the Kubernetes API is and who we are there: in a cluster by the service account, outside by
- * a kubeconfig. Reads files: at start, else beside the loop, since tokens and CAs rotate. */
+/* Loads the Kubernetes API address and credentials, from the service account inside a cluster or
+ * from a kubeconfig outside. Reading the files blocks, so reloads of rotated tokens and CAs run in
+ * the thread pool. */
 #include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"
 
 struct kube_place {
-    char *server; /* "https://10.96.0.1:443", no slash at its end */
-    char *ns;     /* NULL: not said */
+    char *server; /* "https://10.96.0.1:443", without a trailing slash */
+    char *ns;     /* default namespace; NULL if not specified */
     char *token;  /* NULL: none */
-    char *ca;     /* PEM; NULL: the system's */
+    char *ca;     /* PEM; NULL to use the system's CAs */
     char *cert;   /* PEM; NULL: none */
     char *key;
     bool insecure;
 };
 
-/* KUBECONFIG (its first file) if set, else the service account. New place. Errors: of file_read,
- * ERR_INVALID with the file and the key. */
-enum err_code kube_place_find(struct kube_place **ret_place, struct err *err);
-/* From a kubeconfig's text; `directory`: what relative paths are relative to. */
+/* Loads the first file in KUBECONFIG if that is set, else the service account. The caller frees the
+ * result. Fails with the errors of file_read, or with ERR_INVALID, naming the file and key. */
+enum err_code kube_place_find(struct kube_place **ret_config, struct err *err);
+/* Parses a kubeconfig. Relative paths in it are resolved against `directory`. */
 enum err_code kube_place_parse(const char *bytes, size_t len, const char *name,
-                               const char *directory, struct kube_place **ret_place,
+                               const char *directory, struct kube_place **ret_config,
                                struct err *err);
 bool kube_place_equal(const struct kube_place *a, const struct kube_place *b);
-/* Secrets are overwritten. NULL is fine; returns NULL. */
-struct kube_place *kube_place_free(struct kube_place *place);
+/* Zeroes the token and key before freeing them. Accepts NULL and returns NULL. */
+struct kube_place *kube_place_free(struct kube_place *config);

@@ -8,9 +8,9 @@
 #include "base/text.h"
 #include "cluster/failover.h"
 
-enum { SAME_MS = 1000 }; /* times of whole seconds */
+enum { TIMESTAMP_RESOLUTION_MS = 1000 }; /* Kubernetes timestamps have a resolution of one second */
 
-/* ---- out of JSON ------------------------------------------------------------------------------ */
+/* ---- parsing --------------------------------------------------------------------------------- */
 
 static const char *text_at(const json_t *object, const char *key)
 {
@@ -33,39 +33,40 @@ static enum component component_of(const json_t *labels)
     return COMPONENT_OTHER;
 }
 
-/* The kubelet dates the condition and the pod's start alike when it first tells of the pod, and the
- * condition anew whenever it changes. */
-static bool has_changed(const json_t *status, const json_t *condition)
+/* Returns true if the condition has changed since the pod started. The kubelet's first status gives
+ * the condition the pod's start time, and every transition updates it. */
+static bool has_transitioned(const json_t *status, const json_t *condition)
 {
     struct wall start, changed;
     return iso_parse(text_at(status, "startTime"), &start) == ISO_OK &&
            iso_parse(text_at(condition, "lastTransitionTime"), &changed) == ISO_OK &&
-           changed.ms - start.ms > SAME_MS;
+           changed.ms - start.ms > TIMESTAMP_RESOLUTION_MS;
 }
 
 static void read_conditions(const json_t *status, struct pod *pod)
 {
     size_t at;
     const json_t *condition;
-    /* The kubelet gives a reason, who speaks for a lost one does not. */
-    bool containers = false, told = false;
+    /* The kubelet gives a reason for Ready=False. The node controller, which sets it for an
+     * unreachable node, does not. */
+    bool containers = false, has_reason = false;
     json_array_foreach (json_object_get(status, "conditions"), at, condition) {
         const char *type = text_at(condition, "type");
         bool holds = strcmp(text_at(condition, "status"), "True") == 0;
         if (strcmp(type, "Ready") == 0) {
             pod->ready = holds;
-            pod->was_ready = holds || has_changed(status, condition);
-            told = text_at(condition, "reason")[0] != '\0';
+            pod->was_ready = holds || has_transitioned(status, condition);
+            has_reason = text_at(condition, "reason")[0] != '\0';
         } else if (strcmp(type, "ContainersReady") == 0) {
             containers = holds;
         } else if (strcmp(type, "PodScheduled") == 0 && !holds) {
             (void)text_copy(pod->pending, sizeof(pod->pending), text_at(condition, "message"));
         }
     }
-    pod->unheard = containers && !pod->ready && !told;
+    pod->unheard = containers && !pod->ready && !has_reason;
 }
 
-static bool any_runs(const json_t *containers)
+static bool any_container_running(const json_t *containers)
 {
     size_t at;
     const json_t *container;
@@ -104,7 +105,7 @@ static void read_claims(const json_t *spec, struct pod *pod)
     json_array_foreach (json_object_get(spec, "volumes"), at, volume) {
         pod->password_files |= strcmp(text_at(volume, "name"), "pgvigil-passwords") == 0;
         const char *name = text_at(json_object_get(volume, "persistentVolumeClaim"), "claimName");
-        /* A part of a name could be the name of another claim. */
+        /* Never truncate a name, because the result could name another claim. */
         bool fits = names.len + strlen(name) + 2 < sizeof(pod->claims);
         if (fits && is_own_claim(name, text_at(volume, "name"), pod->name))
             text_addf(&names, "%s%s", names.len > 0 ? " " : "", name);
@@ -140,8 +141,8 @@ enum err_code pod_from_json(const json_t *object, const char *label_key, struct 
     read_claims(spec, &pod);
     read_addresses(status, &pod);
     read_conditions(status, &pod);
-    pod.runs = any_runs(json_object_get(status, "containerStatuses")) ||
-               any_runs(json_object_get(status, "initContainerStatuses"));
+    pod.runs = any_container_running(json_object_get(status, "containerStatuses")) ||
+               any_container_running(json_object_get(status, "initContainerStatuses"));
     pod.ended = strcmp(phase, "Succeeded") == 0 || strcmp(phase, "Failed") == 0;
     struct wall created, deadline;
     if (iso_parse(text_at(metadata, "creationTimestamp"), &created) == ISO_OK)
@@ -183,17 +184,17 @@ static void remove_at(struct pod_table *table, size_t at)
 }
 
 /* Poolers and jobs must not keep a member or a controller out of a full table. */
-static void make_room(struct pod_table *table)
+static void evict_other_pod(struct pod_table *table)
 {
     for (size_t at = table->pods.n; table->pods.n == LIMIT_PODS && at-- > 0;)
         if (table->pods.pod[at].component == COMPONENT_OTHER)
             remove_at(table, at);
 }
 
-static bool add(struct pod_table *table, const struct pod *pod)
+static bool add_pod(struct pod_table *table, const struct pod *pod)
 {
     if (pod->component != COMPONENT_OTHER)
-        make_room(table);
+        evict_other_pod(table);
     size_t at = table->pods.n;
     if (at == LIMIT_PODS) {
         if (!table->full)
@@ -214,12 +215,12 @@ bool pod_table_put(struct pod_table *table, const struct pod *pod)
         return pod_table_remove(table, pod->name, pod->uid);
     size_t at = index_of(table, pod->name);
     if (at == table->pods.n)
-        return add(table, pod);
+        return add_pod(table, pod);
     struct pod *known = &table->pods.pod[at];
     table->listed[at] = true;
     if (strcmp(known->uid, pod->uid) != 0) {
         if (pod->version < known->version)
-            return false; /* a late word of the former one */
+            return false; /* a delayed update of the pod that was replaced */
         *known = *pod;
         return true;
     }

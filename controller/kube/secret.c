@@ -12,18 +12,19 @@ enum { REQUEST_MS = 5000 };
 
 struct kube_secret {
     struct kube_secret_spec spec;
-    char *path; /* of the collection */
+    char *path; /* API path of the Secret collection */
     char *name;
     char *type;
-    char *version; /* as read; NULL: it is absent */
+    char *version; /* resourceVersion as last read; NULL if the Secret does not exist */
     struct http_call *call;
     int64_t retry_after_ms;
 };
 
 static void read_secret(struct kube_secret *secret);
 
-/* The texts of `data`; new reference. What is not base64 is left out; binary data is null. */
-static json_t *decode(const json_t *object)
+/* Decodes the Secret's `data` into a new JSON object of strings. Values that are not base64 are
+ * omitted, and binary values become null. */
+static json_t *decode_data(const json_t *object)
 {
     json_t *texts = json_object();
     const char *key;
@@ -42,7 +43,7 @@ static json_t *decode(const json_t *object)
     return texts;
 }
 
-static void finish(struct kube_secret *secret, const json_t *data, const struct err *err)
+static void call_done(struct kube_secret *secret, const json_t *data, const struct err *err)
 {
     secret->spec.done(secret->spec.arg, data, err);
 }
@@ -55,12 +56,12 @@ static void on_written(void *arg, const struct http_result *result)
     secret->call = http_call_free(secret->call);
     secret->retry_after_ms = kube_retry_ms(result, 0);
     enum err_code code = kube_answer(secret->spec.kube, result, "secret", &object, &err);
-    if (code == ERR_CONFLICT) { /* somebody else was first: what has come of it? */
+    if (code == ERR_CONFLICT) { /* concurrent write; start over */
         read_secret(secret);
         return;
     }
-    auto_json json_t *data = code == ERR_OK ? decode(object) : NULL;
-    finish(secret, data, code == ERR_OK ? NULL : &err);
+    auto_json json_t *data = code == ERR_OK ? decode_data(object) : NULL;
+    call_done(secret, data, code == ERR_OK ? NULL : &err);
 }
 
 static void write_secret(struct kube_secret *secret, json_t *texts)
@@ -94,18 +95,18 @@ static void on_read(void *arg, const struct http_result *result)
     secret->retry_after_ms = kube_retry_ms(result, 0);
     enum err_code code = kube_answer(secret->spec.kube, result, "secret", &object, &err);
     if (code != ERR_OK && code != ERR_NOT_FOUND) {
-        finish(secret, NULL, &err);
+        call_done(secret, NULL, &err);
         return;
     }
-    auto_json json_t *data = object != NULL ? decode(object) : NULL;
+    auto_json json_t *data = object != NULL ? decode_data(object) : NULL;
     free(secret->version);
     const json_t *metadata = json_object_get(object, "metadata");
     secret->version = mem_strdup(json_string_value(json_object_get(metadata, "resourceVersion")));
-    auto_json json_t *news = secret->spec.fn(secret->spec.arg, data);
-    if (news == NULL)
-        finish(secret, data, NULL);
+    auto_json json_t *updates = secret->spec.fn(secret->spec.arg, data);
+    if (updates == NULL)
+        call_done(secret, data, NULL);
     else
-        write_secret(secret, news);
+        write_secret(secret, updates);
 }
 
 static void read_secret(struct kube_secret *secret)

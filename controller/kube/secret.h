@@ -1,31 +1,33 @@
 #pragma once
-/* One Secret: read, and written where something is missing. Without an `owner` it
- * outlives an uninstall; what is there is never changed but by the rule of its owner. */
+/* Reads one Secret, and creates or patches it with the keys that a callback returns. Other keys are
+ * never changed. Without an `owner`, the Secret survives an uninstall. */
 #include "controller/kube/kube.h"
 
 struct kube_secret;
 
-/* What is to be added or replaced: texts by key; new reference; NULL: nothing. `data`: the texts that
- * are there, NULL: there is no such Secret. May be called again if somebody else wrote meanwhile. */
+/* Returns the keys to add or replace as a new JSON object of strings, or NULL for no change. `data`
+ * is the decoded content, or NULL if the Secret does not exist. Called again after a write
+ * conflict. */
 typedef json_t *kube_secret_fn(void *arg, const json_t *data);
-/* How it is now; borrowed. NULL: absent, or (with `err`) not known. May free the secret. */
+/* Receives the Secret's final content, borrowed. `data` is NULL if the Secret does not exist or
+ * `err` is set. The callback may free the handle. */
 typedef void kube_secret_done_fn(void *arg, const json_t *data, const struct err *err);
 
 struct kube_secret_spec {
     struct kube *kube;
-    const char *ns; /* copied, like all texts */
+    const char *ns; /* copied, like all strings here */
     const char *name;
     const char *type; /* "Opaque", "kubernetes.io/tls" */
-    json_t
-        *owner; /* an ownerReference, set when it is created; borrowed until the end; may be NULL */
+    /* An ownerReference to set on creation, or NULL. Borrowed until the handle is freed. */
+    json_t *owner;
     kube_secret_fn *fn;
-    kube_secret_done_fn *done; /* exactly once, from the loop */
+    kube_secret_done_fn *done; /* called exactly once, from the event loop */
     void *arg;
 };
 
-/* Begins at once. */
+/* Sends the first request immediately. */
 struct kube_secret *kube_secret_new(const struct kube_secret_spec *spec);
-/* No callback afterwards. NULL is fine; returns NULL. */
+/* Cancels any pending callback. Accepts NULL and returns NULL. */
 struct kube_secret *kube_secret_free(struct kube_secret *secret);
 /* Retry-After of the last response; 0: none. */
 int64_t kube_secret_retry_ms(const struct kube_secret *secret);

@@ -13,11 +13,11 @@ struct kube_secret_watch {
     void *arg;
 };
 
-static void on_news(void *arg, enum kube_news news, const json_t *object)
+static void on_watch_event(void *arg, enum kube_news change, const json_t *object)
 {
     struct kube_secret_watch *watch = arg;
     (void)object;
-    if (news != KUBE_NEWS_LIST)
+    if (change != KUBE_NEWS_LIST)
         watch->changed(watch->arg);
 }
 
@@ -29,7 +29,7 @@ struct kube_secret_watch *kube_secret_watch_new(struct loop *loop, struct kube *
     auto_text struct text path = text_new(LIMIT_PATH);
     auto_text struct text query = text_new(LIMIT_PATH);
     text_addf(&path, "/api/v1/namespaces/%s/secrets", ns);
-    text_add(&query, "fieldSelector=metadata.name%3D"); /* RBAC's resourceNames need it */
+    text_add(&query, "fieldSelector=metadata.name%3D"); /* required by RBAC resourceNames */
     kube_add_query(&query, name);
     watch->changed = changed;
     watch->arg = arg;
@@ -38,7 +38,7 @@ struct kube_secret_watch *kube_secret_watch_new(struct loop *loop, struct kube *
                                                              .what = "secrets",
                                                              .path = text_str(&path),
                                                              .query = text_str(&query),
-                                                             .fn = on_news,
+                                                             .fn = on_watch_event,
                                                              .arg = watch });
     return watch;
 }

@@ -12,12 +12,12 @@ enum {
     FAMILIES = 2,
     WRITE_MS = 5000,
     RETRY_MS = 200,
-    AGAIN_MS = 10000, /* nobody watches it: what a person changed is put right after this */
-    VACANT_MS = 3000, /* longer than a takeover that nothing hinders */
+    REWRITE_MS = 10000, /* rewrite interval; slices are not watched, so this reverts manual edits */
+    NO_PRIMARY_MS = 3000, /* longer than a normal takeover */
 };
 
 struct target {
-    char address[LIMIT_ADDRESS]; /* "": nobody */
+    char address[LIMIT_ADDRESS]; /* "" if there is no endpoint */
     char pod[LIMIT_KUBE_NAME];
     char uid[LIMIT_UID];
     char node[LIMIT_KUBE_NAME];
@@ -30,8 +30,8 @@ struct slice {
     struct target wanted;
     struct target sent;
     struct target confirmed;
-    bool known; /* what is confirmed */
-    bool make;  /* it does not exist: POST */
+    bool known;  /* `confirmed` is valid */
+    bool create; /* the slice does not exist and must be created with POST */
     struct http_call *call;
     struct source *timer;
     struct mono not_before; /* Retry-After */
@@ -41,19 +41,19 @@ struct slice {
 struct slices {
     struct slices_spec spec;
     struct slice slice[FAMILIES];
-    bool on;            /* slices_set was called since slices_forget */
-    struct mono vacant; /* since when nobody is primary; MONO_NEVER: somebody is */
+    bool on;                      /* slices_set has been called since slices_forget */
+    struct mono no_primary_since; /* since when there has been no primary, or MONO_NEVER */
 };
 
 static void send_slice(struct slice *slice);
 
-static bool same(const struct target *a, const struct target *b)
+static bool same_target(const struct target *a, const struct target *b)
 {
     return strcmp(a->address, b->address) == 0 && strcmp(a->uid, b->uid) == 0 &&
            strcmp(a->node, b->node) == 0;
 }
 
-static json_t *endpoints(const struct slice *slice)
+static json_t *build_endpoints(const struct slice *slice)
 {
     const struct target *target = &slice->sent;
     json_t *list = json_array();
@@ -69,7 +69,7 @@ static json_t *endpoints(const struct slice *slice)
     return list;
 }
 
-/* Without what only a new object needs, a JSON merge patch: lists are replaced as a whole. */
+/* The same body serves for creation and as a JSON merge patch, which replaces lists as a whole. */
 static json_t *slice_body(const struct slice *slice)
 {
     const struct slices_spec *spec = &slice->slices->spec;
@@ -79,8 +79,8 @@ static json_t *slice_body(const struct slice *slice)
                      "discovery.k8s.io/v1", "kind", "EndpointSlice", "addressType", slice->type,
                      "metadata", "name", text_str(&name), "labels", "kubernetes.io/service-name",
                      spec->service, "endpointslice.kubernetes.io/managed-by", "pgvigil-controller",
-                     "endpoints", endpoints(slice), "ports", "name", "postgres", "port", spec->port,
-                     "protocol", "TCP");
+                     "endpoints", build_endpoints(slice), "ports", "name", "postgres", "port",
+                     spec->port, "protocol", "TCP");
 }
 
 static void on_sent(void *arg, const struct http_result *result)
@@ -90,25 +90,26 @@ static void on_sent(void *arg, const struct http_result *result)
     slice->call = http_call_free(slice->call);
     enum err_code code = kube_outcome(slice->slices->spec.kube, result, &err);
     if (code == ERR_OK) {
-        if (!slice->known || !same(&slice->confirmed, &slice->sent))
+        if (!slice->known || !same_target(&slice->confirmed, &slice->sent))
             log_info("slice: %s endpoint of %s set to %s in %d ms", slice->type,
                      slice->slices->spec.service, slice->sent.pod[0] ? slice->sent.pod : "none",
                      (int)mono_diff(clock_mono(), slice->begun));
         slice->confirmed = slice->sent;
         slice->known = true;
-        slice->make = false;
-        source_arm_in(slice->timer, same(&slice->confirmed, &slice->wanted) ? AGAIN_MS : 0);
+        slice->create = false;
+        source_arm_in(slice->timer,
+                      same_target(&slice->confirmed, &slice->wanted) ? REWRITE_MS : 0);
         return;
     }
-    bool missing = code == ERR_NOT_FOUND && !slice->make;
-    if (missing && slice->sent.address[0] == '\0') { /* none leads nowhere, too */
+    bool missing = code == ERR_NOT_FOUND && !slice->create;
+    if (missing && slice->sent.address[0] == '\0') { /* no slice is as good as an empty one */
         slice->confirmed = slice->sent;
         slice->known = true;
-        source_arm_in(slice->timer, AGAIN_MS);
+        source_arm_in(slice->timer, REWRITE_MS);
         return;
     }
-    bool appeared = code == ERR_CONFLICT && slice->make;
-    slice->make = missing || (slice->make && !appeared);
+    bool appeared = code == ERR_CONFLICT && slice->create;
+    slice->create = missing || (slice->create && !appeared);
     if (!missing && !appeared)
         log_warn("slice: could not write the EndpointSlice of %s: %s; will retry",
                  slice->slices->spec.service, err.text);
@@ -116,18 +117,19 @@ static void on_sent(void *arg, const struct http_result *result)
     source_arm_in(slice->timer, kube_retry_ms(result, missing || appeared ? 0 : RETRY_MS));
 }
 
-/* POST is for the collection. `body` NULL: none. */
-static void request(struct slice *slice, const char *method, const json_t *body, http_done_fn *done)
+/* Sends a request for the slice, or for its collection in the case of POST. `body` may be NULL. */
+static void send_request(struct slice *slice, const char *method, const json_t *body,
+                         http_done_fn *done)
 {
     const struct slices_spec *spec = &slice->slices->spec;
-    int64_t patience_ms = kube_lease_patience(spec->lease, WRITE_MS);
+    int64_t timeout_ms = kube_lease_patience(spec->lease, WRITE_MS);
     auto_text struct text path = text_new(LIMIT_PATH);
     text_addf(&path, "/apis/discovery.k8s.io/v1/namespaces/%s/endpointslices", spec->ns);
     if (strcmp(method, "POST") != 0)
         text_addf(&path, "/%s-%s", spec->service, slice->suffix);
-    text_addf(&path, "?fieldManager=pgvigil-controller&timeout=%dms", (int)patience_ms);
+    text_addf(&path, "?fieldManager=pgvigil-controller&timeout=%dms", (int)timeout_ms);
     const struct kube_request request = {
-        .method = method, .path = text_str(&path), .body = body, .timeout_ms = patience_ms
+        .method = method, .path = text_str(&path), .body = body, .timeout_ms = timeout_ms
     };
     slice->begun = clock_mono();
     slice->call = kube_send(spec->kube, &request, done, slice);
@@ -137,7 +139,7 @@ static void send_slice(struct slice *slice)
 {
     slice->sent = slice->wanted;
     auto_json json_t *body = slice_body(slice);
-    request(slice, slice->make ? "POST" : "PATCH", body, on_sent);
+    send_request(slice, slice->create ? "POST" : "PATCH", body, on_sent);
 }
 
 static void on_timer(void *arg)
@@ -154,7 +156,7 @@ struct slices *slices_new(const struct slices_spec *spec)
     } families[FAMILIES] = { { "IPv4", "ipv4" }, { "IPv6", "ipv6" } };
     struct slices *slices = mem_struct(struct slices);
     slices->spec = *spec;
-    slices->vacant = MONO_NEVER;
+    slices->no_primary_since = MONO_NEVER;
     for (int i = 0; i < FAMILIES; i++) {
         struct slice *slice = &slices->slice[i];
         slice->slices = slices;
@@ -177,13 +179,15 @@ struct slices *slices_free(struct slices *slices)
     return NULL;
 }
 
-/* An emptied slice is a change of its own, and kube-proxy holds the next one back for its minimum sync
- * period, by default a second: it would be the new primary's. The old one takes no writes any more. */
+/* The slice is not emptied during a takeover. That change would make kube-proxy delay the next one,
+ * to the new primary, by its minimum sync period of one second by default. The former primary no
+ * longer accepts writes anyway. */
 static bool in_takeover(struct slices *slices, const struct pod *primary)
 {
     struct mono now = clock_mono();
-    slices->vacant = primary != NULL ? MONO_NEVER : mono_min(slices->vacant, now);
-    return primary == NULL && mono_diff(now, slices->vacant) < VACANT_MS;
+    slices->no_primary_since =
+        primary != NULL ? MONO_NEVER : mono_min(slices->no_primary_since, now);
+    return primary == NULL && mono_diff(now, slices->no_primary_since) < NO_PRIMARY_MS;
 }
 
 void slices_set(struct slices *slices, const struct pod *primary)
@@ -205,11 +209,11 @@ void slices_set(struct slices *slices, const struct pod *primary)
             (void)text_copy(wanted.uid, sizeof(wanted.uid), primary->uid);
             (void)text_copy(wanted.node, sizeof(wanted.node), primary->node);
         }
-        bool news = !slice->known || !same(&wanted, &slice->confirmed);
+        bool changed = !slice->known || !same_target(&wanted, &slice->confirmed);
         slice->wanted = wanted;
-        /* A failed one waits for its pause. */
-        if (news && slice->call == NULL && !mono_before(clock_mono(), slice->not_before) &&
-            !(source_armed(slice->timer) && same(&wanted, &slice->sent)))
+        /* After a failed write of the same endpoint, wait for the retry timer. */
+        if (changed && slice->call == NULL && !mono_before(clock_mono(), slice->not_before) &&
+            !(source_armed(slice->timer) && same_target(&wanted, &slice->sent)))
             send_slice(slice);
     }
 }
@@ -228,7 +232,7 @@ static void on_removed(void *arg, const struct http_result *result)
         return;
     log_warn("slice: could not remove the EndpointSlice of %s: %s; will retry",
              slice->slices->spec.service, err.text);
-    source_arm_in(slice->timer, kube_retry_ms(result, code == ERR_REFUSED ? AGAIN_MS : RETRY_MS));
+    source_arm_in(slice->timer, kube_retry_ms(result, code == ERR_REFUSED ? REWRITE_MS : RETRY_MS));
 }
 
 void slices_remove(struct slices *slices)
@@ -236,14 +240,14 @@ void slices_remove(struct slices *slices)
     for (int i = 0; i < FAMILIES; i++) {
         struct slice *slice = &slices->slice[i];
         if (!slice->known && slice->call == NULL && !source_armed(slice->timer))
-            request(slice, "DELETE", NULL, on_removed);
+            send_request(slice, "DELETE", NULL, on_removed);
     }
 }
 
 void slices_forget(struct slices *slices)
 {
     slices->on = false;
-    slices->vacant = MONO_NEVER;
+    slices->no_primary_since = MONO_NEVER;
     for (int i = 0; i < FAMILIES; i++)
         slices->slice[i].known = false;
 }

@@ -1,6 +1,7 @@
 #pragma once
-/* The EndpointSlices of the primary's Service (`routing: slice`): one of each address family, each
- * rewritten in one request, made when it is missing, and gone with `routing: label`. */
+/* Maintains the EndpointSlices of the primary's Service, one per address family. With `routing:
+ * slice`, each is rewritten in one request and created if it is missing. With `routing: label`,
+ * they are deleted. */
 #include "controller/core/view.h"
 #include "controller/kube/kube.h"
 #include "controller/kube/lease.h"
@@ -10,8 +11,8 @@ struct slices;
 struct slices_spec {
     struct loop *loop;
     struct kube *kube;
-    const struct kube_lease *lease; /* no write outlasts it */
-    const char *ns;                 /* borrowed, like all texts */
+    const struct kube_lease *lease; /* writes time out before this Lease expires */
+    const char *ns;                 /* borrowed, like all strings here */
     const char *service;            /* "db-primary" */
     int port;
 };
@@ -19,12 +20,12 @@ struct slices_spec {
 struct slices *slices_new(const struct slices_spec *spec);
 struct slices *slices_free(struct slices *slices);
 
-/* Where the Service leads from now on; NULL: nowhere, once that has been so for three seconds. To be
- * called every second, since time alone changes what is due. Nothing is sent while the API has
- * confirmed it lately. */
+/* Routes the Service to `primary`. NULL empties the slices, but only after three seconds without a
+ * primary, so call this every second. An endpoint that the API recently confirmed is not sent
+ * again. */
 void slices_set(struct slices *slices, const struct pod *primary);
-/* What `routing: slice` has left goes: kube-proxy takes all slices of a Service together, and nobody
- * would lead these to the next primary. To be called like slices_set. */
+/* Deletes the slices left over from `routing: slice`. kube-proxy merges all slices of a Service,
+ * and these would keep pointing to a former primary. Call every second, like slices_set. */
 void slices_remove(struct slices *slices);
-/* Somebody else may have written: what was confirmed is not known any more. */
+/* Discards the cached state of the slices, because another controller may have written them. */
 void slices_forget(struct slices *slices);

@@ -11,15 +11,16 @@
 #include "controller/kube/event_line.h"
 
 enum {
-    PAGE = 20,               /* objects; a pod is some 10 kB */
+    PAGE = 20,               /* objects per page; a pod is about 10 kB */
     PAGE_TIMEOUT_MS = 10000, /* for one page */
-    WATCH_MIN_S = 240,       /* the server ends a watch after this and up to … */
-    WATCH_SPREAD_S = 60,     /* … so much more */
-    SILENCE_MS = 90000,      /* if the spec says nothing: a bookmark comes every minute */
-    PAUSE_MIN_MS = 100,      /* before the first try after a failure, doubled up to … */
-    PAUSE_MAX_MS = 5000,
-    SETTLED_MS = 10000, /* what has lived for so long begins with the shortest pause again */
-    AT_ONCE_MS = 1000,  /* … and what has, and told something, without one */
+    WATCH_MIN_S = 240,       /* the server ends a watch after at least this long */
+    WATCH_SPREAD_S = 60,     /* maximum random addition to WATCH_MIN_S */
+    SILENCE_MS = 90000,      /* default silence timeout; bookmarks arrive every minute */
+    BACKOFF_MIN_MS = 100,    /* first retry delay; doubles up to the maximum */
+    BACKOFF_MAX_MS = 5000,
+    BACKOFF_RESET_MS = 10000, /* a request that lasted this long resets the backoff */
+    REOPEN_AT_ONCE_MS =
+        1000, /* a watch that lasted this long and had events is reopened without delay */
 };
 
 struct kube_watch {
@@ -27,66 +28,66 @@ struct kube_watch {
     char *path;
     char *query;
     struct http_call *call;
-    struct source *timer;           /* the next try, or the end of patience */
-    char version[KUBE_VERSION_MAX]; /* "": list */
-    char *cursor;                   /* the list's next page; NULL: the first */
-    int64_t pause_ms;
-    struct mono begun; /* the request that is open, or was last */
-    bool heard;        /* something came on this watch */
-    bool failing;      /* said in the log */
+    struct source *timer;           /* the next retry, or the silence timeout */
+    char version[KUBE_VERSION_MAX]; /* resource version to watch from; "" if a list is needed */
+    char *cursor; /* continue token for the list's next page; NULL for the first */
+    int64_t backoff_ms;
+    struct mono begun; /* when the current or last request was sent */
+    bool got_event;    /* this watch has delivered an event */
+    bool failing;      /* a failure has been logged */
     bool open;         /* a list was completed and its watch has not been refused */
 };
 
-static void begin(struct kube_watch *watch);
+static void start_request(struct kube_watch *watch);
 
 static int64_t age_ms(const struct kube_watch *watch)
 {
     return mono_diff(loop_now(watch->spec.loop), watch->begun);
 }
 
-static uint32_t chance(uint32_t below)
+static uint32_t random_below(uint32_t below)
 {
     uint32_t number = 0;
     (void)!getrandom(&number, sizeof(number), GRND_NONBLOCK);
     return number % below;
 }
 
-/* Between half and one and a half of a pause that doubles, after what the server asked for. */
-static void again_later(struct kube_watch *watch, int64_t retry_after_ms)
+/* Schedules a retry after Retry-After plus an exponential backoff with a jitter of ±50%. */
+static void schedule_retry(struct kube_watch *watch, int64_t retry_after_ms)
 {
-    bool first = watch->pause_ms == 0 || age_ms(watch) > SETTLED_MS;
-    int64_t pause_ms = first ? PAUSE_MIN_MS : watch->pause_ms * 2;
-    watch->pause_ms = pause_ms > PAUSE_MAX_MS ? PAUSE_MAX_MS : pause_ms;
+    bool first = watch->backoff_ms == 0 || age_ms(watch) > BACKOFF_RESET_MS;
+    int64_t backoff_ms = first ? BACKOFF_MIN_MS : watch->backoff_ms * 2;
+    watch->backoff_ms = backoff_ms > BACKOFF_MAX_MS ? BACKOFF_MAX_MS : backoff_ms;
     watch->call = http_call_free(watch->call);
-    source_arm_in(watch->timer,
-                  retry_after_ms + watch->pause_ms / 2 + chance((uint32_t)watch->pause_ms));
+    source_arm_in(watch->timer, retry_after_ms + watch->backoff_ms / 2 +
+                                    random_below((uint32_t)watch->backoff_ms));
 }
 
-static void fail(struct kube_watch *watch, const char *why, int64_t retry_after_ms)
+static void request_failed(struct kube_watch *watch, const char *why, int64_t retry_after_ms)
 {
     if (!watch->failing)
         log_warn("kubernetes: %s: %s; retrying, and making no changes until the API responds",
                  watch->spec.what, why);
     watch->failing = true;
     watch->open = watch->open && watch->version[0] != '\0';
-    again_later(watch, retry_after_ms);
+    schedule_retry(watch, retry_after_ms);
 }
 
-static void works(struct kube_watch *watch)
+static void clear_failure(struct kube_watch *watch)
 {
     if (watch->failing)
         log_info("kubernetes: %s: the API is responding again", watch->spec.what);
     watch->failing = false;
 }
 
-/* The version is too old: everything anew. */
-static void expire(struct kube_watch *watch)
+/* The resource version has been compacted, so start again with a list. */
+static void restart_with_list(struct kube_watch *watch)
 {
     log_debug("kubernetes: %s: resource version %s has expired; listing again", watch->spec.what,
               watch->version);
     watch->version[0] = '\0';
     free(take(watch->cursor));
-    again_later(watch, 0);
+    schedule_retry(watch, 0);
 }
 
 /* ---- watching --------------------------------------------------------------------------------- */
@@ -103,13 +104,13 @@ static void on_event(struct kube_watch *watch, const struct kube_event *event)
     case KUBE_EVENT_BOOKMARK:
         break;
     case KUBE_EVENT_EXPIRED:
-        expire(watch);
+        restart_with_list(watch);
         return;
     case KUBE_EVENT_ERROR:
-        fail(watch, "the watch ended with an error", kube_status_retry_ms(event->object));
+        request_failed(watch, "the watch ended with an error", kube_status_retry_ms(event->object));
         return;
     }
-    works(watch);
+    clear_failure(watch);
     memcpy(watch->version, event->version, sizeof(watch->version));
 }
 
@@ -119,10 +120,10 @@ static void on_line(void *arg, const char *line, size_t len)
     struct kube_event event;
     struct err err;
     if (kube_event_parse(line, len, &event, &err) != ERR_OK) {
-        fail(watch, err.text, 0);
+        request_failed(watch, err.text, 0);
         return;
     }
-    watch->heard = true;
+    watch->got_event = true;
     source_arm_in(watch->timer, watch->spec.silence_ms);
     on_event(watch, &event);
     json_decref(event.object);
@@ -133,20 +134,20 @@ static void on_watch_end(void *arg, const struct http_result *result)
     struct kube_watch *watch = arg;
     struct err err;
     if (result->code == ERR_OK && result->status == 410) {
-        expire(watch);
+        restart_with_list(watch);
         return;
     }
     bool good = kube_outcome(watch->spec.kube, result, &err) == ERR_OK;
-    if (!good && !(result->status == 200 && watch->heard)) {
-        fail(watch, err.text, kube_retry_ms(result, 0));
+    if (!good && !(result->status == 200 && watch->got_event)) {
+        request_failed(watch, err.text, kube_retry_ms(result, 0));
         return;
     }
-    /* Its time was over, or a connection that had worked broke: on from the same version. */
-    if (watch->heard && age_ms(watch) > AT_ONCE_MS) {
+    /* The watch timed out, or a working connection broke. Resume from the same version. */
+    if (watch->got_event && age_ms(watch) > REOPEN_AT_ONCE_MS) {
         watch->call = http_call_free(watch->call);
-        begin(watch);
+        start_request(watch);
     } else {
-        again_later(watch, 0);
+        schedule_retry(watch, 0);
     }
 }
 
@@ -155,11 +156,11 @@ static void watch_begin(struct kube_watch *watch)
     auto_text struct text path = text_new(LIMIT_HTTP_HEADER);
     text_addf(&path,
               "%s?watch=1&allowWatchBookmarks=true&timeoutSeconds=%u&resourceVersion=", watch->path,
-              WATCH_MIN_S + chance(WATCH_SPREAD_S));
+              WATCH_MIN_S + random_below(WATCH_SPREAD_S));
     kube_add_query(&path, watch->version);
     if (watch->query[0] != '\0')
         text_addf(&path, "&%s", watch->query);
-    watch->heard = false;
+    watch->got_event = false;
     const struct kube_request request = { .path = text_str(&path), .line = on_line };
     watch->call = kube_send(watch->spec.kube, &request, on_watch_end, watch);
     source_arm_in(watch->timer, watch->spec.silence_ms);
@@ -167,9 +168,9 @@ static void watch_begin(struct kube_watch *watch)
 
 /* ---- listing ---------------------------------------------------------------------------------- */
 
-/* True: that was the last page. */
-static enum err_code take_page(struct kube_watch *watch, const struct http_result *result,
-                               bool *ret_last, struct err *err)
+/* Reports the objects of one page of the list. Sets `ret_last` if it was the last page. */
+static enum err_code process_page(struct kube_watch *watch, const struct http_result *result,
+                                  bool *ret_last, struct err *err)
 {
     auto_json json_t *list = NULL;
     const json_t *items;
@@ -205,21 +206,21 @@ static void on_page(void *arg, const struct http_result *result)
     bool last;
     watch->call = http_call_free(watch->call);
     if (result->code == ERR_OK && result->status == 410) {
-        expire(watch); /* the cursor has grown too old */
+        restart_with_list(watch); /* the continue token has expired */
         return;
     }
-    enum err_code code = take_page(watch, result, &last, &err);
+    enum err_code code = process_page(watch, result, &last, &err);
     if (code != ERR_OK) {
         free(take(watch->cursor));
-        fail(watch, err.text, kube_retry_ms(result, 0));
+        request_failed(watch, err.text, kube_retry_ms(result, 0));
         return;
     }
     if (last) {
-        works(watch);
+        clear_failure(watch);
         watch->open = true;
         watch->spec.fn(watch->spec.arg, KUBE_NEWS_LISTED, NULL);
     }
-    begin(watch);
+    start_request(watch);
 }
 
 static void list_begin(struct kube_watch *watch)
@@ -237,9 +238,9 @@ static void list_begin(struct kube_watch *watch)
     watch->call = kube_send(watch->spec.kube, &request, on_page, watch);
 }
 
-/* ---- life ------------------------------------------------------------------------------------- */
+/* ---- setup and teardown ---------------------------------------------------------------------- */
 
-static void begin(struct kube_watch *watch)
+static void start_request(struct kube_watch *watch)
 {
     watch->begun = loop_now(watch->spec.loop);
     if (watch->version[0] == '\0')
@@ -253,10 +254,10 @@ static void on_timer(void *arg)
     struct kube_watch *watch = arg;
     if (watch->call != NULL) {
         log_debug("kubernetes: %s: the watch timed out; listing again", watch->spec.what);
-        watch->version[0] = '\0'; /* one that etcd has yet to reach, if it was restored */
+        watch->version[0] = '\0'; /* it may be in the future, if the API's etcd was restored */
     }
     watch->call = http_call_free(watch->call);
-    begin(watch);
+    start_request(watch);
 }
 
 struct kube_watch *kube_watch_new(const struct kube_watch_spec *spec)
@@ -268,7 +269,7 @@ struct kube_watch *kube_watch_new(const struct kube_watch_spec *spec)
     watch->path = mem_strdup(spec->path);
     watch->query = mem_strdup(spec->query != NULL ? spec->query : "");
     watch->timer = loop_timer(spec->loop, on_timer, watch);
-    begin(watch);
+    start_request(watch);
     return watch;
 }
 

@@ -1,9 +1,9 @@
 #pragma once
-/* All objects of one kind, kept up to date: a list in pages, then a watch from its version on, with
- * bookmarks. A lost watch goes on where it was; one whose version is compacted (410, as a status or
- * as an event) begins with a list again, and so does one that has been silent for too long: the API
- * tells nothing from a version on that its etcd, restored from a snapshot, does not have yet. Tries
- * are spaced with jitter.
+/* Keeps track of all objects of one kind: a paginated list, then a watch with bookmarks from the
+ * list's resource version. An interrupted watch resumes from its last version. The objects are
+ * listed again if that version was compacted (410, as a status or an event), and after a long
+ * silence, because an API server whose etcd was restored from a snapshot sends nothing for a
+ * version that it has not reached yet. Retries use backoff with jitter.
  *
  *     LISTING --last page--> WATCHING --end, loss--> WATCHING again
  *        ^-------------------- 410, silence ---------------'
@@ -13,13 +13,13 @@
 struct kube_watch;
 
 enum kube_news {
-    KUBE_NEWS_LIST,   /* everything will be told anew */
+    KUBE_NEWS_LIST,   /* a new list begins; every object will be reported again */
     KUBE_NEWS_PUT,    /* this object exists, with this content */
-    KUBE_NEWS_GONE,   /* it does not exist any more */
-    KUBE_NEWS_LISTED, /* what was not told since LIST does not exist */
+    KUBE_NEWS_GONE,   /* this object was deleted */
+    KUBE_NEWS_LISTED, /* the list is complete; objects that were not in it do not exist */
 };
-/* `object` is NULL for LIST and LISTED, else borrowed. May not free the watch. */
-typedef void kube_watch_fn(void *arg, enum kube_news news, const json_t *object);
+/* `object` is NULL for LIST and LISTED, else borrowed. The callback must not free the watch. */
+typedef void kube_watch_fn(void *arg, enum kube_news change, const json_t *object);
 
 struct kube_watch_spec {
     struct loop *loop;
@@ -27,15 +27,15 @@ struct kube_watch_spec {
     const char *what;   /* for the log: "pods"; static */
     const char *path;   /* "/api/v1/namespaces/x/pods"; copied */
     const char *query;  /* encoded, "labelSelector=a%3Db"; "" or NULL: none; copied */
-    int64_t silence_ms; /* so long a watch may tell nothing; 0: 90 s */
+    int64_t silence_ms; /* how long the watch may be silent before a new list; 0 means 90 s */
     kube_watch_fn *fn;
     void *arg;
 };
 
 struct kube_watch *kube_watch_new(const struct kube_watch_spec *spec);
-/* No callback afterwards. NULL is fine; returns NULL. */
+/* Cancels any pending callback. Accepts NULL and returns NULL. */
 struct kube_watch *kube_watch_free(struct kube_watch *watch);
 
-/* The list is here and a watch is open or is being opened again: what was told is what is there, up
- * to a loss that nobody knows yet. */
+/* Returns true if the list is complete and a watch is open or being reopened. The reported objects
+ * are then current, unless the connection was lost unnoticed. */
 bool kube_watch_current(const struct kube_watch *watch);
