@@ -19,5 +19,5 @@ struct arguments {
     const char *file; /* CONFIG.yml or VIEW.json; NULL: none was given */
 };
 
-/* What is wrong has been said on standard error when the mode is ARG_BAD. */
+/* If the mode is ARG_BAD, the error has been printed to standard error. */
 struct arguments arguments_parse(int argc, char **argv);

@@ -1,4 +1,4 @@
-/* Building and freeing the parts, in the order of their dependencies. */
+/* Creates and frees the sidecar's components, in the order of their dependencies. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -110,7 +110,7 @@ static void build_etcd_client(struct sidecar *sidecar)
     sidecar->etcd = etcd_new(sidecar->loop, sidecar->http, &etcd_config);
 }
 
-static void guard_says(void *arg)
+static void on_guard_event(void *arg)
 {
     struct sidecar *sidecar = arg;
     if (sidecar->postgres != NULL)
@@ -122,7 +122,7 @@ static enum err_code build_guard(struct sidecar *sidecar, struct err *err)
 {
     const struct supervisor_spec spec = { .loop = sidecar->loop,
                                           .program = sidecar->options.guard_path,
-                                          .heard = guard_says,
+                                          .heard = on_guard_event,
                                           .stale = sidecar_stale,
                                           .arg = sidecar };
     enum err_code code = supervisor_new(&spec, sidecar->config, &sidecar->supervisor, err);
@@ -165,9 +165,9 @@ static bool history_value(void *arg, struct text *to)
     return true;
 }
 
-/* Each renewal that counts moves the guard's deadline (L3). */
-static void deadline_to_guard(void *arg, struct mono deadline, int64_t lease_id,
-                              int64_t create_revision)
+/* Each confirmed renewal moves the guard's deadline (L3). */
+static void send_deadline_to_guard(void *arg, struct mono deadline, int64_t lease_id,
+                                   int64_t create_revision)
 {
     struct sidecar *sidecar = arg;
     const struct guard_cookie cookie = { lease_id, create_revision };
@@ -175,7 +175,7 @@ static void deadline_to_guard(void *arg, struct mono deadline, int64_t lease_id,
         guard_deadline(sidecar->guard, deadline, cookie, NULL, NULL);
 }
 
-static void build_store(struct sidecar *sidecar)
+static void build_dcs(struct sidecar *sidecar)
 {
     const struct config *config = sidecar->config;
     bool witness = sidecar->options.witness;
@@ -195,7 +195,7 @@ static void build_store(struct sidecar *sidecar)
         .cluster = sidecar->cluster,
         .ttl_ms = ttl_ms,
         .cpu_limited = live_settings_policy(sidecar->settings, config).cpu_limited,
-        .deadline = witness ? NULL : deadline_to_guard,
+        .deadline = witness ? NULL : send_deadline_to_guard,
         .confirmed = witness ? NULL : confirmed_value,
         .changed = sidecar_urgent,
         .arg = sidecar,
@@ -289,7 +289,7 @@ static void build_etcd_member(struct sidecar *sidecar)
 {
     const struct config *config = sidecar->config;
     if (config->managed.name == NULL)
-        return; /* etcd is not ours to manage, or this is a further data pod (part 1) */
+        return; /* etcd is external, or this data member runs no etcd */
     sidecar->etcd_member = etcd_member_new(&(struct etcd_member_spec){
         .loop = sidecar->loop,
         .config = config,
@@ -330,7 +330,7 @@ static enum err_code build(struct sidecar *sidecar, struct err *err)
         if (code != ERR_OK)
             return code;
     }
-    build_store(sidecar);
+    build_dcs(sidecar);
     if (!sidecar->options.witness) {
         build_postgres(sidecar);
         build_hooks(sidecar);
@@ -375,7 +375,7 @@ struct sidecar *sidecar_free(struct sidecar *sidecar)
     file_watch_free(sidecar->certificates);
     password_watch_free(sidecar->password_files);
     sidecar_tls_free(sidecar);
-    sidecar_rest_free(sidecar); /* runs the loop, which may ask for a cycle */
+    sidecar_rest_free(sidecar); /* runs the loop, which may schedule a cycle */
     etcd_health_free(sidecar->etcd_health);
     view_ring_free(sidecar->views);
     decision_log_free(sidecar->decisions);

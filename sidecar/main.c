@@ -1,4 +1,4 @@
-/* pgvigil-sidecar: parse, build, run, free. */
+/* The entry point of pgvigil-sidecar. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -62,7 +62,7 @@ static void on_reload(void *arg, int signum)
     sidecar_reload(arg);
 }
 
-/* The guard lies beside this program, else in PATH. */
+/* Looks for pgvigil-guard in this program's directory, and falls back to PATH. */
 static const char *guard_path(char *buffer, size_t size)
 {
     ssize_t len = readlink("/proc/self/exe", buffer, size - 1);
@@ -78,8 +78,9 @@ static const char *guard_path(char *buffer, size_t size)
     return "pgvigil-guard";
 }
 
-/* What must be settled before any part of the sidecar exists. ERR_CANCELLED: it was stopped meanwhile. */
-static enum err_code prepare(struct config *config, struct err *err)
+/* Claims the state directory and checks the member's address (E7) before any component exists.
+ * Returns ERR_CANCELLED if a signal stopped the sidecar meanwhile. */
+static enum err_code prepare_startup(struct config *config, struct err *err)
 {
     struct listen_address at;
     enum err_code code = state_dir_claim(config, err);
@@ -107,16 +108,16 @@ static int run(const struct arguments *args)
     }
     enum log_level level = LOG_LEVEL_INFO;
     (void)log_level_from_name(config->log_level, &level);
-    static char who[LIMIT_NAME]; /* other threads log until the process exits */
-    text_copy(who, sizeof(who), config->name);
-    log_open(who, level, config->log_type == CONFIG_LOG_JSON);
+    static char member_name[LIMIT_NAME]; /* other threads log until the process exits */
+    text_copy(member_name, sizeof(member_name), config->name);
+    log_open(member_name, level, config->log_type == CONFIG_LOG_JSON);
     log_file_set(&config->log_file);
     log_warn_lines("configuration", text_str(&warnings));
     text_done(&warnings);
     log_info("start: pgvigil-sidecar " PGVIGIL_VERSION " for cluster %s%s", config->scope,
              args->witness ? ", as witness" : "");
 
-    enum err_code code = prepare(config, &err);
+    enum err_code code = prepare_startup(config, &err);
     if (code != ERR_OK) {
         if (code != ERR_CANCELLED)
             log_error("start: %s", err.text);

@@ -1,5 +1,5 @@
-/* Hands changed passwords to the parts of the sidecar, and keeps the previous ones for the time in which
- * other members still use them. */
+/* Passes changed passwords to the sidecar's components, and keeps the previous ones while other
+ * members may still use them. */
 #include "sidecar/postgres/passwords/passwords.h"
 #include "base/log.h"
 #include "base/mem.h"

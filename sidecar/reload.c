@@ -1,4 +1,4 @@
-/* SIGHUP and POST /reload: the local configuration is read again, certificates with it. */
+/* SIGHUP and POST /reload: rereads the local configuration and the certificates. */
 #include "base/clean.h"
 #include "base/log.h"
 #include "cluster/tags_json.h"
@@ -48,7 +48,7 @@ static void use_config(struct sidecar *sidecar, struct config *config)
     scripts_forget_failures(&sidecar->scripts);
     live_settings_invalidate(sidecar->settings);
     if (sidecar->former_config == NULL)
-        sidecar->former_config = former; /* parts that were built with it borrow from it */
+        sidecar->former_config = former; /* components built at startup still point into it */
     else
         config_free(former);
 }
@@ -96,7 +96,8 @@ static void on_certificates(void *arg)
     sidecar_reload(arg);
 }
 
-/* As the configuration is at the start; etcd itself reads its own files for each connection. */
+/* Watches the files that are configured at startup. etcd rereads its own files for each
+ * connection. */
 void sidecar_watch_certificates(struct sidecar *sidecar)
 {
     const struct config *config = sidecar->config;

@@ -1,4 +1,4 @@
-/* Connects the REST server to the parts: what it shows, and who carries out each order. */
+/* Connects the REST server to the components that supply its state and execute its requests. */
 #include "base/clock.h"
 #include "sidecar/api/accept_members.h"
 #include "sidecar/api/control_failsafe.h"
@@ -19,7 +19,7 @@ static const struct api_state *newest_state(void *arg)
     return snapshot_newest(sidecar->snapshot);
 }
 
-/* --- orders --- */
+/* --- control requests --- */
 
 static bool drop_slot(void *arg, const char *member)
 {
@@ -32,27 +32,29 @@ static void reload_everything(void *arg)
     sidecar_reload(arg);
 }
 
-static void answer_failsafe(void *arg, const struct api_order *order, struct api_pending *pending)
+static void answer_failsafe(void *arg, const struct api_order *request, struct api_pending *pending)
 {
     struct sidecar *sidecar = arg;
-    sidecar->view.now = clock_mono(); /* not the loop's: the asker counts from before this */
+    /* Not the loop's cached time: the acknowledgement must not start before the request was
+     * sent. */
+    sidecar->view.now = clock_mono();
     sidecar->view.lease = *lease_keeper_lease(sidecar->keeper);
     if (sidecar->postgres != NULL &&
-        text_equal(json_string_value(json_object_get(order->body, "name")),
+        text_equal(json_string_value(json_object_get(request->body, "name")),
                    sidecar->view.store.leader))
         slot_upkeep_see_failsafe(postgres_slot_upkeep(sidecar->postgres),
-                                 json_object_get(order->body, "slots"));
-    control_failsafe_answer(&sidecar->machine, sidecar_send, sidecar, order, pending);
+                                 json_object_get(request->body, "slots"));
+    control_failsafe_answer(&sidecar->machine, sidecar_send, sidecar, request, pending);
 }
 
-static void whom_to_ask(void *arg, struct known_members *list)
+static void list_members_to_check(void *arg, struct known_members *list)
 {
     const struct sidecar *sidecar = arg;
     const struct member self = member_key_self(sidecar->config);
     accept_members(&sidecar->machine, sidecar->cluster, sidecar->config, self.api_url, list);
 }
 
-static void accepted(void *arg)
+static void on_accepted(void *arg)
 {
     sidecar_send(arg, &(struct machine_event){ .kind = MACHINE_ACCEPT });
 }
@@ -104,8 +106,8 @@ static void new_controls(struct sidecar *sidecar)
         .tls = sidecar->peer_tls,
         .state = newest_state,
         .state_arg = sidecar,
-        .members = whom_to_ask,
-        .accepted = accepted,
+        .members = list_members_to_check,
+        .accepted = on_accepted,
         .arg = sidecar,
     });
     control_accept_install(sidecar->control_accept, &sidecar->control);

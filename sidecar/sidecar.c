@@ -1,4 +1,4 @@
-/* The cycle. */
+/* The sidecar's control cycle: observe, decide, publish, plan and act. */
 #include "sidecar/sidecar.h"
 
 #include <stdlib.h>
@@ -28,17 +28,17 @@ void sidecar_urgent(void *arg)
 
 /* --- observe --- */
 
-/* E1: what the configured members' sidecars say of their disks counts until there is a cluster. */
-static void fill_survey(const struct sidecar *sidecar, struct store_view *store)
+/* E1: until the cluster exists, the configured members' sidecars report whether they have data. */
+static void fill_member_data_reports(const struct sidecar *sidecar, struct store_view *dcs)
 {
     if (sidecar->etcd_member == NULL)
         return;
     const struct etcd_member_status *status = etcd_member_status(sidecar->etcd_member);
-    (void)text_copy(store->with_data, LIMIT_NAME, status->with_data);
-    (void)text_copy(store->unsaid, LIMIT_NAME, status->unsaid);
+    (void)text_copy(dcs->with_data, LIMIT_NAME, status->with_data);
+    (void)text_copy(dcs->unsaid, LIMIT_NAME, status->unsaid);
 }
 
-/* True: they include a standby_cluster that was removed from /config. */
+/* Returns true if the settings include a standby_cluster section that was removed from /config. */
 static bool observe_settings(struct sidecar *sidecar)
 {
     struct cluster_key key;
@@ -54,7 +54,7 @@ static bool observe_settings(struct sidecar *sidecar)
     return promoting;
 }
 
-/* What a witness sees, too. */
+/* The part of the observation that a witness also makes. */
 static void observe_cluster(struct sidecar *sidecar)
 {
     struct view *view = &sidecar->view;
@@ -83,13 +83,13 @@ static void observe(struct sidecar *sidecar)
     struct view *view = &sidecar->view;
     observe_cluster(sidecar);
     view->tags = sidecar->tags;
-    fill_survey(sidecar, &view->store);
+    fill_member_data_reports(sidecar, &view->store);
     view->store.failsafe_committed = publish_failsafe_committed(sidecar->publish);
     peers_fill(sidecar->peers, view->now, &view->store);
     supervisor_observe(sidecar->supervisor, &view->guard);
     watchdog_link_observe(sidecar->watchdog, &sidecar->config->watchdog, view);
     view->guard.stop_requested |= sidecar->stopping;
-    /* L8: before the lease is looked at, since it holds while the deadline is lifted. */
+    /* L8: this precedes reading the lease, which counts as held while fencing is suspended. */
     lease_keeper_set_lift(sidecar->keeper, view->guard.lifted,
                           view->guard.lifted && view->policy.pause);
     view->lease = *lease_keeper_lease(sidecar->keeper);
@@ -175,17 +175,17 @@ void sidecar_send(void *arg, const struct machine_event *event)
 
 /* --- the cycle --- */
 
-/* Part 3: the primary's node should not host the raft leader. Moving it drops what is proposed in that
- * moment, so it waits until no plan (a promotion) is under way. */
-static void tell_etcd_member(const struct sidecar *sidecar)
+/* The primary's node should not host etcd's Raft leader. A leadership transfer drops the proposals
+ * in flight, so it waits until no plan, such as a promotion, is running. */
+static void report_leader_to_etcd_member(const struct sidecar *sidecar)
 {
     const struct view *view = &sidecar->view;
     if (sidecar->etcd_member == NULL)
         return;
-    bool fresh = lease_left_ms(&view->lease, view->now) > view->policy.ttl_ms / 2;
-    bool calm = view_is_primary(view) && view->pg.state == PG_UP && !sidecar->machine.run.running;
+    bool lease_is_recent = lease_left_ms(&view->lease, view->now) > view->policy.ttl_ms / 2;
+    bool idle = view_is_primary(view) && view->pg.state == PG_UP && !sidecar->machine.run.running;
     etcd_member_leader_is(sidecar->etcd_member, view->store.leader_exists ? view->store.leader : "",
-                          fresh && calm);
+                          lease_is_recent && idle);
 }
 
 static void arm_next_cycle(struct sidecar *sidecar)
@@ -195,8 +195,8 @@ static void arm_next_cycle(struct sidecar *sidecar)
     source_arm_loosely(sidecar->pace, pace.in_ms, pace.slack_ms);
 }
 
-/* L7: "a second connection fences the first". */
-static bool fenced(struct sidecar *sidecar)
+/* L7: exits if another sidecar has connected to the guard, which fences this one. */
+static bool exit_if_fenced(struct sidecar *sidecar)
 {
     if (!guard_client_status(sidecar->guard)->fenced)
         return false;
@@ -206,7 +206,7 @@ static bool fenced(struct sidecar *sidecar)
     return true;
 }
 
-static void end_when_stopped(struct sidecar *sidecar)
+static void exit_when_stopped(struct sidecar *sidecar)
 {
     if (!sidecar->view.memory.handed_over || !sidecar->stopping ||
         !callbacks_drained(sidecar->callbacks))
@@ -215,7 +215,7 @@ static void end_when_stopped(struct sidecar *sidecar)
         loop_stop(sidecar->loop);
 }
 
-static void cycle_of_member(struct sidecar *sidecar)
+static void run_member_cycle(struct sidecar *sidecar)
 {
     const struct member self = member_key_self(sidecar->config);
     observe(sidecar);
@@ -228,12 +228,12 @@ static void cycle_of_member(struct sidecar *sidecar)
     snapshot_update(sidecar->snapshot);
     pooler_role_update(sidecar->pooler_role, &sidecar->view);
     pooler_polls_update(sidecar->pooler_polls);
-    tell_etcd_member(sidecar);
+    report_leader_to_etcd_member(sidecar);
     arm_next_cycle(sidecar);
-    end_when_stopped(sidecar);
+    exit_when_stopped(sidecar);
 }
 
-static void cycle_of_witness(struct sidecar *sidecar)
+static void run_witness_cycle(struct sidecar *sidecar)
 {
     observe_cluster(sidecar);
     sidecar->view.lease = *lease_keeper_lease(sidecar->keeper);
@@ -254,11 +254,11 @@ void sidecar_cycle(void *arg)
     struct mono began = loop_now(sidecar->loop);
     source_disarm(sidecar->pace);
     if (sidecar->options.witness)
-        cycle_of_witness(sidecar);
-    else if (fenced(sidecar))
+        run_witness_cycle(sidecar);
+    else if (exit_if_fenced(sidecar))
         return;
     else
-        cycle_of_member(sidecar);
+        run_member_cycle(sidecar);
     sidecar->cycled_at = began;
     lease_keeper_alive(sidecar->keeper, began);
 }
@@ -275,7 +275,8 @@ void sidecar_stop(struct sidecar *sidecar)
     }
     log_info("stop: shutdown requested; shutting down this member gracefully");
     sidecar->stopping = true;
-    if (!sidecar->options.witness) /* from here on its budget runs (G2); handed over to, it ends */
+    /* The guard's grace period starts now (G2), and the guard exits after the handover. */
+    if (!sidecar->options.witness)
         guard_stop(sidecar->guard, NULL, NULL);
     sidecar_urgent(sidecar);
 }

@@ -1,7 +1,7 @@
 #pragma once
-/* The sidecar: its parts, and the cycle observe -> decide -> publish -> plan -> act (design part 2).
- * One process, one thread, one loop. With `witness` it has no Postgres: it keeps a lease, shows the
- * cluster, and looks after its etcd member. */
+/* The sidecar and its cycle of observe, decide, publish, plan and act (docs/design.md). It is one
+ * process with one event loop. A witness has no PostgreSQL: it keeps a lease, reports the cluster's
+ * state, and manages its etcd member. */
 #include <stdbool.h>
 
 #include "base/err.h"
@@ -12,22 +12,23 @@ struct sidecar;
 
 struct sidecar_options {
     const char *config_path; /* read again at SIGHUP; borrowed */
-    const char *guard_path;  /* the guard's program, where we start our own; borrowed */
+    const char *guard_path;  /* the executable for guards that the sidecar starts; borrowed */
     bool witness;
-    bool cpu_limited; /* by our cgroup, whatever the configuration says */
+    bool cpu_limited; /* the cgroup has a CPU limit, whatever the configuration says */
 };
 
-/* Takes `config`. Everything begins to work when the loop runs. Errors: ERR_INVALID, ERR_SYSTEM: the
- * program cannot run at all. */
+/* Takes ownership of `config`. Work begins when the loop runs. Errors: ERR_INVALID, ERR_SYSTEM;
+ * both are fatal. */
 enum err_code sidecar_new(struct loop *loop, const struct sidecar_options *options,
                           struct config *config, struct sidecar **ret_sidecar, struct err *err);
 struct sidecar *sidecar_free(struct sidecar *sidecar);
 
-/* SIGTERM: with a guard's socket configured only this process ends, unless the guard has reported a
- * stop; with guards of our own the node is stopped as in a switchover. The loop stops when done. */
+/* Handles SIGTERM. With a configured guard socket, only this process exits, unless the guard has
+ * reported a stop. If the sidecar started its own guards, the whole node stops as in a switchover.
+ * The loop stops when that is done. */
 void sidecar_stop(struct sidecar *sidecar);
-/* After the loop: EXIT_SUCCESS when the end was asked for. The supervisor takes that for an ordered stop
- * of the node, and starts anything else again. */
+/* Valid after the loop has stopped. EXIT_SUCCESS means that the exit was requested. The supervisor
+ * treats it as a deliberate stop of the node, and restarts the sidecar after any other status. */
 int sidecar_exit_status(const struct sidecar *sidecar);
-/* SIGHUP: configuration and certificates are read again; Postgres is reloaded. */
+/* Handles SIGHUP: rereads the configuration and certificates, and reloads PostgreSQL. */
 void sidecar_reload(struct sidecar *sidecar);

@@ -1,5 +1,5 @@
 #pragma once
-/* struct sidecar: the parts of the program. Only the wiring files of this folder see it. */
+/* struct sidecar, which holds the program's components. Only the files in this folder use it. */
 #include "settings/config.h"
 #include "sidecar/act/confirmed_key.h"
 #include "sidecar/act/failsafe_round.h"
@@ -36,7 +36,8 @@ struct sidecar {
     struct loop *loop;
     struct sidecar_options options;
     struct config *config;
-    struct config *former_config; /* of the start, once reloaded: parts borrow from it */
+    /* the startup configuration, kept after a reload because components point into it */
+    struct config *former_config;
     struct tags tags;
     struct live_settings *settings;
     struct file_watch *certificates;
@@ -45,10 +46,10 @@ struct sidecar {
 
     struct machine machine;
     struct view view;
-    struct source *pace;   /* the next cycle */
-    struct source *urgent; /* a cycle in the next turn of the loop */
+    struct source *pace;   /* timer for the next cycle */
+    struct source *urgent; /* runs a cycle in the next loop iteration */
     struct mono cycled_at;
-    bool stopping; /* SIGTERM with guards of our own */
+    bool stopping; /* SIGTERM is stopping the whole node */
     int exit_status;
 
     struct http *http;
@@ -58,8 +59,8 @@ struct sidecar {
     struct cluster *cluster;
     struct lease_keeper *keeper;
     struct publish *publish;
-    struct etcd_member *etcd_member; /* NULL: not managed here */
-    struct etcd_health *etcd_health; /* NULL: not external */
+    struct etcd_member *etcd_member; /* NULL: this member manages no etcd */
+    struct etcd_health *etcd_health; /* NULL unless etcd is external */
     struct decision_log *decisions;
     struct view_ring *views;
     struct snapshot *snapshot;
@@ -70,7 +71,7 @@ struct sidecar {
     /* NULL on a witness: */
     struct recorder *recorder;
     struct supervisor *supervisor;
-    struct guard_client *guard; /* the supervisor's */
+    struct guard_client *guard; /* owned by the supervisor */
     struct postgres *postgres;
     struct steps_store *steps_store;
     struct steps_postgres *steps_postgres;
@@ -95,13 +96,14 @@ struct sidecar {
 void sidecar_watch_certificates(struct sidecar *sidecar);
 void sidecar_watch_passwords(struct sidecar *sidecar, const struct config *config);
 
-/* passwords.c: before `config` comes into use, and once for the first one. */
+/* passwords.c: called at startup, and before a reloaded `config` comes into use. */
 void sidecar_take_passwords(struct sidecar *sidecar, struct config *config);
 
 /* tls.c */
-void sidecar_tls_start(struct sidecar *sidecar); /* once the parts are built */
+void sidecar_tls_start(struct sidecar *sidecar); /* called once the components are built */
 void sidecar_tls_update(struct sidecar *sidecar);
-void sidecar_tls_reload(struct sidecar *sidecar, struct config *config); /* before it is used */
+/* Called before `config` comes into use. */
+void sidecar_tls_reload(struct sidecar *sidecar, struct config *config);
 void sidecar_tls_free(struct sidecar *sidecar);
 
 /* rest.c */
@@ -109,7 +111,7 @@ enum err_code sidecar_rest_new(struct sidecar *sidecar, struct err *err);
 void sidecar_rest_free(struct sidecar *sidecar);
 
 /* sidecar.c */
-void sidecar_stale(void *arg);  /* a cycle at the pace */
-void sidecar_urgent(void *arg); /* a cycle in the next turn */
+void sidecar_stale(void *arg);  /* schedules a cycle, rate-limited by CYCLE_PACE_MS */
+void sidecar_urgent(void *arg); /* schedules a cycle for the next loop iteration */
 void sidecar_cycle(void *arg);
 machine_send_fn sidecar_send; /* steps the machine and carries out the effects */

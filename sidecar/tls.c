@@ -1,4 +1,5 @@
-/* pgvigil.tls: collects the view for core/tls_stage.h, and hands the decision to the parts. */
+/* pgvigil.tls: collects the view for core/tls_stage.h, and applies its decision to the
+ * components. */
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -15,12 +16,13 @@ struct sidecar_tls {
     struct tls_record *record;
     struct tls_state state;
     struct tls_view view;
-    bool require; /* as of the start, like the rest of the section */
+    bool require; /* read at startup only, like the rest of the section */
 };
 
 /* --- observe --- */
 
-static void add_others(const struct sidecar *sidecar, const char *prefix, struct tls_view *view)
+static void add_other_members(const struct sidecar *sidecar, const char *prefix,
+                              struct tls_view *view)
 {
     const size_t max = sizeof(view->others) / sizeof(view->others[0]);
     struct cluster_key key = { .name = "" };
@@ -36,10 +38,10 @@ static void add_others(const struct sidecar *sidecar, const char *prefix, struct
 
 static const char *absent_member(const struct sidecar *sidecar, const struct tls_view *view)
 {
-    const struct store_view *store = &sidecar->view.store;
-    for (size_t i = 0; i < store->n_peers; i++)
-        if (!store->peers[i].has_key)
-            return store->peers[i].member.name;
+    const struct store_view *dcs = &sidecar->view.store;
+    for (size_t i = 0; i < dcs->n_peers; i++)
+        if (!dcs->peers[i].has_key)
+            return dcs->peers[i].member.name;
     return view->n_others + 1 < sidecar->config->managed.n ? "one of etcd's members" : NULL;
 }
 
@@ -51,15 +53,17 @@ static bool names_our_certificate(const struct sidecar *sidecar, const json_t *p
 
 static bool is_off(const json_t *value)
 {
-    static const char *const words[] = { "off", "false", "no", "0" };
-    for (size_t i = 0; json_is_string(value) && i < sizeof(words) / sizeof(words[0]); i++)
-        if (strcasecmp(json_string_value(value), words[i]) == 0)
+    static const char *const false_values[] = { "off", "false", "no", "0" };
+    for (size_t i = 0; json_is_string(value) && i < sizeof(false_values) / sizeof(false_values[0]);
+         i++)
+        if (strcasecmp(json_string_value(value), false_values[i]) == 0)
             return true;
     return json_is_false(value) || (json_is_integer(value) && json_integer_value(value) == 0);
 }
 
-/* The user's own parameters win, and our CA could not verify such a server. */
-static bool is_overridden(const struct sidecar *sidecar)
+/* The user's own SSL parameters take precedence, and pgvigil's CA could not verify such a
+ * server. */
+static bool user_overrides_ssl(const struct sidecar *sidecar)
 {
     const json_t *parameters = live_settings_get(sidecar->settings)->parameters;
     return is_off(json_object_get(parameters, "ssl")) ||
@@ -67,10 +71,10 @@ static bool is_overridden(const struct sidecar *sidecar)
             !names_our_certificate(sidecar, parameters));
 }
 
-static void observe(const struct sidecar *sidecar, struct tls_view *view)
+static void fill_tls_view(const struct sidecar *sidecar, struct tls_view *view)
 {
     const struct sidecar_tls *tls = sidecar->tls;
-    const struct store_view *store = &sidecar->view.store;
+    const struct store_view *dcs = &sidecar->view.store;
     const struct etcd_member_status *etcd =
         sidecar->etcd_member != NULL ? etcd_member_status(sidecar->etcd_member) : NULL;
     const json_t *parameters = live_settings_get(sidecar->settings)->store_parameters;
@@ -82,15 +86,15 @@ static void observe(const struct sidecar *sidecar, struct tls_view *view)
         .external = sidecar->config->etcd.external,
         .etcd_accepts = etcd == NULL || etcd->accepts_tls,
         .etcd_secure = etcd != NULL && etcd->secure,
-        .loaded = store->loaded,
-        .new_cluster = store->loaded && store->initialize == 0 && !store->config_exists,
-        .in_settings = store->loaded && store->config_exists &&
+        .loaded = dcs->loaded,
+        .new_cluster = dcs->loaded && dcs->initialize == 0 && !dcs->config_exists,
+        .in_settings = dcs->loaded && dcs->config_exists &&
                        json_object_get(parameters, "ssl") != NULL &&
-                       names_our_certificate(sidecar, parameters) && !is_overridden(sidecar),
+                       names_our_certificate(sidecar, parameters) && !user_overrides_ssl(sidecar),
     };
     memcpy(view->ca, tls->certificate.ca, sizeof(view->ca));
-    add_others(sidecar, KEY_MEMBERS, view);
-    add_others(sidecar, KEY_WITNESS, view);
+    add_other_members(sidecar, KEY_MEMBERS, view);
+    add_other_members(sidecar, KEY_WITNESS, view);
     view->absent = absent_member(sidecar, view);
 }
 
@@ -100,13 +104,14 @@ static void observe(const struct sidecar *sidecar, struct tls_view *view)
 static bool apply_to_config(const struct sidecar *sidecar, struct config *config)
 {
     const struct sidecar_tls *tls = sidecar->tls;
-    bool ours = !is_overridden(sidecar);
+    bool ours = !user_overrides_ssl(sidecar);
     struct config_tls_use use = {
         .offer = ours && tls_offers(&tls->state, &tls->view),
         .verify = ours && tls->state.stage >= TLS_STAGE_VERIFIED,
         .enforce = ours && tls->state.stage == TLS_STAGE_ON,
         .http =
-            tls->state.rest < TLS_REST_HTTPS, /* others take https as proof that all can use it */
+            /* Other members treat an https URL as proof that all members can use HTTPS. */
+        tls->state.rest < TLS_REST_HTTPS,
         .report = { .stage = tls->state.stage, .rest = tls->view.rest },
     };
     memcpy(use.report.ca, tls->certificate.ca, sizeof(use.report.ca));
@@ -120,7 +125,7 @@ static enum api_plaintext rest_plaintext(enum tls_rest rest)
     return rest == TLS_REST_CLOSED ? API_PLAINTEXT_NONE : API_PLAINTEXT_ALL;
 }
 
-static void apply(struct sidecar *sidecar)
+static void apply_tls_state(struct sidecar *sidecar)
 {
     const struct sidecar_tls *tls = sidecar->tls;
     bool on = tls->state.stage == TLS_STAGE_ON;
@@ -160,17 +165,17 @@ void sidecar_tls_update(struct sidecar *sidecar)
     bool finished =
         before.stage == TLS_STAGE_ON && (!tls->view.rest || before.rest == TLS_REST_CLOSED);
     if (!finished) {
-        observe(sidecar, &tls->view);
+        fill_tls_view(sidecar, &tls->view);
         tls->state = tls_step(before, &tls->view);
         log_progress(&before, &tls->state);
     }
     tls_record_update(tls->record, &tls->state);
-    apply(sidecar);
+    apply_tls_state(sidecar);
     if (sidecar->announcer != NULL)
         announcer_set_tls(sidecar->announcer, &tls->state, &tls->view);
 }
 
-/* --- life --- */
+/* --- start, reload and cleanup --- */
 
 static void read_certificate(struct sidecar_tls *tls, const struct config *config)
 {
@@ -190,7 +195,7 @@ void sidecar_tls_start(struct sidecar *sidecar)
     tls->require = config->tls.mode == CONFIG_TLS_REQUIRE;
     tls->record = tls_record_new(sidecar->loop, config->state_dir, &tls->state);
     read_certificate(tls, config);
-    observe(sidecar, &tls->view);
+    fill_tls_view(sidecar, &tls->view);
     sidecar_tls_update(sidecar);
 }
 
