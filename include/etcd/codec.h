@@ -1,28 +1,30 @@
 #pragma once
-/* The forms of etcd's JSON gateway: base64, integers as strings, headers, errors. Pure. */
+/* Encodes and decodes the formats of etcd's JSON gateway: base64, integers as strings, headers and
+ * errors. These functions do no I/O. */
 #include "base/text.h"
 #include "etcd/etcd.h"
 #include "json/json.h"
 
 void codec_add_base64(struct text *to, const void *bytes, size_t len);
-/* "key": "<base64>" and, for a prefix, "range_end" as well. */
+/* Appends "key":"<base64>" and, for a prefix, "range_end" as well. */
 void codec_add_key(struct text *to, const char *key, bool prefix);
 
-/* Decodes into `to`, which must have room for len / 4 * 3 + 1 bytes; 0-terminated.
- * Errors: ERR_PROTOCOL. */
+/* Decodes into `to`, which must hold len / 4 * 3 + 1 bytes, and NUL-terminates it. Errors:
+ * ERR_PROTOCOL. */
 enum err_code codec_base64(const char *from, size_t len, char *to, size_t *ret_len,
                            struct err *err);
 
-/* Integers as strings or as numbers; absent is 0, as protobuf means it. ERR_PROTOCOL. */
+/* These read an integer given as a string or a number. An absent field is 0, as in protobuf.
+ * Errors: ERR_PROTOCOL. */
 enum err_code codec_int(struct json_reader reader, const char *key, int64_t *ret_value,
                         struct err *err);
 enum err_code codec_uint(struct json_reader reader, const char *key, uint64_t *ret_value,
                          struct err *err);
-/* Of the object that has a member "header"; absent is all zeros. */
+/* Reads the object's "header" field. An absent header yields all zeros. */
 enum err_code codec_header(struct json_reader reader, struct etcd_header *ret_header,
                            struct err *err);
 
-/* What a gRPC status means to us: by etcd's message, else by the code. */
+/* Classifies a gRPC error by etcd's message or, if that is unknown, by the status code. */
 enum etcd_failure codec_failure(int64_t grpc_code, const char *message);
-/* What the caller may conclude from it. */
+/* Maps a failure to the general error code. */
 enum err_code codec_failure_code(enum etcd_failure failure);

@@ -1,14 +1,14 @@
 #pragma once
-/* A client of etcd v3's JSON gateway: endpoints, failover between them, login, deadlines. The requests
- * themselves are in kv.h, lease.h, watch.h, members.h, renewal.h; this file has what they share.
+/* A client of etcd v3's JSON gateway, with endpoint failover, authentication and deadlines. The
+ * requests are declared in kv.h, lease.h, watch.h, members.h and renewal.h.
  *
- * Every request: returns a handle, calls `done` exactly once, from the loop, never from inside the
- * call that made it, never after the handle was freed. The owner frees the handle, also from inside
- * `done`. Everything given is copied; everything in a result is borrowed until the callback returns.
+ * Every request returns a handle and calls `done` exactly once, from the loop. It never does so
+ * from inside the call that started it, or after the handle is freed. The owner frees the handle,
+ * and may do so inside `done`. Arguments are copied; results are valid only during the callback.
  *
- * It goes to the sticky endpoint, and on to the next one when there it certainly did not happen (nobody
- * there, no raft leader, a learner), again and again until the deadline. What may have happened is
- * repeated elsewhere only if it is a read. */
+ * A request goes to the current endpoint. If it certainly had no effect there (no connection, no
+ * raft leader, a learner), it is retried on the next endpoint until the deadline. A request with an
+ * unknown outcome is retried only if it is a read or otherwise safe to repeat. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -20,19 +20,19 @@
 struct etcd;
 struct etcd_call;
 
-/* What was wrong, finer than err_code. */
+/* The cause of a failure, in more detail than enum err_code. */
 #define ETCD_FAILURES(X)                                                                           \
     X(NONE, "none")                                                                                \
-    X(NO_ANSWER, "no response")    /* nobody there, broken, or too late */                         \
-    X(NO_LEADER, "no raft leader") /* the member sees no quorum */                                 \
-    X(UNAVAILABLE, "unavailable")  /* leader changed, stopped, timed out: may have been */         \
-    X(LEARNER, "not supported by a learner") /* the member cannot serve this */                    \
+    X(NO_ANSWER, "no response")              /* unreachable, connection lost, or timed out */      \
+    X(NO_LEADER, "no raft leader")           /* the etcd member has no quorum */                   \
+    X(UNAVAILABLE, "unavailable")            /* leader change, stop or timeout; outcome unknown */ \
+    X(LEARNER, "not supported by a learner") /* a learner cannot serve this request */             \
     X(LEASE_NOT_FOUND, "lease not found")                                                          \
-    X(NO_SPACE, "database space exceeded") /* E5 */                                                \
+    X(NO_SPACE, "database space exceeded") /* the NOSPACE alarm (E5) */                            \
     X(COMPACTED, "revision compacted")                                                             \
     X(FUTURE_REVISION, "revision is in the future")                                                \
-    X(LOGIN, "authentication failed")      /* user or password wrong, or user needed */            \
-    X(TOKEN, "auth token no longer valid") /* handled inside: a new login */                       \
+    X(LOGIN, "authentication failed")      /* wrong or missing credentials */                      \
+    X(TOKEN, "auth token no longer valid") /* the client logs in again */                          \
     X(PERMISSION, "permission denied")                                                             \
     X(MEMBER_NOT_FOUND, "member not found")                                                        \
     X(MEMBER_EXISTS, "member exists")                                                              \
@@ -50,81 +50,83 @@ enum etcd_failure { ETCD_FAILURES(ETCD_FAILURE_ENUM) ETCD_FAILURE_MAX };
 #undef ETCD_FAILURE_ENUM
 const char *etcd_failure_name(enum etcd_failure failure);
 
-/* The header of a reply; zeros where etcd left something out. */
+/* The header of a reply. Fields that etcd omitted are 0. */
 struct etcd_header {
     uint64_t cluster_id;
-    uint64_t member_id; /* who answered: the identity of an endpoint, whatever its address */
+    uint64_t member_id; /* identifies the responding member, whatever its address */
     int64_t revision;
     uint64_t raft_term;
 };
 
 /* The common part of every result. */
 struct etcd_outcome {
-    enum err_code
-        code; /* ERR_OK, ERR_UNREACHABLE (did not happen), ERR_TIMEOUT (may have happened),
-                           ERR_REFUSED, ERR_NOT_FOUND (lease, member), ERR_PROTOCOL, ERR_LIMIT */
+    /* ERR_OK, ERR_UNREACHABLE (had no effect), ERR_TIMEOUT (may have taken effect), ERR_REFUSED,
+     * ERR_CONFLICT, ERR_NOT_FOUND (lease or member), ERR_PROTOCOL or ERR_LIMIT. */
+    enum err_code code;
     enum etcd_failure failure;
-    const char *error; /* for a person, with the endpoint; "" when ERR_OK */
-    int endpoint;      /* index of the endpoint that was asked last; ETCD_ANY when none was */
+    const char *error;         /* human-readable, names the endpoint; "" if ERR_OK */
+    int endpoint;              /* index of the last endpoint tried; ETCD_ANY if none */
     struct etcd_header header; /* valid with ERR_OK */
 };
 
 enum { ETCD_ANY = -1 };
 
-/* How a request goes out. */
+/* Options of one request. */
 struct etcd_how {
-    int64_t timeout_ms; /* for everything: login, all tries, pauses; must be > 0 */
-    int endpoint;       /* ETCD_ANY, or an index: only there, one try (L1) */
+    int64_t timeout_ms; /* covers the login, all attempts and pauses; must be > 0 */
+    int endpoint; /* ETCD_ANY, or the index of the only endpoint to try, without retries (L1) */
 };
 
 struct etcd_config {
     const char *const *endpoints; /* "http://host:port", NULL-terminated, at most LIMIT_ENDPOINTS */
-    const struct http_tls *tls;   /* borrowed, must outlive the client; NULL: plain or system's */
-    const char *user;             /* NULL: no authentication */
+    /* Borrowed, must outlive the client; NULL: plaintext or the system's CAs. */
+    const struct http_tls *tls;
+    const char *user; /* NULL: no authentication */
     const char *password;
     bool managed;    /* pgvigil runs this etcd, so it has no users */
     const char *srv; /* a domain whose SRV records replace `endpoints` once found; NULL: none */
     const char *srv_suffix;
-    bool srv_https; /* also for records whose service name lacks -ssl */
+    bool srv_https; /* use https even if the SRV service name lacks -ssl */
 };
 
 /* `http` is borrowed and must outlive the client. */
 struct etcd *etcd_new(struct loop *loop, struct http *http, const struct etcd_config *config);
-/* Cancels what is under way, without callbacks; the handles are gone with it. NULL is fine. */
+/* Cancels all pending requests without callbacks, and frees their handles. Accepts NULL. */
 struct etcd *etcd_free(struct etcd *etcd);
 
-/* The first look-up of `srv` has not ended yet. */
+/* Returns true until the first SRV look-up has finished. */
 bool etcd_is_discovering(const struct etcd *etcd);
 
-/* New endpoints at run time; those that stay keep their index, others take free ones. More than
- * LIMIT_ENDPOINTS are ignored. */
+/* Replaces the list of endpoints. Endpoints that remain keep their index, and new ones get unused
+ * indexes. Endpoints beyond LIMIT_ENDPOINTS are ignored. */
 void etcd_set_endpoints(struct etcd *etcd, const char *const *endpoints);
 void etcd_set_login(struct etcd *etcd, const char *user, const char *password);
 
-/* Indexes run from 0 to LIMIT_ENDPOINTS - 1, some unused. NULL: unused. Borrowed. */
+/* Returns the URL (borrowed), or NULL for an unused index. Indexes are 0 to LIMIT_ENDPOINTS - 1. */
 const char *etcd_endpoint_url(const struct etcd *etcd, int endpoint);
-/* Index of this URL, or ETCD_ANY. */
+/* Returns the index of this URL, or ETCD_ANY. */
 int etcd_endpoint_find(const struct etcd *etcd, const char *url);
-/* Where ETCD_ANY goes now; ETCD_ANY when there is none. */
+/* Returns the endpoint that ETCD_ANY requests try first, or ETCD_ANY if there is none. */
 int etcd_endpoint_current(const struct etcd *etcd);
-/* The next used index after `endpoint` in a circle; the same one when it is the only one. For the
- * second sequence of a renewal (design part 3) and for going round them all. */
+/* Returns the next used index after `endpoint`, wrapping around, possibly to `endpoint` itself.
+ * Used for the second attempt of a lease renewal and to iterate over all endpoints. */
 int etcd_endpoint_after(const struct etcd *etcd, int endpoint);
-/* Makes it the sticky one. */
+/* Makes `endpoint` the current endpoint. */
 void etcd_endpoint_prefer(struct etcd *etcd, int endpoint);
 
-/* Cancels without `done`. NULL is fine; returns NULL. */
+/* Cancels the request without calling `done`. Accepts NULL and returns NULL. */
 struct etcd_call *etcd_call_free(struct etcd_call *call);
-/* Takes the handle: it goes on without a callback and frees itself. NULL is fine; returns NULL. */
+/* Lets the request finish without a callback; the handle then frees itself. Accepts NULL and
+ * returns NULL. */
 struct etcd_call *etcd_call_release(struct etcd_call *call);
 
-/* `fn` learns, so that nobody has to ask etcd again and again how it is, of what points to trouble or
- * to another raft leader: a request or a watch that failed, an answer with a higher raft term, and what
- * etcd_sign is told. It is called from inside of anything, so that it may only trigger or arm a source. One
- * listener; NULL ends it. */
+/* Registers `fn` to be called when etcd's health or raft leader may have changed, so that callers
+ * need not poll: after a failed request or watch, a response with a higher raft term, or
+ * etcd_sign(). `fn` may be called from any context, so it may only trigger or arm a source. There
+ * is one listener; NULL removes it. */
 void etcd_on_sign(struct etcd *etcd, loop_fn *fn, void *arg);
-/* A user's own word: an answer is late. */
+/* Calls the listener of etcd_on_sign(), for example because a response is overdue. */
 void etcd_sign(struct etcd *etcd);
 
-/* Requests sent to etcd since the start, by the bench. */
+/* Returns the number of requests sent to etcd so far, for tests and benchmarks. */
 uint64_t etcd_requests(const struct etcd *etcd);

@@ -1,13 +1,12 @@
 #pragma once
-/* A prefix of etcd kept in a table: one read, then a watch from its revision on, and beside it a look
- * at the revisions of all keys on the same endpoint, again and again. A watch that is lost, compacted,
- * silent, or that the look shows to lag is opened anew on another endpoint, after the prefix was read
- * again.
+/* Mirrors the keys under an etcd prefix in a table. The feed reads the prefix once, then watches it
+ * from that revision. A periodic check reads the revisions of all keys from the same endpoint. If
+ * the watch is lost, or the check fails or shows that the watch lags, the feed reads the prefix
+ * again from the next endpoint and starts a new watch. After a compaction it does so on the same
+ * endpoint.
  *
- *     READING --answer--> WATCHING --lost, silent or behind--> READING on the next endpoint
- *
- * Own writes may be told at once, with the revision of their answer; what the watch brings later is
- * then no news. It decides nothing. */
+ * A caller may record its own write at once, with the revision of the response. The later watch
+ * event for that write then changes nothing. */
 #include "base/instant.h"
 #include "etcd/table.h"
 
@@ -17,52 +16,58 @@ struct etcd_feed_spec {
     struct loop *loop;
     struct etcd *etcd;
     const char *prefix; /* copied */
-    int64_t check_ms;   /* between two looks */
-    bool only_silent;   /* no look while the watch has told something within check_ms: for who hears
-                         linearizable answers elsewhere (etcd_feed_heard) */
-    int64_t answer_ms;  /* what an answer to a look or a read may take */
-    loop_fn *changed; /* the table is new in some key; called at once, from where it was told, while
-                           gravestones still date what vanished; must not free the feed */
-    loop_fn *forgotten; /* another store, or one that went back in time: the table is empty. NULL */
+    int64_t check_ms;   /* interval between checks */
+    /* Skip the check if the watch has received a message within check_ms. For callers that get
+     * linearizable responses elsewhere and report them with etcd_feed_heard(). */
+    bool only_silent;
+    int64_t answer_ms; /* timeout of a check, a read or the creation of a watch */
+    /* Called synchronously when the table has changed, while tombstones still hold the revisions of
+     * deleted keys. Must not free the feed. */
+    loop_fn *changed;
+    /* Called when the table was emptied because etcd was replaced or restored to an earlier
+     * revision (S6). May be NULL. */
+    loop_fn *forgotten;
     void *arg;
 };
 
-/* Begins to read at once. */
+/* Starts the first read at once. */
 struct etcd_feed *etcd_feed_new(const struct etcd_feed_spec *spec);
 struct etcd_feed *etcd_feed_free(struct etcd_feed *feed);
 void etcd_feed_set_pace(struct etcd_feed *feed, int64_t check_ms, int64_t answer_ms);
 
-/* What was heard. */
+/* The mirrored keys, and how current they are. */
 struct etcd_feed_state {
     struct etcd_table table;
-    bool loaded;      /* the table is whole, up to what the watch has not told yet */
-    bool behind;      /* the last look knew more than the watch had told */
-    uint64_t id;      /* of the etcd cluster; 0: not heard yet */
-    int64_t revision; /* the highest heard of */
-    int64_t told;     /* the table holds everything up to this one (but for own writes) */
+    bool loaded;      /* the table is complete, except for pending watch events */
+    bool behind;      /* the last check found a change that the watch had not delivered */
+    uint64_t id;      /* etcd cluster ID; 0: not known yet */
+    int64_t revision; /* highest revision seen */
+    int64_t told;     /* the table has all changes up to this revision */
     uint64_t term;
-    struct mono heard; /* when the last request with a linearizable answer was sent */
+    struct mono heard; /* send time of the last request that got a linearizable response */
     bool heard_once;
-    struct mono word_at; /* the last word of any kind */
+    struct mono word_at; /* time of the last response or watch message */
     struct wall last_seen;
     int endpoint;
 };
-/* Borrowed; its content changes with the loop. */
+/* Returns a borrowed pointer to the state, which changes as the loop runs. */
 const struct etcd_feed_state *etcd_feed_state(const struct etcd_feed *feed);
-/* The same for those who mark entries (complained). */
+/* Returns the table for modification, so that a caller can flag entries as logged. */
 struct etcd_table *etcd_feed_table(struct etcd_feed *feed);
 
-/* Two feeds of one prefix stay on different endpoints, where there are two: this one leaves out that
- * of the other, whenever it moves. */
+/* Keeps two feeds of one prefix on different endpoints, if there are several. `feed` skips the
+ * endpoint of `other` whenever it changes endpoints. */
 void etcd_feed_avoid(struct etcd_feed *feed, const struct etcd_feed *other);
 
-/* --- for those who write --- */
+/* --- for callers that send their own requests --- */
 
-/* A key as an answer told it, or as an own write left it; create_revision 0: kept, or mod_revision. */
+/* Records a key that a response returned or that the caller wrote. If create_revision is 0, the
+ * known one is kept, or mod_revision is used for a new key. */
 void etcd_feed_saw(struct etcd_feed *feed, const struct etcd_kv *kv);
-/* … that it does not exist. */
+/* Records that the key does not exist at `revision`. */
 void etcd_feed_saw_none(struct etcd_feed *feed, const char *name, int64_t revision);
-/* A linearizable answer has come to a request sent at `sent` (0: revision, term not known). */
+/* Records a linearizable response to a request sent at `sent`. An unknown revision or term is 0. */
 void etcd_feed_heard(struct etcd_feed *feed, struct mono sent, int64_t revision, uint64_t term);
-/* A reply was lost or a compare failed: the table is read again; until then it is not `loaded`. */
+/* Reads the prefix again after a lost reply or a failed comparison. Until then, `loaded` is
+ * false. */
 void etcd_feed_resync(struct etcd_feed *feed);

@@ -1,27 +1,28 @@
 #pragma once
-/* Leases of etcd. What an answer is worth is not judged here: see L1 and cluster/lease.h. */
+/* etcd's lease requests. cluster/lease.h decides whether a response confirms a renewal (L1). */
 #include "base/instant.h"
 #include "etcd/etcd.h"
 
 struct etcd_lease_result {
     struct etcd_outcome outcome;
     int64_t id;
-    int64_t ttl_s;     /* grant: what was granted. keepalive: the new one, 0 = the lease is gone.
-                           time-to-live: what is left, -1 = the lease is gone */
-    int64_t granted_s; /* time-to-live only */
+    /* For a grant, the granted TTL. For a keepalive, the new TTL, or 0 if the lease is gone. For
+     * time-to-live, the remaining TTL, or -1 if the lease is gone. */
+    int64_t ttl_s;
+    int64_t granted_s; /* set only by etcd_lease_time_to_live */
     struct mono sent;  /* CLOCK_BOOTTIME before the (last) request was sent */
 };
 typedef void etcd_lease_fn(void *arg, const struct etcd_lease_result *result);
 
-/* The granted ttl_s may be larger than what was asked for: etcd's floor of 1.5 election timeouts. */
-struct etcd_call *etcd_lease_grant(struct etcd *etcd, int64_t ttl_s, struct etcd_how how,
+/* etcd may grant a longer TTL than requested, because its minimum is 1.5 election timeouts. */
+struct etcd_call *etcd_lease_grant(struct etcd *etcd, int64_t ttl_s, struct etcd_how options,
                                    etcd_lease_fn *done, void *arg);
-/* Once. Done with the first line of the gateway's stream. */
-struct etcd_call *etcd_lease_keepalive(struct etcd *etcd, int64_t id, struct etcd_how how,
+/* Sends one keepalive. The request completes with the first line of the gateway's stream. */
+struct etcd_call *etcd_lease_keepalive(struct etcd *etcd, int64_t id, struct etcd_how options,
                                        etcd_lease_fn *done, void *arg);
-/* ERR_NOT_FOUND: it was gone already. Its keys go with it. */
-struct etcd_call *etcd_lease_revoke(struct etcd *etcd, int64_t id, struct etcd_how how,
+/* Revokes the lease, which deletes its keys. Fails with ERR_NOT_FOUND if it was already gone. */
+struct etcd_call *etcd_lease_revoke(struct etcd *etcd, int64_t id, struct etcd_how options,
                                     etcd_lease_fn *done, void *arg);
-/* A read that is answered by the raft leader (etcd forwards it); does not extend the lease. */
-struct etcd_call *etcd_lease_time_to_live(struct etcd *etcd, int64_t id, struct etcd_how how,
+/* Reads the remaining TTL without extending it. etcd forwards the request to the raft leader. */
+struct etcd_call *etcd_lease_time_to_live(struct etcd *etcd, int64_t id, struct etcd_how options,
                                           etcd_lease_fn *done, void *arg);

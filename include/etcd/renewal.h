@@ -1,7 +1,8 @@
 #pragma once
-/* One renewal sequence of L1 on one endpoint: (read,) keepalive, read or transaction of the leader
- * key. It only collects what cluster/lease.h judges. Two of them may run at the same time on two
- * endpoints (design part 3: the second one starts after ttl/8). */
+/* Runs one lease renewal (L1) on one endpoint: an optional read, a keepalive, and then a read of
+ * the leader key or a transaction on it. This module only collects the results; cluster/lease.h
+ * evaluates them. Two renewals may run at once on different endpoints, because a second attempt
+ * starts when the first is slow. */
 #include "base/instant.h"
 #include "base/limits.h"
 #include "etcd/kv.h"
@@ -11,29 +12,29 @@ struct etcd_renewal;
 struct etcd_renewal_spec {
     const char *leader_key;
     int64_t lease;
-    int endpoint;       /* an index */
+    int endpoint;       /* endpoint index, not ETCD_ANY */
     int64_t timeout_ms; /* for the whole sequence */
-    /* The last reply of that very member, when the caller has one: then the first read, whose only
-     * use is the term, is left out. 0: not known. */
+    /* Member ID and raft term of the last reply from this endpoint, or 0 if unknown. If both are
+     * known, the first read is skipped, because it serves only to learn them. */
     uint64_t known_member_id;
     uint64_t known_term;
-    /* NULL: a linearizable read ends the sequence. Else this transaction does (S7); in both branches
-     * the last operation must be a range of the leader key. Copied. */
+    /* A transaction to send instead of the final linearizable read (S7), or NULL. The last
+     * operation of both branches must be a range of the leader key. It is copied. */
     const struct etcd_txn *txn;
 };
 
 struct etcd_renewal_result {
-    struct etcd_outcome outcome; /* of the last step; not ERR_OK: the sequence broke there */
-    bool complete;               /* every step was answered, all by the same member */
+    struct etcd_outcome outcome; /* of the last request; an error ends the sequence */
+    bool complete;               /* the same member answered every request */
     struct mono sent;            /* CLOCK_BOOTTIME, taken before the keepalive was sent */
-    uint64_t member_id;          /* of the keepalive's reply: for the next known_member_id */
+    uint64_t member_id;          /* responding member; pass it as the next known_member_id */
     uint64_t term_before;        /* raft_term of the reply before the keepalive */
     uint64_t term_keepalive;
     uint64_t term_read;
-    int64_t revision;        /* of the last reply */
+    int64_t revision;        /* revision of the last reply */
     int64_t keepalive_ttl_s; /* 0: the lease is gone */
     bool txn_succeeded;
-    bool no_space; /* E5: the transaction was refused; a read ended the sequence */
+    bool no_space; /* NOSPACE rejected the transaction, so a read replaced it (E5) */
     bool key_exists;
     char key_value[LIMIT_NAME];
     int64_t key_lease;
@@ -42,8 +43,8 @@ struct etcd_renewal_result {
 };
 typedef void etcd_renewal_fn(void *arg, const struct etcd_renewal_result *result);
 
-/* `done` exactly once, from the loop; it may free the sequence. */
+/* Calls `done` exactly once, from the loop. `done` may free the renewal. */
 struct etcd_renewal *etcd_renewal_start(struct etcd *etcd, const struct etcd_renewal_spec *spec,
                                         etcd_renewal_fn *done, void *arg);
-/* Cancels. NULL is fine; returns NULL. Free it before the client. */
+/* Cancels the renewal. Accepts NULL and returns NULL. Call it before freeing the client. */
 struct etcd_renewal *etcd_renewal_free(struct etcd_renewal *renewal);

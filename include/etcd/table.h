@@ -1,7 +1,8 @@
 #pragma once
-/* The raw keys of a prefix, sorted by name, each with the revision that it was last heard of at.
- * Words may come twice and out of order (own writes, reads and the watch run side by side): only a
- * newer one changes anything. A deleted key stays as a gravestone until nothing older can come. */
+/* A local copy of the keys under a prefix, sorted by name. Updates may arrive twice or out of
+ * order, because the caller's writes, reads and the watch run concurrently, so only an update with
+ * a higher revision changes an entry. A deleted key stays as a tombstone until no older update can
+ * arrive. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -10,13 +11,13 @@
 
 struct etcd_entry {
     char *name;  /* without the prefix */
-    char *value; /* 0-terminated; NULL: deleted at mod_revision */
+    char *value; /* NUL-terminated; NULL: deleted at mod_revision */
     size_t len;
     int64_t create_revision;
     int64_t mod_revision;
     int64_t lease;
-    bool complained; /* its content was found bad and that was logged */
-    bool confirmed;  /* by the snapshot that is being taken */
+    bool complained; /* its value is invalid, and this has been logged */
+    bool confirmed;  /* it is present in the snapshot that is being loaded */
 };
 
 struct etcd_table {
@@ -27,25 +28,26 @@ struct etcd_table {
 
 void etcd_table_done(struct etcd_table *table);
 
-/* NULL when it is not there (never heard of, or deleted). Borrowed until the next change. */
+/* Returns NULL if the key is unknown or deleted. The entry is valid until the next change. */
 struct etcd_entry *etcd_table_find(const struct etcd_table *table, const char *name);
-/* When it was last heard of, also as deleted; 0: never. */
+/* Returns the revision of the key's last known change, including a deletion; 0 if it is unknown. */
 int64_t etcd_table_revision(const struct etcd_table *table, const char *name);
-/* The first existing entry whose name begins with `prefix` and is greater than `after`. */
+/* Returns the first existing entry whose name begins with `prefix` and sorts after `after`. */
 struct etcd_entry *etcd_table_next(const struct etcd_table *table, const char *prefix,
                                    const char *after);
 
-/* A key as of a revision, `key` without the prefix. create_revision 0: not said; kept where the key exists, else
- * `mod_revision`. True: this was news. False as well when the table is full (LIMIT_KEYS): see
- * etcd_table_full. */
+/* Stores a key, named without the prefix. If create_revision is 0, an existing key keeps its own
+ * and a new key gets mod_revision. Returns true if the table changed, and false if the update is
+ * not newer or the table is full (see etcd_table_full). */
 bool etcd_table_put(struct etcd_table *table, const struct etcd_kv *kv);
 bool etcd_table_delete(struct etcd_table *table, const char *name, int64_t revision);
 bool etcd_table_full(const struct etcd_table *table);
 
-/* A snapshot of the whole prefix as of `revision`: begin, put each key, end. What it does not hold
- * and what is not newer was deleted. True: something was. */
+/* To load a snapshot of the whole prefix at `revision`, call etcd_table_begin, put each key, and
+ * call etcd_table_end. That deletes the entries that are neither in the snapshot nor newer than it,
+ * and returns true if there were any. */
 void etcd_table_begin(struct etcd_table *table);
 bool etcd_table_end(struct etcd_table *table, int64_t revision);
 
-/* Nothing older than `revision` can come any more: gravestones up to it are removed. */
+/* Removes tombstones up to `revision`. Call it once no older update can arrive. */
 void etcd_table_settle(struct etcd_table *table, int64_t revision);

@@ -1,4 +1,4 @@
-/* The life of one request: which endpoint, how long, again or not. See etcd.h for the rules. */
+/* Runs one etcd request: endpoint choice, login, timeouts and retries. etcd.h states the rules. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,23 +10,23 @@
 
 enum {
     WARNING_MS = 60000,
-    PAUSE_MS = 100,    /* between two rounds over all endpoints */
-    LEAST_TRY_MS = 50, /* a try shorter than this is not worth it */
-    LOGINS_MAX = 2,    /* per call: a token that is refused at once again will not get better */
+    PAUSE_MS = 100,      /* pause between rounds over all endpoints */
+    MIN_ATTEMPT_MS = 50, /* no attempt starts with less time left */
+    LOGINS_MAX = 2,      /* per call; more would not help if new tokens are rejected */
 };
 
 static void on_timer(void *arg);
-static void send_to(struct etcd_call *call, int endpoint);
-/* Sends, or goes on waiting for the token. */
-static void call_go_on(struct etcd_call *call);
-/* Tells the owner from the loop. */
+static void send_to_endpoint(struct etcd_call *call, int endpoint);
+/* Sends the request, or makes it wait for a token or an endpoint. */
+static void call_advance(struct etcd_call *call);
+/* Fails the call. The owner's callback runs later, from the loop. */
 static void call_fail(struct etcd_call *call, enum etcd_failure failure, enum err_code code,
                       const char *error);
 
 /* --- login --- */
 
-/* User and password become a token. All calls wait for one login; a token that was refused is
- * forgotten, which makes the next call log in again. */
+/* A login exchanges the user name and password for a token. All calls wait for the same login. A
+ * rejected token is discarded, so the next call logs in again. */
 enum { LOGIN_MS = 3000 };
 
 bool login_needed(const struct etcd *etcd)
@@ -43,7 +43,7 @@ void login_forget(struct etcd *etcd)
     etcd->login_useless = false;
 }
 
-static struct etcd_call *next_waiting(const struct etcd *etcd)
+static struct etcd_call *next_call_awaiting_login(const struct etcd *etcd)
 {
     for (struct etcd_call *call = etcd->first; call != NULL; call = call->next)
         if (call->state == CALL_WAITS_LOGIN)
@@ -53,7 +53,7 @@ static struct etcd_call *next_waiting(const struct etcd *etcd)
 
 static void start_login(struct etcd *etcd);
 
-/* No owner runs in here: call_go_on and call_fail only prepare. */
+/* No owner's callback runs here, because call_advance and call_fail only schedule work. */
 static void on_login(struct etcd_call *login, const struct etcd_outcome *outcome,
                      const json_t *reply)
 {
@@ -66,13 +66,13 @@ static void on_login(struct etcd_call *login, const struct etcd_outcome *outcome
     else if (outcome->code != ERR_OK && strstr(outcome->error, "authentication is not enabled"))
         etcd->login_useless = true;
     bool refused = outcome->code != ERR_UNREACHABLE && outcome->code != ERR_TIMEOUT;
-    while (refused && (call = next_waiting(etcd)) != NULL) {
+    while (refused && (call = next_call_awaiting_login(etcd)) != NULL) {
         if (login_needed(etcd))
             call_fail(call, ETCD_FAIL_LOGIN, ERR_REFUSED, outcome->error);
         else
-            call_go_on(call);
+            call_advance(call);
     }
-    if (next_waiting(etcd) != NULL)
+    if (next_call_awaiting_login(etcd) != NULL)
         start_login(etcd);
     etcd_call_free(login);
 }
@@ -87,22 +87,23 @@ static void start_login(struct etcd *etcd)
     text_add(&body, "}");
     struct call_spec spec = { .path = "/v3/auth/authenticate",
                               .body = &body,
-                              .read = true, /* a second token does no harm */
+                              .read = true, /* safe to repeat: a second token is harmless */
                               .login = true,
                               .reply = on_login };
     etcd->login = call_start(etcd, &spec, (struct etcd_how){ LOGIN_MS, ETCD_ANY });
 }
 
-/* Makes the call wait; starts a login unless one is under way. */
-static void login_wait(struct etcd_call *call)
+/* Starts a login unless one is in progress. */
+static void ensure_login_started(struct etcd_call *call)
 {
     if (call->etcd->login == NULL)
         start_login(call->etcd);
 }
 
-/* --- the end --- */
+/* --- completion --- */
 
-static void finish(struct etcd_call *call, const struct etcd_outcome *outcome, const json_t *json)
+static void finish_call(struct etcd_call *call, const struct etcd_outcome *outcome,
+                        const json_t *json)
 {
     call->state = CALL_DONE;
     call->http = http_call_free(call->http);
@@ -121,15 +122,15 @@ static void finish_failed(struct etcd_call *call)
         call->endpoint == ETCD_ANY ? NULL : etcd_endpoint_url(call->etcd, call->endpoint);
     if (url != NULL)
         err_wrap(&error, "etcd %s", url);
-    finish(call,
-           &(struct etcd_outcome){ .code = call->error.code,
-                                   .failure = call->failure,
-                                   .error = error.text,
-                                   .endpoint = call->endpoint },
-           NULL);
+    finish_call(call,
+                &(struct etcd_outcome){ .code = call->error.code,
+                                        .failure = call->failure,
+                                        .error = error.text,
+                                        .endpoint = call->endpoint },
+                NULL);
 }
 
-static void arm(struct etcd_call *call, enum call_state state, struct mono at)
+static void set_state_and_timer(struct etcd_call *call, enum call_state state, struct mono at)
 {
     call->state = state;
     if (call->timer == NULL)
@@ -142,15 +143,15 @@ static void call_fail(struct etcd_call *call, enum etcd_failure failure, enum er
 {
     call->failure = failure;
     err_set(&call->error, code, "%s", error);
-    arm(call, CALL_FAILS, loop_now(call->etcd->loop));
+    set_state_and_timer(call, CALL_FAILS, loop_now(call->etcd->loop));
 }
 
-static int64_t left_ms(const struct etcd_call *call)
+static int64_t remaining_ms(const struct etcd_call *call)
 {
     return mono_diff(call->deadline, loop_now(call->etcd->loop));
 }
 
-/* --- the next try --- */
+/* --- retries --- */
 
 static int count_untried(const struct etcd_call *call)
 {
@@ -161,7 +162,8 @@ static int count_untried(const struct etcd_call *call)
     return count;
 }
 
-/* The sticky endpoint, or the next after it that was not asked in this round. */
+/* Returns the pinned endpoint, or the first one from the current endpoint on that has not been
+ * tried in this round. */
 static int choose_endpoint(const struct etcd_call *call)
 {
     if (call->pinned != ETCD_ANY)
@@ -175,14 +177,14 @@ static int choose_endpoint(const struct etcd_call *call)
     return ETCD_ANY;
 }
 
-static void take_a_rest(struct etcd_call *call)
+static void pause_before_next_round(struct etcd_call *call)
 {
     call->tried = 0;
     struct mono end = mono_add(loop_now(call->etcd->loop), PAUSE_MS);
-    arm(call, CALL_PAUSES, mono_min(end, call->deadline));
+    set_state_and_timer(call, CALL_PAUSES, mono_min(end, call->deadline));
 }
 
-/* Endpoints may be set at any time, so an empty list is only a pause. */
+/* Endpoints may be added at any time, so an unpinned call waits and retries if there are none. */
 static void wait_for_endpoint(struct etcd_call *call)
 {
     if (call->pinned != ETCD_ANY) {
@@ -191,51 +193,53 @@ static void wait_for_endpoint(struct etcd_call *call)
     }
     err_set(&call->error, ERR_UNREACHABLE, "no endpoint is known");
     call->failure = ETCD_FAIL_NO_ANSWER;
-    take_a_rest(call);
+    pause_before_next_round(call);
 }
 
-static void call_go_on(struct etcd_call *call)
+static void call_advance(struct etcd_call *call)
 {
     if (!call->login && login_needed(call->etcd)) {
-        arm(call, CALL_WAITS_LOGIN, call->deadline);
-        login_wait(call);
+        set_state_and_timer(call, CALL_WAITS_LOGIN, call->deadline);
+        ensure_login_started(call);
         return;
     }
     int endpoint = choose_endpoint(call);
     if (etcd_endpoint_url(call->etcd, endpoint) != NULL)
-        send_to(call, endpoint);
+        send_to_endpoint(call, endpoint);
     else
         wait_for_endpoint(call);
 }
 
-/* Is it certain that the request had no effect? Then it may go to the next endpoint, else a read. */
-static bool may_repeat(const struct etcd_call *call, const struct etcd_outcome *outcome)
+/* A request may be retried on the next endpoint if it certainly had no effect, or is safe to
+ * repeat. */
+static bool may_retry(const struct etcd_call *call, const struct etcd_outcome *outcome)
 {
     if (call->pinned != ETCD_ANY)
         return false;
     return outcome->code == ERR_UNREACHABLE || (outcome->code == ERR_TIMEOUT && call->read);
 }
 
-static void repeat(struct etcd_call *call)
+static void retry_call(struct etcd_call *call)
 {
-    if (left_ms(call) < LEAST_TRY_MS) {
+    if (remaining_ms(call) < MIN_ATTEMPT_MS) {
         finish_failed(call);
     } else if (count_untried(call) > 0) {
-        call_go_on(call);
+        call_advance(call);
     } else {
-        take_a_rest(call);
+        pause_before_next_round(call);
     }
 }
 
-/* A token that is not valid any more, or that is asked for now: log in and send again. */
-static bool wants_login(struct etcd_call *call, const struct etcd_outcome *outcome)
+/* If etcd rejected the token or now requires one, discards the token. Returns true if the call
+ * should then log in and be sent again. */
+static bool prepare_new_login(struct etcd_call *call, const struct etcd_outcome *outcome)
 {
     bool token = outcome->failure == ETCD_FAIL_TOKEN || outcome->failure == ETCD_FAIL_LOGIN;
     if (!token || call->login || call->etcd->user == NULL || call->logins >= LOGINS_MAX)
         return false;
     call->logins++;
     login_forget(call->etcd);
-    return left_ms(call) >= LEAST_TRY_MS;
+    return remaining_ms(call) >= MIN_ATTEMPT_MS;
 }
 
 /* Most callers retry without logging the reason. */
@@ -249,14 +253,14 @@ static void warn_unexpected(const struct etcd_call *call)
     log_warn("etcd: unexpected response from %s%s: %s", url, call->path, call->error.text);
 }
 
-static void settle(struct etcd_call *call, struct etcd_outcome *outcome, const json_t *json,
-                   const struct err *error)
+static void handle_outcome(struct etcd_call *call, struct etcd_outcome *outcome, const json_t *json,
+                           const struct err *error)
 {
     outcome->endpoint = call->endpoint;
     if (outcome->code == ERR_OK) {
         term_seen(call->etcd, outcome->header.raft_term);
         outcome->error = "";
-        finish(call, outcome, json);
+        finish_call(call, outcome, json);
         return;
     }
     call->failure = outcome->failure;
@@ -268,11 +272,11 @@ static void settle(struct etcd_call *call, struct etcd_outcome *outcome, const j
         endpoint_failed(call->etcd, call->endpoint);
     else if (outcome->failure == ETCD_FAIL_NO_SPACE)
         etcd_sign(call->etcd);
-    if (wants_login(call, outcome)) {
+    if (prepare_new_login(call, outcome)) {
         call->tried = 0;
-        call_go_on(call);
-    } else if (may_repeat(call, outcome)) {
-        repeat(call);
+        call_advance(call);
+    } else if (may_retry(call, outcome)) {
+        retry_call(call);
     } else {
         finish_failed(call);
     }
@@ -281,7 +285,7 @@ static void settle(struct etcd_call *call, struct etcd_outcome *outcome, const j
 /* --- HTTP --- */
 
 /* The error page of a proxy may quote the request. */
-static bool quotes_secret(const struct etcd_call *call, const struct http_result *result)
+static bool body_contains_secret(const struct etcd_call *call, const struct http_result *result)
 {
     if (call->login)
         return strstr(result->body, "password") != NULL;
@@ -295,7 +299,7 @@ static void on_done(void *arg, const struct http_result *result)
     struct err error = { 0 };
     auto_json json_t *json = NULL;
     reply_read(result, &outcome, &json, &error);
-    if (outcome.code == ERR_PROTOCOL && quotes_secret(call, result))
+    if (outcome.code == ERR_PROTOCOL && body_contains_secret(call, result))
         err_set(&error, ERR_PROTOCOL, "HTTP status %d (the body may contain credentials)",
                 result->status);
     if (call->stream && outcome.code == ERR_OK) { /* a stream that ended without a line */
@@ -303,11 +307,11 @@ static void on_done(void *arg, const struct http_result *result)
         outcome.failure = ETCD_FAIL_NO_ANSWER;
     }
     call->http = http_call_free(call->http);
-    settle(call, &outcome, json, &error);
+    handle_outcome(call, &outcome, json, &error);
 }
 
-/* The first line is the answer; the end of the stream is left to itself, so that neither the caller
- * waits for it nor the connection is lost. */
+/* The first line is the response. The rest of the stream is drained in the background, so that the
+ * caller does not wait and the connection can be reused. */
 static void on_line(void *arg, const char *line, size_t len)
 {
     struct etcd_call *call = arg;
@@ -316,7 +320,7 @@ static void on_line(void *arg, const char *line, size_t len)
     auto_json json_t *json = NULL;
     reply_read_line(line, len, &outcome, &json, &error);
     call->http = http_call_release(call->http);
-    settle(call, &outcome, json, &error);
+    handle_outcome(call, &outcome, json, &error);
 }
 
 /* With --client-cert-auth, etcd logs "ignoring common name" for each request that has this header. Only
@@ -326,12 +330,13 @@ const char *accept_header(const struct etcd *etcd)
     return etcd->managed ? "Accept:" : "Accept: */*";
 }
 
-static void send_to(struct etcd_call *call, int endpoint)
+static void send_to_endpoint(struct etcd_call *call, int endpoint)
 {
     struct etcd *etcd = call->etcd;
-    int64_t left = left_ms(call);
+    int64_t left = remaining_ms(call);
     int untried = count_untried(call);
-    /* A write has one try, for as long as there is time; only its connecting may be cut short. */
+    /* A write may use all the remaining time, because it cannot be retried once sent. Only its
+     * connect timeout is shortened. */
     int64_t share = call->pinned != ETCD_ANY || untried < 2 ? left : left / untried;
     auto_text struct text url = text_new(2 * LIMIT_URL);
     text_addf(&url, "%s%s", etcd->endpoints[endpoint].url, call->path);
@@ -358,7 +363,7 @@ static void send_to(struct etcd_call *call, int endpoint)
                             on_done, call);
 }
 
-/* --- life --- */
+/* --- call lifecycle --- */
 
 static void on_timer(void *arg)
 {
@@ -370,10 +375,10 @@ static void on_timer(void *arg)
         finish_failed(call);
         break;
     case CALL_PAUSES:
-        if (left_ms(call) < LEAST_TRY_MS)
+        if (remaining_ms(call) < MIN_ATTEMPT_MS)
             finish_failed(call);
         else
-            call_go_on(call);
+            call_advance(call);
         break;
     case CALL_FAILS:
         finish_failed(call);
@@ -384,7 +389,8 @@ static void on_timer(void *arg)
     }
 }
 
-struct etcd_call *call_start(struct etcd *etcd, const struct call_spec *spec, struct etcd_how how)
+struct etcd_call *call_start(struct etcd *etcd, const struct call_spec *spec,
+                             struct etcd_how options)
 {
     struct etcd_call *call = mem_struct(struct etcd_call);
     call->etcd = etcd;
@@ -399,10 +405,10 @@ struct etcd_call *call_start(struct etcd *etcd, const struct call_spec *spec, st
     call->stream = spec->stream;
     call->login = spec->login;
     call->reply = spec->reply;
-    call->pinned = how.endpoint;
+    call->pinned = options.endpoint;
     call->endpoint = ETCD_ANY;
-    call->deadline = mono_add(clock_mono(), how.timeout_ms);
-    call_go_on(call);
+    call->deadline = mono_add(clock_mono(), options.timeout_ms);
+    call_advance(call);
     return call;
 }
 

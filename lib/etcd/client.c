@@ -19,7 +19,7 @@ struct etcd *etcd_new(struct loop *loop, struct http *http, const struct etcd_co
     return etcd;
 }
 
-static void forget_password(struct etcd *etcd)
+static void clear_credentials(struct etcd *etcd)
 {
     if (etcd->password != NULL)
         explicit_bzero(etcd->password, strlen(etcd->password));
@@ -37,7 +37,7 @@ struct etcd *etcd_free(struct etcd *etcd)
         etcd_call_free(etcd->first);
     for (int i = 0; i < LIMIT_ENDPOINTS; i++)
         free(etcd->endpoints[i].url);
-    forget_password(etcd);
+    clear_credentials(etcd);
     free(etcd);
     return NULL;
 }
@@ -46,7 +46,7 @@ void etcd_set_login(struct etcd *etcd, const char *user, const char *password)
 {
     char *new_user = mem_strdup(user);
     char *new_password = mem_strdup(password);
-    forget_password(etcd);
+    clear_credentials(etcd);
     etcd->user = new_user;
     etcd->password = new_password;
 }

@@ -35,7 +35,7 @@ void codec_add_base64(struct text *to, const void *bytes, size_t len)
     }
 }
 
-static int digit_of(char c)
+static int base64_digit_value(char c)
 {
     if (c >= 'A' && c <= 'Z')
         return c - 'A';
@@ -48,7 +48,7 @@ static int digit_of(char c)
     return c == '/' ? 63 : -1;
 }
 
-/* Digits of the group that count: 4, or 3 and 2 in the last one, before its '='. */
+/* Returns the number of base64 digits in a group: 4, or 3 or 2 in a last group padded with '='. */
 static size_t group_digits(const char *group, bool last)
 {
     if (!last || group[3] != '=')
@@ -65,7 +65,7 @@ enum err_code codec_base64(const char *from, size_t len, char *to, size_t *ret_l
         size_t digits = group_digits(from + at, at + 4 == len);
         uint32_t bits = 0;
         for (size_t i = 0; i < 4; i++) {
-            int digit = i < digits ? digit_of(from[at + i]) : 0;
+            int digit = i < digits ? base64_digit_value(from[at + i]) : 0;
             if (digit < 0)
                 return err_set(err, ERR_PROTOCOL, "not base64 at %zu", at + i);
             bits = (bits << 6) | (uint32_t)digit;
@@ -78,7 +78,8 @@ enum err_code codec_base64(const char *from, size_t len, char *to, size_t *ret_l
     return ERR_OK;
 }
 
-/* The first key that does not start with the prefix: its last byte plus one. */
+/* range_end is the first key after all keys with this prefix: the prefix with its last byte
+ * incremented. */
 static void add_range_end(struct text *to, const char *prefix)
 {
     size_t len = strlen(prefix);
@@ -87,7 +88,7 @@ static void add_range_end(struct text *to, const char *prefix)
     text_add(to, ",\"range_end\":\"");
     struct text end = text_new(len + 1);
     if (len == 0) {
-        text_add_bytes(&end, "", 1); /* "\0": to the end of everything */
+        text_add_bytes(&end, "", 1); /* etcd reads "\0" as no upper bound */
     } else {
         text_add_bytes(&end, prefix, len);
         end.data[len - 1] = (char)(unsigned char)((unsigned char)end.data[len - 1] + 1);

@@ -1,11 +1,11 @@
-/* The list of endpoints, which one is current, and signs that something changed there. */
+/* Keeps the list of endpoints and the current one, and calls the listener of etcd_on_sign(). */
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "etcd_internal.h"
 
-static size_t url_len(const char *url)
+static size_t trimmed_url_len(const char *url)
 {
     size_t len = strlen(url);
     while (len > 0 && url[len - 1] == '/')
@@ -13,9 +13,10 @@ static size_t url_len(const char *url)
     return len;
 }
 
-static bool same_url(const char *kept, const char *url)
+static bool same_url(const char *stored_url, const char *url)
 {
-    return strlen(kept) == url_len(url) && strncmp(kept, url, url_len(url)) == 0;
+    return strlen(stored_url) == trimmed_url_len(url) &&
+           strncmp(stored_url, url, trimmed_url_len(url)) == 0;
 }
 
 int etcd_endpoint_find(const struct etcd *etcd, const char *url)
@@ -26,10 +27,10 @@ int etcd_endpoint_find(const struct etcd *etcd, const char *url)
     return ETCD_ANY;
 }
 
-static bool listed(const char *const *endpoints, const char *kept)
+static bool is_listed(const char *const *endpoints, const char *stored_url)
 {
     for (size_t i = 0; endpoints != NULL && endpoints[i] != NULL; i++)
-        if (same_url(kept, endpoints[i]))
+        if (same_url(stored_url, endpoints[i]))
             return true;
     return false;
 }
@@ -38,7 +39,7 @@ static void add_endpoint(struct etcd *etcd, const char *url)
 {
     for (int i = 0; i < LIMIT_ENDPOINTS; i++) {
         if (etcd->endpoints[i].url == NULL) {
-            etcd->endpoints[i].url = mem_strndup(url, url_len(url));
+            etcd->endpoints[i].url = mem_strndup(url, trimmed_url_len(url));
             return;
         }
     }
@@ -48,7 +49,7 @@ void etcd_set_endpoints(struct etcd *etcd, const char *const *endpoints)
 {
     for (int i = 0; i < LIMIT_ENDPOINTS; i++) {
         char *url = etcd->endpoints[i].url;
-        if (url != NULL && !listed(endpoints, url)) {
+        if (url != NULL && !is_listed(endpoints, url)) {
             free(url);
             etcd->endpoints[i].url = NULL;
         }
@@ -62,8 +63,8 @@ void etcd_set_endpoints(struct etcd *etcd, const char *const *endpoints)
 
 const char *etcd_endpoint_url(const struct etcd *etcd, int endpoint)
 {
-    bool possible = endpoint >= 0 && endpoint < LIMIT_ENDPOINTS;
-    return possible ? etcd->endpoints[endpoint].url : NULL;
+    bool in_range = endpoint >= 0 && endpoint < LIMIT_ENDPOINTS;
+    return in_range ? etcd->endpoints[endpoint].url : NULL;
 }
 
 int etcd_endpoint_current(const struct etcd *etcd)

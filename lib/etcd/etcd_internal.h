@@ -1,8 +1,9 @@
 #pragma once
-/* What the files of lib/etcd share; nobody else includes it.
+/* Declarations private to lib/etcd.
  *
- * client.c: the client's life. endpoints.c: where to send. call.c: the life of a request, with its
- * login. The other files each encode a body, and decode the reply in a reply_fn that calls the owner's `done`. */
+ * client.c creates and frees the client, endpoints.c keeps the endpoints, and call.c runs a
+ * request, including its login. Most other files encode a request body and decode the reply in a
+ * reply_fn, which calls the owner's `done`. */
 #include "base/text.h"
 #include "etcd/codec.h"
 #include "etcd/kv.h"
@@ -10,16 +11,16 @@
 #include "etcd/members.h"
 #include "json/json.h"
 
-/* Decodes and calls call->done. `reply` is NULL unless outcome->code is ERR_OK. The call may be gone
- * afterwards. */
+/* Decodes the reply and calls call->done, which may free the call. `reply` is NULL unless
+ * outcome->code is ERR_OK. */
 typedef void reply_fn(struct etcd_call *call, const struct etcd_outcome *outcome,
                       const json_t *reply);
 
 enum call_state {
-    CALL_WAITS_LOGIN, /* for the token; its timer is the deadline */
-    CALL_SENT,        /* an HTTP request is under way */
-    CALL_PAUSES,      /* all endpoints were asked in vain; its timer asks again */
-    CALL_FAILS,       /* its timer tells the owner */
+    CALL_WAITS_LOGIN, /* waiting for a token; the timer is set to the deadline */
+    CALL_SENT,        /* an HTTP request is in progress */
+    CALL_PAUSES,      /* all endpoints failed; the timer starts another round */
+    CALL_FAILS,       /* failed; the timer calls the owner's callback */
     CALL_DONE,
 };
 
@@ -28,22 +29,22 @@ struct etcd_call {
     struct etcd_call *next;
     struct etcd_call *prev;
     enum call_state state;
-    struct source *timer; /* made when first needed */
+    struct source *timer; /* created on first use */
     struct http_call *http;
     const char *path;
     char *body;
     size_t body_len;
     bool read;      /* may be sent again after an unknown outcome */
     bool stream;    /* one line of a stream is the reply */
-    bool login;     /* the request for the token itself */
-    bool released;  /* the owner is gone */
-    int pinned;     /* index, or ETCD_ANY */
-    int endpoint;   /* the one that was asked last */
-    unsigned tried; /* bits of endpoints in this round */
-    int logins;     /* made for this call */
+    bool login;     /* this is the authentication request itself */
+    bool released;  /* the owner has called etcd_call_release */
+    int pinned;     /* the only endpoint to use, or ETCD_ANY */
+    int endpoint;   /* the last endpoint tried */
+    unsigned tried; /* bitmask of the endpoints tried in this round */
+    int logins;     /* number of logins made for this call */
     struct mono deadline;
-    struct mono sent;          /* before the last sending */
-    enum etcd_failure failure; /* of the last try, for the end */
+    struct mono sent;          /* taken before the last attempt was sent */
+    enum etcd_failure failure; /* failure of the last attempt */
     struct err error;
     reply_fn *reply;
     union {
@@ -73,23 +74,23 @@ struct etcd {
     char *user;
     char *password;
     char *token;        /* NULL: none */
-    bool login_useless; /* etcd has no authentication switched on */
+    bool login_useless; /* authentication is disabled in etcd */
     struct etcd_call *login;
     struct etcd_call *first; /* all calls */
     uint64_t requests;
     struct mono next_warning;
-    uint64_t term; /* the highest one of all answers */
-    loop_fn *sign; /* NULL: nobody listens */
+    uint64_t term; /* highest raft term in any response */
+    loop_fn *sign; /* listener set by etcd_on_sign(); NULL: none */
     void *sign_arg;
     struct etcd_srv *srv; /* NULL: the endpoints are fixed */
-    loop_fn *trouble;     /* of `srv`, which hears the signs too */
+    loop_fn *trouble;     /* second listener, which makes `srv` repeat its look-up */
 };
 
 /* --- call.c --- */
 
 struct call_spec {
     const char *path;
-    struct text *body; /* taken */
+    struct text *body; /* call_start takes over its content */
     bool read;
     bool stream;
     bool login;
@@ -97,17 +98,18 @@ struct call_spec {
 };
 
 /* The caller sets done and arg before it returns to the loop. */
-struct etcd_call *call_start(struct etcd *etcd, const struct call_spec *spec, struct etcd_how how);
-/* The Accept header of every request. */
+struct etcd_call *call_start(struct etcd *etcd, const struct call_spec *spec,
+                             struct etcd_how options);
+/* Returns the Accept header that every request carries. */
 const char *accept_header(const struct etcd *etcd);
 bool login_needed(const struct etcd *etcd);
 void login_forget(struct etcd *etcd);
 
 /* --- endpoints.c --- */
 
-/* An endpoint did not serve: the next ETCD_ANY goes elsewhere. */
+/* Notifies the listeners of a failure and, if `endpoint` is the current one, moves to the next. */
 void endpoint_failed(struct etcd *etcd, int endpoint);
-/* An answer's raft term: a higher one is a sign. */
+/* Records the raft term of a response, and notifies the listeners if it has increased. */
 void term_seen(struct etcd *etcd, uint64_t term);
 
 /* --- srv.c --- */
@@ -115,16 +117,16 @@ void term_seen(struct etcd *etcd, uint64_t term);
 struct etcd_srv *etcd_srv_new(struct etcd *etcd, const struct etcd_config *config);
 void etcd_srv_free(struct etcd_srv *srv);
 
-/* --- reply.c: from HTTP to an outcome --- */
+/* --- reply.c: decoding HTTP responses --- */
 
-/* What came over HTTP as etcd's reply: fills code, failure, header, and `error`. `ret_json` is new,
- * the object with the header; NULL unless the outcome is ERR_OK. */
+/* Decodes an HTTP result into the outcome's code, failure and header, or into `error`. If the
+ * outcome is ERR_OK, sets `ret_json` to a new reference to the object that contains the header. */
 void reply_read(const struct http_result *result, struct etcd_outcome *ret_outcome,
                 json_t **ret_json, struct err *error);
 /* The same for one line of a stream: {"result": …} or {"error": …}. */
 void reply_read_line(const char *line, size_t len, struct etcd_outcome *ret_outcome,
                      json_t **ret_json, struct err *error);
-/* Turns an outcome into a failed one because its content made no sense. */
+/* Marks an outcome as failed because the reply could not be decoded. */
 void reply_bad(struct etcd_outcome *outcome, const struct err *err);
 
 /* --- kv.c --- */
@@ -137,16 +139,17 @@ struct kv_list {
 };
 void kv_list_done(struct kv_list *list);
 #define auto_kv_list __attribute__((cleanup(kv_list_done)))
-/* An array of key-value objects; NULL is an empty one. */
+/* Decodes an array of key-value objects. NULL is treated as an empty array. */
 enum err_code kv_list_decode(const json_t *array, struct kv_list *ret_list, struct err *err);
-/* Room that one object needs, and its decoding into it; `at` moves on. */
+/* kv_room returns the buffer size needed to decode one object. kv_decode decodes it into the buffer
+ * at `*at` and advances that pointer. */
 size_t kv_room(const json_t *object);
 enum err_code kv_decode(const json_t *object, char **at, struct etcd_kv *ret_kv, struct err *err);
 
 void add_range(struct text *to, const struct etcd_range *range);
 void add_put(struct text *to, const struct etcd_put *put);
 void add_delete(struct text *to, const struct etcd_delete *del);
-/* The whole request; borrowed from `to`. */
+/* Writes the transaction's request body to `to`, and returns the content of `to`. */
 const char *txn_body(const struct etcd_txn *txn, struct text *to);
-struct etcd_call *txn_send_body(struct etcd *etcd, const char *json, struct etcd_how how,
+struct etcd_call *txn_send_body(struct etcd *etcd, const char *json, struct etcd_how options,
                                 etcd_txn_fn *done, void *arg);

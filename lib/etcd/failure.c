@@ -2,8 +2,8 @@
 
 #include "etcd/codec.h"
 
-/* etcd's texts (rpctypes), by which it tells its own errors apart; the first that is contained wins.
- * Streams wrap them ("rpc error: code = … desc = …"), so the beginning is not looked at. */
+/* etcd identifies its errors by their messages (package rpctypes). The first match wins. Substrings
+ * are matched, because streams wrap the message in "rpc error: code = … desc = …". */
 static const struct {
     const char *text;
     enum etcd_failure failure;
@@ -30,14 +30,14 @@ static const struct {
     { "unhealthy cluster", ETCD_FAIL_UNHEALTHY },
     { "too many requests", ETCD_FAIL_TOO_MANY_REQUESTS },
     { "corrupt cluster", ETCD_FAIL_CORRUPT },
-    /* A member that was raft leader a moment ago refuses what only the leader's lessor may do. */
+    /* Only the raft leader manages leases; a member that has just lost that role returns this. */
     { "not a primary lessor", ETCD_FAIL_UNAVAILABLE },
     { "leader changed", ETCD_FAIL_UNAVAILABLE },
     { "request timed out", ETCD_FAIL_UNAVAILABLE },
     { "server stopped", ETCD_FAIL_UNAVAILABLE },
 };
 
-/* The gRPC codes that say something where the text does not. */
+/* The gRPC status codes that classify an error whose message is not listed above. */
 enum {
     GRPC_CANCELLED = 1,
     GRPC_DEADLINE_EXCEEDED = 4,

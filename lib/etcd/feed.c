@@ -12,9 +12,9 @@
 #include "etcd/watch.h"
 
 enum {
-    PAUSE_MS = 100,        /* before the next try */
-    BEHIND_MS = 500,       /* what the watch may lag behind a look beside it */
-    FULL_PAUSE_MS = 10000, /* more keys than LIMIT_KEYS: a person must help */
+    PAUSE_MS = 100,        /* delay before a retry */
+    BEHIND_MS = 500,       /* how long the watch may lag behind a check */
+    FULL_PAUSE_MS = 10000, /* retry delay with too many keys, which needs an administrator */
 };
 
 struct etcd_feed {
@@ -23,33 +23,33 @@ struct etcd_feed {
     struct etcd_feed_state state;
     const struct etcd_feed *avoid;
 
-    struct source *timer;   /* the next try, or the next look */
-    struct etcd_call *read; /* of the whole prefix */
+    struct source *timer;   /* fires for the next read or the next check */
+    struct etcd_call *read; /* pending read of the whole prefix */
     struct mono read_sent;
-    int64_t read_floor; /* the revision that was known when it was sent */
+    int64_t read_min_revision; /* highest revision known when that read was sent */
     struct etcd_watch *watch;
-    struct etcd_call *check; /* of the revisions, beside the watch */
+    struct etcd_call *check; /* pending check of the keys' revisions */
     struct mono check_sent;
-    int64_t told_revision;   /* up to which the watch has told everything */
-    int64_t settle_revision; /* … as of the timer's last turn */
+    int64_t delivered_revision; /* the watch has delivered every change up to this revision */
+    int64_t purge_revision;     /* delivered_revision at the previous tombstone purge */
 };
 
 static void read_begin(struct etcd_feed *feed);
 
-static const char *short_name(const struct etcd_feed *feed, const char *key)
+static const char *strip_prefix(const struct etcd_feed *feed, const char *key)
 {
     size_t len = strlen(feed->prefix);
     return strncmp(key, feed->prefix, len) == 0 && key[len] != '\0' ? key + len : NULL;
 }
 
-static bool take_kv(struct etcd_feed *feed, const struct etcd_kv *kv)
+static bool put_kv(struct etcd_feed *feed, const struct etcd_kv *kv)
 {
     struct etcd_kv named = *kv;
-    named.key = short_name(feed, kv->key);
+    named.key = strip_prefix(feed, kv->key);
     return named.key != NULL && etcd_table_put(&feed->state.table, &named);
 }
 
-static void note_word(struct etcd_feed *feed, const struct etcd_header *header)
+static void record_response(struct etcd_feed *feed, const struct etcd_header *header)
 {
     struct etcd_feed_state *state = &feed->state;
     state->word_at = clock_mono();
@@ -60,8 +60,8 @@ static void note_word(struct etcd_feed *feed, const struct etcd_header *header)
         state->revision = header->revision;
 }
 
-/* Everything that listens to the endpoint is ended. */
-static void stop_listening(struct etcd_feed *feed)
+/* Cancels the read, the check and the watch. */
+static void cancel_requests(struct etcd_feed *feed)
 {
     feed->read = etcd_call_free(feed->read);
     feed->check = etcd_call_free(feed->check);
@@ -78,67 +78,67 @@ static void next_endpoint(struct etcd_feed *feed)
     feed->state.endpoint = next;
 }
 
-static void go_on_elsewhere(struct etcd_feed *feed, const char *why)
+static void retry_on_next_endpoint(struct etcd_feed *feed, const char *why)
 {
     const char *url = etcd_endpoint_url(feed->spec.etcd, feed->state.endpoint);
     log_debug("etcd: %s at %s; reading again from the next endpoint", why, url ? url : "?");
-    stop_listening(feed);
+    cancel_requests(feed);
     next_endpoint(feed);
     source_arm_in(feed->timer, PAUSE_MS);
 }
 
 /* --- watching --- */
 
-static void on_event(struct etcd_feed *feed, const struct etcd_event *event, bool *changed)
+static void apply_event(struct etcd_feed *feed, const struct etcd_event *event, bool *changed)
 {
-    const char *name = short_name(feed, event->kv.key);
+    const char *name = strip_prefix(feed, event->kv.key);
     if (name == NULL)
         return;
-    feed->told_revision = event->kv.mod_revision;
+    feed->delivered_revision = event->kv.mod_revision;
     if (event->deleted)
         *changed |= etcd_table_delete(&feed->state.table, name, event->kv.mod_revision);
     else
-        *changed |= take_kv(feed, &event->kv);
+        *changed |= put_kv(feed, &event->kv);
 }
 
-static void on_events(struct etcd_feed *feed, const struct etcd_news *news)
+static void apply_events(struct etcd_feed *feed, const struct etcd_news *notification)
 {
     bool changed = false;
-    for (size_t event = 0; event < news->n_events; event++) {
-        on_event(feed, &news->events[event], &changed);
-        feed->state.told = news->events[event].kv.mod_revision;
+    for (size_t event = 0; event < notification->n_events; event++) {
+        apply_event(feed, &notification->events[event], &changed);
+        feed->state.told = notification->events[event].kv.mod_revision;
     }
     feed->state.behind = false;
     if (etcd_table_full(&feed->state.table)) {
-        /* A key may have been left out, and must not be taken for absent. */
+        /* A key may have been dropped, and must not be mistaken for absent. */
         feed->state.loaded = false;
         changed = true;
-        stop_listening(feed);
+        cancel_requests(feed);
         read_begin(feed);
     }
     if (changed)
         feed->spec.changed(feed->spec.arg);
 }
 
-static void on_news(void *arg, const struct etcd_news *news)
+static void on_watch_notification(void *arg, const struct etcd_news *notification)
 {
     struct etcd_feed *feed = arg;
-    switch (news->kind) {
+    switch (notification->kind) {
     case ETCD_NEWS_CREATED:
     case ETCD_NEWS_PROGRESS:
-        note_word(feed, &news->header);
+        record_response(feed, &notification->header);
         break;
     case ETCD_NEWS_EVENTS:
-        note_word(feed, &news->header);
-        on_events(feed, news);
+        record_response(feed, &notification->header);
+        apply_events(feed, notification);
         break;
     case ETCD_NEWS_RESYNC:
         log_debug("etcd: the watch revision was compacted; reading again");
-        stop_listening(feed);
+        cancel_requests(feed);
         read_begin(feed);
         break;
     case ETCD_NEWS_LOST:
-        go_on_elsewhere(feed, news->reason);
+        retry_on_next_endpoint(feed, notification->reason);
         break;
     }
 }
@@ -151,16 +151,16 @@ static void watch_begin(struct etcd_feed *feed, int64_t revision)
         .start_revision = revision + 1,
         .timeout_ms = feed->spec.answer_ms,
         .endpoint = feed->state.endpoint,
-        .fn = on_news,
+        .fn = on_watch_notification,
         .arg = feed,
     };
     feed->watch = etcd_watch_new(feed->spec.etcd, &spec);
     source_arm_in(feed->timer, feed->spec.check_ms);
 }
 
-/* --- the look beside the watch --- */
+/* --- checking that the watch keeps up --- */
 
-static int by_key(const void *key, const void *kv)
+static int compare_key(const void *key, const void *kv)
 {
     return strcmp(key, ((const struct etcd_kv *)kv)->key);
 }
@@ -172,15 +172,15 @@ static bool has_key(const struct etcd_feed *feed, const struct etcd_range_result
     text_add(&key, feed->prefix);
     text_add(&key, name);
     return result->n_kvs > 0 &&
-           bsearch(text_str(&key), result->kvs, result->n_kvs, sizeof(*result->kvs), by_key);
+           bsearch(text_str(&key), result->kvs, result->n_kvs, sizeof(*result->kvs), compare_key);
 }
 
-/* Does the member know something that the watch has not told yet? */
-static bool knows_more(const struct etcd_feed *feed, const struct etcd_range_result *result)
+/* Returns true if the range result shows a change that the watch has not delivered yet. */
+static bool watch_is_behind(const struct etcd_feed *feed, const struct etcd_range_result *result)
 {
     const struct etcd_table *table = &feed->state.table;
     for (size_t kv = 0; kv < result->n_kvs; kv++) {
-        const char *name = short_name(feed, result->kvs[kv].key);
+        const char *name = strip_prefix(feed, result->kvs[kv].key);
         if (name != NULL && etcd_table_revision(table, name) < result->kvs[kv].mod_revision)
             return true;
     }
@@ -188,7 +188,7 @@ static bool knows_more(const struct etcd_feed *feed, const struct etcd_range_res
     while ((entry = etcd_table_next(table, "", entry ? entry->name : "")) != NULL) {
         if (entry->mod_revision <= result->outcome.header.revision &&
             !has_key(feed, result, entry->name))
-            return true; /* deleted */
+            return true; /* the key was deleted */
     }
     return false;
 }
@@ -199,22 +199,22 @@ static void on_check(void *arg, const struct etcd_range_result *result)
     const struct etcd_header *header = &result->outcome.header;
     feed->check = etcd_call_free(feed->check);
     if (result->outcome.code != ERR_OK) {
-        go_on_elsewhere(feed, result->outcome.error);
+        retry_on_next_endpoint(feed, result->outcome.error);
         return;
     }
     if (header->cluster_id != feed->state.id) {
-        go_on_elsewhere(feed, "the response came from a different etcd cluster");
+        retry_on_next_endpoint(feed, "the response came from a different etcd cluster");
         return;
     }
-    note_word(feed, header);
+    record_response(feed, header);
     etcd_feed_heard(feed, feed->check_sent, header->revision, header->raft_term);
-    feed->state.behind = knows_more(feed, result);
+    feed->state.behind = watch_is_behind(feed, result);
     if (!feed->state.behind)
-        feed->told_revision = header->revision;
+        feed->delivered_revision = header->revision;
     source_arm_in(feed->timer, feed->state.behind ? BEHIND_MS : feed->spec.check_ms);
 }
 
-static struct etcd_how how(const struct etcd_feed *feed)
+static struct etcd_how request_options(const struct etcd_feed *feed)
 {
     return (struct etcd_how){ .timeout_ms = feed->spec.answer_ms,
                               .endpoint = feed->state.endpoint };
@@ -224,17 +224,17 @@ static void check_begin(struct etcd_feed *feed)
 {
     struct etcd_range range = { .key = feed->prefix, .prefix = true, .keys_only = true };
     feed->check_sent = clock_mono();
-    feed->check = etcd_range(feed->spec.etcd, &range, how(feed), on_check, feed);
+    feed->check = etcd_range(feed->spec.etcd, &range, request_options(feed), on_check, feed);
 }
 
 /* --- reading --- */
 
-/* S6: a store that went back in time, or another one: what we know is not of this one. */
-static void forget_other_store(struct etcd_feed *feed, const struct etcd_header *header)
+/* S6: discards the table if etcd was replaced or restored to an earlier revision. */
+static void reset_if_etcd_replaced(struct etcd_feed *feed, const struct etcd_header *header)
 {
     struct etcd_feed_state *state = &feed->state;
     bool other = state->id != 0 && header->cluster_id != 0 && header->cluster_id != state->id;
-    if (!other && header->revision >= feed->read_floor)
+    if (!other && header->revision >= feed->read_min_revision)
         return;
     etcd_table_done(&state->table);
     state->revision = 0;
@@ -244,24 +244,24 @@ static void forget_other_store(struct etcd_feed *feed, const struct etcd_header 
         feed->spec.forgotten(feed->spec.arg);
 }
 
-/* False: the table had no room for all of it. */
-static bool take_snapshot(struct etcd_feed *feed, const struct etcd_range_result *result)
+/* Returns false if the table is full, so that keys may be missing. */
+static bool load_snapshot(struct etcd_feed *feed, const struct etcd_range_result *result)
 {
     struct etcd_table *table = &feed->state.table;
     int64_t revision = result->outcome.header.revision;
-    forget_other_store(feed, &result->outcome.header);
+    reset_if_etcd_replaced(feed, &result->outcome.header);
     etcd_table_begin(table);
     for (size_t kv = 0; kv < result->n_kvs; kv++)
-        (void)take_kv(feed, &result->kvs[kv]);
+        (void)put_kv(feed, &result->kvs[kv]);
     (void)etcd_table_end(table, revision);
-    note_word(feed, &result->outcome.header);
+    record_response(feed, &result->outcome.header);
     feed->state.told = revision;
-    bool whole = !etcd_table_full(table);
-    feed->state.loaded = whole;
+    bool complete = !etcd_table_full(table);
+    feed->state.loaded = complete;
     feed->spec.changed(feed->spec.arg);
     etcd_table_settle(table, revision);
-    feed->told_revision = feed->settle_revision = revision;
-    return whole;
+    feed->delivered_revision = feed->purge_revision = revision;
+    return complete;
 }
 
 static void on_read(void *arg, const struct etcd_range_result *result)
@@ -270,13 +270,13 @@ static void on_read(void *arg, const struct etcd_range_result *result)
     const struct etcd_header *header = &result->outcome.header;
     feed->read = etcd_call_free(feed->read);
     if (result->outcome.code != ERR_OK) {
-        go_on_elsewhere(feed, result->outcome.error);
+        retry_on_next_endpoint(feed, result->outcome.error);
         return;
     }
-    bool whole = take_snapshot(feed, result);
+    bool complete = load_snapshot(feed, result);
     etcd_feed_heard(feed, feed->read_sent, header->revision, header->raft_term);
-    if (!whole) {
-        /* Something may be missing: nothing may be decided on it. */
+    if (!complete) {
+        /* Keys may be missing, so the table must not be used for decisions. */
         log_debug(
             "etcd: more than %d keys under %s; ignoring the result. Delete the keys that do not belong to this cluster",
             LIMIT_KEYS, feed->prefix);
@@ -301,21 +301,22 @@ static void read_begin(struct etcd_feed *feed)
     source_disarm(feed->timer);
     struct etcd_range range = { .key = feed->prefix, .prefix = true };
     feed->read_sent = clock_mono();
-    feed->read_floor = feed->state.revision;
-    feed->read = etcd_range(etcd, &range, how(feed), on_read, feed);
+    feed->read_min_revision = feed->state.revision;
+    feed->read = etcd_range(etcd, &range, request_options(feed), on_read, feed);
 }
 
-/* Gravestones outlive answers that are under way. */
-static void settle(struct etcd_feed *feed)
+/* Tombstones are kept for one more check interval, because a response that is still in flight may
+ * contain the deleted key. */
+static void purge_tombstones(struct etcd_feed *feed)
 {
-    etcd_table_settle(&feed->state.table, feed->settle_revision);
-    feed->settle_revision = feed->told_revision;
+    etcd_table_settle(&feed->state.table, feed->purge_revision);
+    feed->purge_revision = feed->delivered_revision;
 }
 
-static void look_at_watch(struct etcd_feed *feed)
+static void check_watch_if_due(struct etcd_feed *feed)
 {
     struct mono due = mono_add(etcd_watch_heard(feed->watch), feed->spec.check_ms);
-    settle(feed);
+    purge_tombstones(feed);
     if (feed->spec.only_silent && mono_before(loop_now(feed->spec.loop), due))
         source_arm_at(feed->timer, due);
     else if (feed->check == NULL)
@@ -328,17 +329,17 @@ static void on_timer(void *arg)
     if (feed->watch == NULL)
         read_begin(feed);
     else if (feed->state.behind)
-        go_on_elsewhere(feed, "the watch missed a change that a read returned");
+        retry_on_next_endpoint(feed, "the watch missed a change that a read returned");
     else
-        look_at_watch(feed);
+        check_watch_if_due(feed);
 }
 
-/* --- for those who write --- */
+/* --- for callers that send their own requests --- */
 
 void etcd_feed_resync(struct etcd_feed *feed)
 {
     feed->state.loaded = false;
-    stop_listening(feed);
+    cancel_requests(feed);
     read_begin(feed);
 }
 
@@ -372,7 +373,7 @@ void etcd_feed_saw_none(struct etcd_feed *feed, const char *name, int64_t revisi
         feed->spec.changed(feed->spec.arg);
 }
 
-/* --- life --- */
+/* --- creation and settings --- */
 
 struct etcd_feed *etcd_feed_new(const struct etcd_feed_spec *spec)
 {
@@ -389,7 +390,7 @@ struct etcd_feed *etcd_feed_free(struct etcd_feed *feed)
 {
     if (feed == NULL)
         return NULL;
-    stop_listening(feed);
+    cancel_requests(feed);
     source_free(feed->timer);
     etcd_table_done(&feed->state.table);
     free(feed->prefix);
@@ -406,10 +407,10 @@ void etcd_feed_set_pace(struct etcd_feed *feed, int64_t check_ms, int64_t answer
 void etcd_feed_avoid(struct etcd_feed *feed, const struct etcd_feed *other)
 {
     feed->avoid = other;
-    int there = other != NULL ? other->state.endpoint : ETCD_ANY;
-    if (there == ETCD_ANY || feed->state.endpoint != there)
+    int other_endpoint = other != NULL ? other->state.endpoint : ETCD_ANY;
+    if (other_endpoint == ETCD_ANY || feed->state.endpoint != other_endpoint)
         return;
-    stop_listening(feed);
+    cancel_requests(feed);
     next_endpoint(feed);
     read_begin(feed);
 }

@@ -16,18 +16,18 @@ void kv_list_done(struct kv_list *list)
     *list = (struct kv_list){ 0 };
 }
 
-static size_t decoded_room(const json_t *string)
+static size_t decoded_size(const json_t *string)
 {
     return json_string_length(string) / 4 * 3 + 1;
 }
 
 size_t kv_room(const json_t *object)
 {
-    return decoded_room(json_object_get(object, "key")) +
-           decoded_room(json_object_get(object, "value"));
+    return decoded_size(json_object_get(object, "key")) +
+           decoded_size(json_object_get(object, "value"));
 }
 
-/* An absent string is an empty one. */
+/* An absent field is decoded as an empty string. */
 static enum err_code decode_bytes(struct json_reader reader, const char *key, char **at,
                                   const char **ret_bytes, size_t *ret_len, struct err *err)
 {
@@ -138,15 +138,15 @@ static void on_range(struct etcd_call *call, const struct etcd_outcome *outcome,
     call->done.range(call->arg, &result);
 }
 
-struct etcd_call *etcd_range(struct etcd *etcd, const struct etcd_range *range, struct etcd_how how,
-                             etcd_range_fn *done, void *arg)
+struct etcd_call *etcd_range(struct etcd *etcd, const struct etcd_range *range,
+                             struct etcd_how options, etcd_range_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     add_range(&body, range);
     struct call_spec spec = {
         .path = "/v3/kv/range", .body = &body, .read = true, .reply = on_range
     };
-    struct etcd_call *call = call_start(etcd, &spec, how);
+    struct etcd_call *call = call_start(etcd, &spec, options);
     call->done.range = done;
     call->arg = arg;
     return call;
@@ -164,27 +164,27 @@ static void on_write(struct etcd_call *call, const struct etcd_outcome *outcome,
 }
 
 static struct etcd_call *start_write(struct etcd *etcd, const char *path, struct text *body,
-                                     struct etcd_how how, etcd_write_fn *done, void *arg)
+                                     struct etcd_how options, etcd_write_fn *done, void *arg)
 {
     struct call_spec spec = { .path = path, .body = body, .reply = on_write };
-    struct etcd_call *call = call_start(etcd, &spec, how);
+    struct etcd_call *call = call_start(etcd, &spec, options);
     call->done.write = done;
     call->arg = arg;
     return call;
 }
 
-struct etcd_call *etcd_put(struct etcd *etcd, const struct etcd_put *put, struct etcd_how how,
+struct etcd_call *etcd_put(struct etcd *etcd, const struct etcd_put *put, struct etcd_how options,
                            etcd_write_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     add_put(&body, put);
-    return start_write(etcd, "/v3/kv/put", &body, how, done, arg);
+    return start_write(etcd, "/v3/kv/put", &body, options, done, arg);
 }
 
-struct etcd_call *etcd_delete(struct etcd *etcd, const struct etcd_delete *del, struct etcd_how how,
-                              etcd_write_fn *done, void *arg)
+struct etcd_call *etcd_delete(struct etcd *etcd, const struct etcd_delete *del,
+                              struct etcd_how options, etcd_write_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     add_delete(&body, del);
-    return start_write(etcd, "/v3/kv/deleterange", &body, how, done, arg);
+    return start_write(etcd, "/v3/kv/deleterange", &body, options, done, arg);
 }

@@ -25,8 +25,9 @@ struct lease_request {
     bool stream;
 };
 
-static struct etcd_call *start(struct etcd *etcd, struct lease_request request, struct etcd_how how,
-                               etcd_lease_fn *done, void *arg)
+static struct etcd_call *start_lease_request(struct etcd *etcd, struct lease_request request,
+                                             struct etcd_how options, etcd_lease_fn *done,
+                                             void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     text_addf(&body, "{\"%s\":\"%lld\"}", request.field, (long long)request.number);
@@ -35,44 +36,44 @@ static struct etcd_call *start(struct etcd *etcd, struct lease_request request, 
                               .read = request.read,
                               .stream = request.stream,
                               .reply = on_lease };
-    struct etcd_call *call = call_start(etcd, &spec, how);
+    struct etcd_call *call = call_start(etcd, &spec, options);
     call->done.lease = done;
     call->arg = arg;
     return call;
 }
 
-struct etcd_call *etcd_lease_grant(struct etcd *etcd, int64_t ttl_s, struct etcd_how how,
+struct etcd_call *etcd_lease_grant(struct etcd *etcd, int64_t ttl_s, struct etcd_how options,
                                    etcd_lease_fn *done, void *arg)
 {
     struct lease_request request = { .path = "/v3/lease/grant", .field = "TTL", .number = ttl_s };
-    return start(etcd, request, how, done, arg);
+    return start_lease_request(etcd, request, options, done, arg);
 }
 
-/* Twice does no harm: `sent` is that of the sending that was answered. */
-struct etcd_call *etcd_lease_keepalive(struct etcd *etcd, int64_t id, struct etcd_how how,
+/* A keepalive is safe to repeat, because `sent` refers to the attempt that was answered. */
+struct etcd_call *etcd_lease_keepalive(struct etcd *etcd, int64_t id, struct etcd_how options,
                                        etcd_lease_fn *done, void *arg)
 {
     struct lease_request request = {
         .path = "/v3/lease/keepalive", .field = "ID", .number = id, .read = true, .stream = true
     };
-    return start(etcd, request, how, done, arg);
+    return start_lease_request(etcd, request, options, done, arg);
 }
 
-/* Twice does no harm either: an id is never used again. */
-struct etcd_call *etcd_lease_revoke(struct etcd *etcd, int64_t id, struct etcd_how how,
+/* A revocation is safe to repeat, because lease IDs are never reused. */
+struct etcd_call *etcd_lease_revoke(struct etcd *etcd, int64_t id, struct etcd_how options,
                                     etcd_lease_fn *done, void *arg)
 {
     struct lease_request request = {
         .path = "/v3/lease/revoke", .field = "ID", .number = id, .read = true
     };
-    return start(etcd, request, how, done, arg);
+    return start_lease_request(etcd, request, options, done, arg);
 }
 
-struct etcd_call *etcd_lease_time_to_live(struct etcd *etcd, int64_t id, struct etcd_how how,
+struct etcd_call *etcd_lease_time_to_live(struct etcd *etcd, int64_t id, struct etcd_how options,
                                           etcd_lease_fn *done, void *arg)
 {
     struct lease_request request = {
         .path = "/v3/lease/timetolive", .field = "ID", .number = id, .read = true
     };
-    return start(etcd, request, how, done, arg);
+    return start_lease_request(etcd, request, options, done, arg);
 }

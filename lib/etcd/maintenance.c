@@ -52,7 +52,7 @@ static void on_status(struct etcd_call *call, const struct etcd_outcome *outcome
     call->done.status(call->arg, &result);
 }
 
-struct etcd_call *etcd_status(struct etcd *etcd, struct etcd_how how, etcd_status_fn *done,
+struct etcd_call *etcd_status(struct etcd *etcd, struct etcd_how options, etcd_status_fn *done,
                               void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
@@ -60,7 +60,7 @@ struct etcd_call *etcd_status(struct etcd *etcd, struct etcd_how how, etcd_statu
     struct call_spec spec = {
         .path = "/v3/maintenance/status", .body = &body, .read = true, .reply = on_status
     };
-    struct etcd_call *call = call_start(etcd, &spec, how);
+    struct etcd_call *call = call_start(etcd, &spec, options);
     call->done.status = done;
     call->arg = arg;
     return call;
@@ -104,36 +104,36 @@ static void on_alarms(struct etcd_call *call, const struct etcd_outcome *outcome
     call->done.alarms(call->arg, &result);
 }
 
-static struct etcd_call *start_alarm(struct etcd *etcd, struct text *body, struct etcd_how how,
+static struct etcd_call *start_alarm(struct etcd *etcd, struct text *body, struct etcd_how options,
                                      etcd_alarms_fn *done, void *arg)
 {
     struct call_spec spec = {
         .path = "/v3/maintenance/alarm", .body = body, .read = true, .reply = on_alarms
     };
-    struct etcd_call *call = call_start(etcd, &spec, how);
+    struct etcd_call *call = call_start(etcd, &spec, options);
     call->done.alarms = done;
     call->arg = arg;
     return call;
 }
 
-struct etcd_call *etcd_alarm_list(struct etcd *etcd, struct etcd_how how, etcd_alarms_fn *done,
+struct etcd_call *etcd_alarm_list(struct etcd *etcd, struct etcd_how options, etcd_alarms_fn *done,
                                   void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     text_add(&body, "{\"action\":\"GET\"}");
-    return start_alarm(etcd, &body, how, done, arg);
+    return start_alarm(etcd, &body, options, done, arg);
 }
 
-struct etcd_call *etcd_alarm_disarm(struct etcd *etcd, struct etcd_alarm alarm, struct etcd_how how,
-                                    etcd_alarms_fn *done, void *arg)
+struct etcd_call *etcd_alarm_disarm(struct etcd *etcd, struct etcd_alarm alarm,
+                                    struct etcd_how options, etcd_alarms_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     text_addf(&body, "{\"action\":\"DEACTIVATE\",\"memberID\":\"%llu\",\"alarm\":\"%s\"}",
               (unsigned long long)alarm.member_id, alarm_names[alarm.kind]);
-    return start_alarm(etcd, &body, how, done, arg);
+    return start_alarm(etcd, &body, options, done, arg);
 }
 
-/* --- done or not --- */
+/* --- requests that return no data --- */
 
 static void on_plain(struct etcd_call *call, const struct etcd_outcome *outcome,
                      const json_t *reply)
@@ -143,35 +143,35 @@ static void on_plain(struct etcd_call *call, const struct etcd_outcome *outcome,
 }
 
 static struct etcd_call *start_plain(struct etcd *etcd, const char *path, struct text *body,
-                                     struct etcd_how how, etcd_plain_fn *done, void *arg)
+                                     struct etcd_how options, etcd_plain_fn *done, void *arg)
 {
     struct call_spec spec = { .path = path, .body = body, .reply = on_plain };
-    struct etcd_call *call = call_start(etcd, &spec, how);
+    struct etcd_call *call = call_start(etcd, &spec, options);
     call->done.plain = done;
     call->arg = arg;
     return call;
 }
 
-struct etcd_call *etcd_defragment(struct etcd *etcd, struct etcd_how how, etcd_plain_fn *done,
+struct etcd_call *etcd_defragment(struct etcd *etcd, struct etcd_how options, etcd_plain_fn *done,
                                   void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     text_add(&body, "{}");
-    return start_plain(etcd, "/v3/maintenance/defragment", &body, how, done, arg);
+    return start_plain(etcd, "/v3/maintenance/defragment", &body, options, done, arg);
 }
 
-struct etcd_call *etcd_move_leader(struct etcd *etcd, uint64_t target_id, struct etcd_how how,
+struct etcd_call *etcd_move_leader(struct etcd *etcd, uint64_t target_id, struct etcd_how options,
                                    etcd_plain_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     text_addf(&body, "{\"targetID\":\"%llu\"}", (unsigned long long)target_id);
-    return start_plain(etcd, "/v3/maintenance/transfer-leadership", &body, how, done, arg);
+    return start_plain(etcd, "/v3/maintenance/transfer-leadership", &body, options, done, arg);
 }
 
-struct etcd_call *etcd_compact(struct etcd *etcd, int64_t revision, struct etcd_how how,
+struct etcd_call *etcd_compact(struct etcd *etcd, int64_t revision, struct etcd_how options,
                                etcd_plain_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     text_addf(&body, "{\"revision\":\"%lld\"}", (long long)revision);
-    return start_plain(etcd, "/v3/kv/compaction", &body, how, done, arg);
+    return start_plain(etcd, "/v3/kv/compaction", &body, options, done, arg);
 }

@@ -5,8 +5,8 @@
 
 /* --- decoding --- */
 
-/* The first of a list of URLs; "" for none. */
-static void copy_first(const json_t *array, char *to, size_t size)
+/* Copies the first URL of the array, or "" if it is empty. */
+static void copy_first_url(const json_t *array, char *to, size_t size)
 {
     const char *first = json_string_value(json_array_get(array, 0));
     text_copy(to, size, first == NULL ? "" : first);
@@ -23,10 +23,10 @@ static enum err_code decode_member(const json_t *json, struct etcd_member *ret_m
     if (code == ERR_OK)
         code = json_opt_bool(reader, "isLearner", false, &ret_member->learner, err);
     text_copy(ret_member->name, sizeof(ret_member->name), name);
-    copy_first(json_object_get(json, "peerURLs"), ret_member->peer_url,
-               sizeof(ret_member->peer_url));
-    copy_first(json_object_get(json, "clientURLs"), ret_member->client_url,
-               sizeof(ret_member->client_url));
+    copy_first_url(json_object_get(json, "peerURLs"), ret_member->peer_url,
+                   sizeof(ret_member->peer_url));
+    copy_first_url(json_object_get(json, "clientURLs"), ret_member->client_url,
+                   sizeof(ret_member->client_url));
     return code;
 }
 
@@ -61,26 +61,27 @@ static void on_members(struct etcd_call *call, const struct etcd_outcome *outcom
 
 /* --- requests --- */
 
-static struct etcd_call *start(struct etcd *etcd, struct call_spec spec, struct etcd_how how,
-                               etcd_members_fn *done, void *arg)
+static struct etcd_call *start_member_request(struct etcd *etcd, struct call_spec spec,
+                                              struct etcd_how options, etcd_members_fn *done,
+                                              void *arg)
 {
     spec.reply = on_members;
-    struct etcd_call *call = call_start(etcd, &spec, how);
+    struct etcd_call *call = call_start(etcd, &spec, options);
     call->done.members = done;
     call->arg = arg;
     return call;
 }
 
-struct etcd_call *etcd_member_list(struct etcd *etcd, bool linearizable, struct etcd_how how,
+struct etcd_call *etcd_member_list(struct etcd *etcd, bool linearizable, struct etcd_how options,
                                    etcd_members_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     text_addf(&body, "{\"linearizable\":%s}", linearizable ? "true" : "false");
     struct call_spec spec = { .path = "/v3/cluster/member/list", .body = &body, .read = true };
-    return start(etcd, spec, how, done, arg);
+    return start_member_request(etcd, spec, options, done, arg);
 }
 
-struct etcd_call *etcd_member_add(struct etcd *etcd, const char *peer_url, struct etcd_how how,
+struct etcd_call *etcd_member_add(struct etcd *etcd, const char *peer_url, struct etcd_how options,
                                   etcd_members_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
@@ -88,34 +89,34 @@ struct etcd_call *etcd_member_add(struct etcd *etcd, const char *peer_url, struc
     json_write_string(&body, peer_url);
     text_add(&body, "]}");
     struct call_spec spec = { .path = "/v3/cluster/member/add", .body = &body };
-    return start(etcd, spec, how, done, arg);
+    return start_member_request(etcd, spec, options, done, arg);
 }
 
-struct etcd_call *etcd_member_remove(struct etcd *etcd, uint64_t id, struct etcd_how how,
+struct etcd_call *etcd_member_remove(struct etcd *etcd, uint64_t id, struct etcd_how options,
                                      etcd_members_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     text_addf(&body, "{\"ID\":\"%llu\"}", (unsigned long long)id);
     struct call_spec spec = { .path = "/v3/cluster/member/remove", .body = &body };
-    return start(etcd, spec, how, done, arg);
+    return start_member_request(etcd, spec, options, done, arg);
 }
 
-struct etcd_call *etcd_member_promote(struct etcd *etcd, uint64_t id, struct etcd_how how,
+struct etcd_call *etcd_member_promote(struct etcd *etcd, uint64_t id, struct etcd_how options,
                                       etcd_members_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     text_addf(&body, "{\"ID\":\"%llu\"}", (unsigned long long)id);
     struct call_spec spec = { .path = "/v3/cluster/member/promote", .body = &body };
-    return start(etcd, spec, how, done, arg);
+    return start_member_request(etcd, spec, options, done, arg);
 }
 
 struct etcd_call *etcd_member_update(struct etcd *etcd, struct etcd_member_change change,
-                                     struct etcd_how how, etcd_members_fn *done, void *arg)
+                                     struct etcd_how options, etcd_members_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     text_addf(&body, "{\"ID\":\"%llu\",\"peerURLs\":[", (unsigned long long)change.id);
     json_write_string(&body, change.peer_url);
     text_add(&body, "]}");
     struct call_spec spec = { .path = "/v3/cluster/member/update", .body = &body };
-    return start(etcd, spec, how, done, arg);
+    return start_member_request(etcd, spec, options, done, arg);
 }

@@ -12,7 +12,7 @@
 
 struct etcd_renewal {
     struct etcd *etcd;
-    struct etcd_call *call; /* of the step under way */
+    struct etcd_call *call; /* the request in progress */
     etcd_renewal_fn *done;
     void *arg;
     char *leader_key;
@@ -24,13 +24,13 @@ struct etcd_renewal {
     struct etcd_renewal_result result;
 };
 
-static struct etcd_how how(const struct etcd_renewal *renewal)
+static struct etcd_how request_options(const struct etcd_renewal *renewal)
 {
     int64_t left = mono_diff(renewal->deadline, loop_now(renewal->etcd->loop));
     return (struct etcd_how){ .timeout_ms = left > 1 ? left : 1, .endpoint = renewal->endpoint };
 }
 
-static void finish(struct etcd_renewal *renewal, const struct etcd_outcome *outcome)
+static void finish_renewal(struct etcd_renewal *renewal, const struct etcd_outcome *outcome)
 {
     renewal->call = etcd_call_free(renewal->call);
     const struct lease_renewal *seen = &renewal->sequence.renewal;
@@ -46,17 +46,18 @@ static void finish(struct etcd_renewal *renewal, const struct etcd_outcome *outc
     renewal->done(renewal->arg, &result);
 }
 
-/* Another member answered: nothing can be concluded. */
-static void finish_elsewhere(struct etcd_renewal *renewal, const struct etcd_outcome *outcome)
+/* A different etcd member responded during the sequence, so the renewal cannot be confirmed
+ * (L1). */
+static void fail_member_changed(struct etcd_renewal *renewal, const struct etcd_outcome *outcome)
 {
     struct etcd_outcome broken = *outcome;
     broken.code = ERR_CONFLICT;
     broken.failure = ETCD_FAIL_OTHER;
     broken.error = "the endpoint is served by more than one etcd member";
-    finish(renewal, &broken);
+    finish_renewal(renewal, &broken);
 }
 
-static void note_key(struct etcd_renewal_result *result, const struct etcd_kv *kv)
+static void record_leader_key(struct etcd_renewal_result *result, const struct etcd_kv *kv)
 {
     result->key_exists = true;
     text_copy(result->key_value, sizeof(result->key_value), kv->value);
@@ -65,28 +66,28 @@ static void note_key(struct etcd_renewal_result *result, const struct etcd_kv *k
     result->key_mod_revision = kv->mod_revision;
 }
 
-static void send_next(struct etcd_renewal *renewal);
+static void send_next_request(struct etcd_renewal *renewal);
 
-/* `key`: the leader key, if the reply has it. */
+/* `key` is the leader key, or NULL if the reply does not contain it. */
 static void on_reply(struct etcd_renewal *renewal, const struct etcd_outcome *outcome,
                      struct lease_reply reply, const struct etcd_kv *key)
 {
     if (outcome->code != ERR_OK) {
-        finish(renewal, outcome);
+        finish_renewal(renewal, outcome);
         return;
     }
     reply.member_id = outcome->header.member_id;
     reply.term = outcome->header.raft_term;
     lease_sequence_reply(&renewal->sequence, &reply);
     if (renewal->sequence.stage == LEASE_OTHER_MEMBER) {
-        finish_elsewhere(renewal, outcome);
+        fail_member_changed(renewal, outcome);
     } else if (renewal->sequence.stage == LEASE_COMPLETE) {
         renewal->result.revision = outcome->header.revision;
         if (key != NULL)
-            note_key(&renewal->result, key);
-        finish(renewal, outcome);
+            record_leader_key(&renewal->result, key);
+        finish_renewal(renewal, outcome);
     } else {
-        send_next(renewal);
+        send_next_request(renewal);
     }
 }
 
@@ -108,7 +109,7 @@ static void on_txn(void *arg, const struct etcd_txn_result *result)
     static const struct etcd_txn_response none;
     if (result->outcome.failure == ETCD_FAIL_NO_SPACE) {
         renewal->result.no_space = true;
-        send_next(renewal);
+        send_next_request(renewal);
         return;
     }
     renewal->result.txn_succeeded = result->succeeded;
@@ -118,19 +119,20 @@ static void on_txn(void *arg, const struct etcd_txn_result *result)
              last->n_kvs > 0 ? &last->kvs[0] : NULL);
 }
 
-static void send_next(struct etcd_renewal *renewal)
+static void send_next_request(struct etcd_renewal *renewal)
 {
     struct etcd *etcd = renewal->etcd;
     enum lease_stage stage = renewal->sequence.stage;
     struct etcd_range range = { .key = renewal->leader_key };
     renewal->call = etcd_call_free(renewal->call);
     if (stage == LEASE_KEEP_ALIVE)
-        renewal->call =
-            etcd_lease_keepalive(etcd, renewal->lease, how(renewal), on_keepalive, renewal);
+        renewal->call = etcd_lease_keepalive(etcd, renewal->lease, request_options(renewal),
+                                             on_keepalive, renewal);
     else if (stage == LEASE_READ_KEY && renewal->txn_body != NULL && !renewal->result.no_space)
-        renewal->call = txn_send_body(etcd, renewal->txn_body, how(renewal), on_txn, renewal);
+        renewal->call =
+            txn_send_body(etcd, renewal->txn_body, request_options(renewal), on_txn, renewal);
     else
-        renewal->call = etcd_range(etcd, &range, how(renewal), on_read, renewal);
+        renewal->call = etcd_range(etcd, &range, request_options(renewal), on_read, renewal);
 }
 
 struct etcd_renewal *etcd_renewal_start(struct etcd *etcd, const struct etcd_renewal_spec *spec,
@@ -149,7 +151,7 @@ struct etcd_renewal *etcd_renewal_start(struct etcd *etcd, const struct etcd_ren
         renewal->txn_body = mem_strdup(txn_body(spec->txn, &body));
     }
     renewal->sequence = lease_sequence_begin(spec->known_member_id, spec->known_term);
-    send_next(renewal);
+    send_next_request(renewal);
     return renewal;
 }
 

@@ -5,14 +5,15 @@
 
 enum { EXCERPT_MAX = 200 };
 
-static void refuse(struct etcd_outcome *ret_outcome, enum etcd_failure failure, enum err_code code)
+static void set_outcome(struct etcd_outcome *ret_outcome, enum etcd_failure failure,
+                        enum err_code code)
 {
     ret_outcome->failure = failure;
     ret_outcome->code = code;
 }
 
-/* The start of a body, as one line of ASCII. */
-static void excerpt(const struct http_result *result, char to[EXCERPT_MAX + 1])
+/* Copies the start of the body as one line of printable ASCII. */
+static void copy_excerpt(const struct http_result *result, char to[EXCERPT_MAX + 1])
 {
     size_t len = result->body_len < EXCERPT_MAX ? result->body_len : EXCERPT_MAX;
     memcpy(to, result->body, len);
@@ -24,8 +25,8 @@ static void excerpt(const struct http_result *result, char to[EXCERPT_MAX + 1])
     to[len] = '\0';
 }
 
-/* {"code": 5, "message": "etcdserver: …"}. Streaming calls (keepalive, watch) nest it in "error",
- * whatever the HTTP status; etcd 3.5 then names the code "grpc_code". */
+/* An error body is {"code": 5, "message": "etcdserver: …"}. Streaming calls (keepalive, watch) nest
+ * it in "error", whatever the HTTP status, and etcd 3.5 then names the code "grpc_code". */
 static void read_error(const json_t *json, const struct http_result *result,
                        struct etcd_outcome *ret_outcome, struct err *error)
 {
@@ -39,15 +40,15 @@ static void read_error(const json_t *json, const struct http_result *result,
         message = json_string_value(json_object_get(json, "error"));
     if (message == NULL) {
         char body[EXCERPT_MAX + 1];
-        excerpt(result, body);
+        copy_excerpt(result, body);
         err_set(error, ERR_PROTOCOL, "HTTP status %d: %s", result->status,
                 body[0] != '\0' ? body : "(empty body)");
-        refuse(ret_outcome, ETCD_FAIL_PROTOCOL, ERR_PROTOCOL);
+        set_outcome(ret_outcome, ETCD_FAIL_PROTOCOL, ERR_PROTOCOL);
         return;
     }
     enum etcd_failure failure = codec_failure(json_integer_value(code), message);
     err_set(error, codec_failure_code(failure), "%s", message);
-    refuse(ret_outcome, failure, codec_failure_code(failure));
+    set_outcome(ret_outcome, failure, codec_failure_code(failure));
 }
 
 static void read_success(json_t *json, struct etcd_outcome *ret_outcome, json_t **ret_json,
@@ -57,10 +58,10 @@ static void read_success(json_t *json, struct etcd_outcome *ret_outcome, json_t 
     if (!json_is_object(json))
         err_set(error, ERR_PROTOCOL, "the reply is not an object");
     if (!json_is_object(json) || codec_header(reader, &ret_outcome->header, error) != ERR_OK) {
-        refuse(ret_outcome, ETCD_FAIL_PROTOCOL, ERR_PROTOCOL);
+        set_outcome(ret_outcome, ETCD_FAIL_PROTOCOL, ERR_PROTOCOL);
         return;
     }
-    refuse(ret_outcome, ETCD_FAIL_NONE, ERR_OK);
+    set_outcome(ret_outcome, ETCD_FAIL_NONE, ERR_OK);
     *ret_json = json_incref(json);
 }
 
@@ -70,7 +71,8 @@ void reply_read(const struct http_result *result, struct etcd_outcome *ret_outco
     if (result->code != ERR_OK) {
         bool no_answer = result->code == ERR_UNREACHABLE || result->code == ERR_TIMEOUT;
         err_set(error, result->code, "%s", result->error);
-        refuse(ret_outcome, no_answer ? ETCD_FAIL_NO_ANSWER : ETCD_FAIL_PROTOCOL, result->code);
+        set_outcome(ret_outcome, no_answer ? ETCD_FAIL_NO_ANSWER : ETCD_FAIL_PROTOCOL,
+                    result->code);
         return;
     }
     auto_json json_t *json = NULL;
@@ -82,7 +84,7 @@ void reply_read(const struct http_result *result, struct etcd_outcome *ret_outco
         read_success(json, ret_outcome, ret_json, error);
     } else {
         err_set(error, ERR_PROTOCOL, "%s", not_json.text);
-        refuse(ret_outcome, ETCD_FAIL_PROTOCOL, ERR_PROTOCOL);
+        set_outcome(ret_outcome, ETCD_FAIL_PROTOCOL, ERR_PROTOCOL);
     }
 }
 
@@ -91,7 +93,7 @@ void reply_read_line(const char *line, size_t len, struct etcd_outcome *ret_outc
 {
     auto_json json_t *json = NULL;
     if (json_parse(line, len, "reply", &json, error) != ERR_OK) {
-        refuse(ret_outcome, ETCD_FAIL_PROTOCOL, ERR_PROTOCOL);
+        set_outcome(ret_outcome, ETCD_FAIL_PROTOCOL, ERR_PROTOCOL);
         return;
     }
     const struct http_result result = { .status = 200, .body = line, .body_len = len };

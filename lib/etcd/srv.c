@@ -1,5 +1,5 @@
-/* Endpoints from DNS SRV records. They are looked up again when the records expire and after a sign of
- * trouble. The endpoints stay as they are while a look-up finds none. */
+/* Discovers endpoints from DNS SRV records. The look-up is repeated when the records expire and
+ * whenever etcd_sign() is called. If it finds nothing, the known endpoints stay in use. */
 #include <string.h>
 
 #include "base/clean.h"
@@ -10,39 +10,39 @@
 #include "loop/detached.h"
 #include "srv_records.h"
 
-enum { SOON_MS = 2000, LEAST_MS = 5000, MOST_MS = 300000, PEER_MS = 2000 };
+enum { RETRY_MS = 2000, REFRESH_MIN_MS = 5000, REFRESH_MAX_MS = 300000, PEER_TIMEOUT_MS = 2000 };
 
 struct etcd_srv {
     struct etcd *etcd;
-    struct srv_query query; /* of the last look-up */
+    struct srv_query query; /* parameters and result of the last look-up */
     struct detached *lookup;
     struct http_call *members;
     size_t next_peer;
     struct source *timer;
-    struct mono finished; /* the last round */
-    bool looked;          /* a round has ended */
+    struct mono finished; /* when the last discovery finished */
+    bool finished_once;   /* a discovery has finished at least once */
     bool warned;
-    char used[LIMIT_ENDPOINTS * (LIMIT_URL + 2)]; /* as last logged */
+    char used[LIMIT_ENDPOINTS * (LIMIT_URL + 2)]; /* the endpoint list as last logged */
 };
 
-static void finish(struct etcd_srv *srv, int64_t again_ms)
+static void finish_discovery(struct etcd_srv *srv, int64_t next_lookup_ms)
 {
-    srv->looked = true;
+    srv->finished_once = true;
     srv->finished = clock_mono();
-    source_arm_in(srv->timer, again_ms);
+    source_arm_in(srv->timer, next_lookup_ms);
 }
 
-static void found_nothing(struct etcd_srv *srv, const char *why)
+static void fail_discovery(struct etcd_srv *srv, const char *why)
 {
     bool known = etcd_endpoint_current(srv->etcd) != ETCD_ANY;
     if (!srv->warned)
         log_warn("etcd: etcd3.srv %s: %s; %s", srv->query.domain, why,
                  known ? "keeping the known endpoints" : "etcd is unreachable until this is fixed");
     srv->warned = true;
-    finish(srv, known ? LEAST_MS : SOON_MS);
+    finish_discovery(srv, known ? REFRESH_MIN_MS : RETRY_MS);
 }
 
-static void use(struct etcd_srv *srv, const char *const *urls)
+static void use_endpoints(struct etcd_srv *srv, const char *const *urls)
 {
     auto_text struct text list = text_new(sizeof(srv->used) - 1);
     for (size_t i = 0; urls[i] != NULL; i++)
@@ -56,10 +56,12 @@ static void use(struct etcd_srv *srv, const char *const *urls)
     srv->warned = false;
     etcd_set_endpoints(srv->etcd, urls);
     int64_t ttl_ms = (int64_t)srv->query.ttl_s * 1000;
-    finish(srv, ttl_ms < LEAST_MS ? LEAST_MS : ttl_ms > MOST_MS ? MOST_MS : ttl_ms);
+    finish_discovery(srv, ttl_ms < REFRESH_MIN_MS   ? REFRESH_MIN_MS
+                          : ttl_ms > REFRESH_MAX_MS ? REFRESH_MAX_MS
+                                                    : ttl_ms);
 }
 
-/* ---- records of etcd's own discovery: the peer port lists the members --------------------------- */
+/* ---- _etcd-server records: ask a peer for the client URLs ------------------------------------ */
 
 static void ask_next_peer(struct etcd_srv *srv);
 
@@ -84,7 +86,7 @@ static void on_members(void *arg, const struct http_result *result)
         }
     }
     if (n > 0)
-        use(srv, urls);
+        use_endpoints(srv, urls);
     else
         ask_next_peer(srv);
 }
@@ -92,19 +94,19 @@ static void on_members(void *arg, const struct http_result *result)
 static void ask_next_peer(struct etcd_srv *srv)
 {
     if (srv->next_peer == srv->query.n) {
-        found_nothing(srv, "no peer of the _etcd-server records lists client URLs; add "
-                           "_etcd-client records");
+        fail_discovery(srv, "no peer of the _etcd-server records lists client URLs; add "
+                            "_etcd-client records");
         return;
     }
     auto_text struct text url = text_new(2 * LIMIT_URL);
     text_addf(&url, "%s/members", srv->query.urls[srv->next_peer++]);
     const struct http_request request = {
-        .url = text_str(&url), .timeout_ms = PEER_MS, .tls = srv->etcd->tls, .fresh = true
+        .url = text_str(&url), .timeout_ms = PEER_TIMEOUT_MS, .tls = srv->etcd->tls, .fresh = true
     };
     srv->members = http_start(srv->etcd->http, &request, on_members, srv);
 }
 
-/* ---- rounds ----------------------------------------------------------------------------------- */
+/* ---- SRV look-ups ---------------------------------------------------------------------------- */
 
 static void on_records(void *arg, const void *value)
 {
@@ -116,29 +118,29 @@ static void on_records(void *arg, const void *value)
     for (size_t i = 0; i < srv->query.n; i++)
         urls[i] = srv->query.urls[i];
     if (srv->query.n == 0)
-        found_nothing(srv, srv->query.failed ? "DNS did not answer the SRV query"
-                                             : "DNS has no SRV records for etcd");
+        fail_discovery(srv, srv->query.failed ? "DNS did not answer the SRV query"
+                                              : "DNS has no SRV records for etcd");
     else if (srv->query.peers)
         ask_next_peer(srv);
     else
-        use(srv, urls);
+        use_endpoints(srv, urls);
 }
 
-static void look_up(void *arg)
+static void start_lookup(void *arg)
 {
     struct etcd_srv *srv = arg;
     srv->query.n = 0;
     srv->lookup = detached_start(srv->etcd->loop, srv_records_resolve, &srv->query,
                                  sizeof(srv->query), on_records, srv);
     if (srv->lookup == NULL)
-        found_nothing(srv, "no thread is available for the look-up");
+        fail_discovery(srv, "no thread is available for the look-up");
 }
 
-static void on_trouble(void *arg)
+static void on_health_hint(void *arg)
 {
     struct etcd_srv *srv = arg;
     if (srv->lookup == NULL && srv->members == NULL)
-        source_arm_at(srv->timer, mono_add(srv->finished, SOON_MS));
+        source_arm_at(srv->timer, mono_add(srv->finished, RETRY_MS));
 }
 
 struct etcd_srv *etcd_srv_new(struct etcd *etcd, const struct etcd_config *config)
@@ -149,9 +151,9 @@ struct etcd_srv *etcd_srv_new(struct etcd *etcd, const struct etcd_config *confi
     text_copy(srv->query.domain, sizeof(srv->query.domain), config->srv);
     text_copy(srv->query.suffix, sizeof(srv->query.suffix),
               config->srv_suffix != NULL ? config->srv_suffix : "");
-    srv->timer = loop_timer(etcd->loop, look_up, srv);
-    etcd->trouble = on_trouble;
-    look_up(srv);
+    srv->timer = loop_timer(etcd->loop, start_lookup, srv);
+    etcd->trouble = on_health_hint;
+    start_lookup(srv);
     return srv;
 }
 
@@ -168,5 +170,5 @@ void etcd_srv_free(struct etcd_srv *srv)
 
 bool etcd_is_discovering(const struct etcd *etcd)
 {
-    return etcd->srv != NULL && !etcd->srv->looked;
+    return etcd->srv != NULL && !etcd->srv->finished_once;
 }

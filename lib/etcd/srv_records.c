@@ -25,7 +25,7 @@ struct record {
     char url[LIMIT_URL];
 };
 
-static int by_preference(const void *a, const void *b)
+static int compare_records(const void *a, const void *b)
 {
     const struct record *one = a, *other = b;
     if (one->priority != other->priority)
@@ -33,7 +33,7 @@ static int by_preference(const void *a, const void *b)
     return strcmp(one->url, other->url);
 }
 
-/* False for the target ".", which means "no such service", and for what is no host name. */
+/* Returns false for the target ".", which means "no such service", and for an invalid host name. */
 static bool read_record(const ns_msg *message, const ns_rr *rr, bool https, struct record *ret)
 {
     static const char allowed[] =
@@ -68,14 +68,14 @@ bool srv_records_parse(const unsigned char *response, int len, bool https, struc
         if (n++ == 0 || ns_rr_ttl(rr) < query->ttl_s)
             query->ttl_s = ns_rr_ttl(rr);
     }
-    qsort(records, n, sizeof(records[0]), by_preference);
+    qsort(records, n, sizeof(records[0]), compare_records);
     for (size_t i = 0; i < n && query->n < LIMIT_ENDPOINTS; i++)
         text_copy(query->urls[query->n++], LIMIT_URL, records[i].url);
     return true;
 }
 
-/* False: no usable response. A name that does not exist is one. */
-static bool ask(struct __res_state *resolver, size_t service, struct srv_query *query)
+/* Returns false if DNS gave no usable response. "No such name" counts as a usable response. */
+static bool query_service(struct __res_state *resolver, size_t service, struct srv_query *query)
 {
     auto_free unsigned char *response = mem_new(NS_MAXMSG);
     char name[2 * LIMIT_URL];
@@ -97,7 +97,7 @@ void srv_records_resolve(void *value)
         return;
     /* Some forwarders refuse the names that they do not know, so one failure does not end the search. */
     for (size_t i = 0; i < sizeof(services) / sizeof(services[0]); i++) {
-        bool answered = ask(&resolver, i, query);
+        bool answered = query_service(&resolver, i, query);
         query->failed |= !answered;
         if (query->n > 0) {
             query->service = (int)i + 1;

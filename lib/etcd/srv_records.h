@@ -1,5 +1,5 @@
 #pragma once
-/* etcd's SRV records. */
+/* Looks up and parses etcd's DNS SRV records. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -11,18 +11,19 @@ struct srv_query {
     char domain[LIMIT_URL];
     char suffix[LIMIT_NAME];
     bool https; /* for every record, not only those with -ssl */
-    /* The service name that had records last time, counted from 1, and afterwards the one that has them
-     * now. If DNS fails for that name, later names are not tried: they may lack TLS. */
+    /* On input, the 1-based index of the service name that had records last time; on output, of the
+     * one that has them now. If DNS fails for that name, later names are not tried, because they
+     * may lack TLS. */
     int service;
 
     size_t n;                              /* 0: nothing was found */
     char urls[LIMIT_ENDPOINTS][LIMIT_URL]; /* by priority, then by name */
-    bool peers;                            /* these are peer URLs, which know the client URLs */
+    bool peers;                            /* `urls` are peer URLs; ask them for the client URLs */
     uint32_t ttl_s;
     bool failed; /* a query had no usable response */
 };
 
-/* Tries the service names in Patroni's order, and takes the first that has records. Blocks. */
+/* Tries the service names in Patroni's order, and uses the first that has records. Blocks. */
 void srv_records_resolve(void *query);
-/* Adds the SRV records of a DNS response. False: it is malformed. */
+/* Adds the SRV records of a DNS response to `query`. Returns false if the response is malformed. */
 bool srv_records_parse(const unsigned char *response, int len, bool https, struct srv_query *query);

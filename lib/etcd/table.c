@@ -36,8 +36,8 @@ static size_t lower_bound(const struct etcd_table *table, const char *name)
     return low;
 }
 
-/* Existing or gravestone. */
-static struct etcd_entry *find_any(const struct etcd_table *table, const char *name)
+/* Finds the entry, even if it is a tombstone. */
+static struct etcd_entry *find_entry_or_tombstone(const struct etcd_table *table, const char *name)
 {
     size_t at = lower_bound(table, name);
     if (at == table->n || strcmp(table->entries[at].name, name) != 0)
@@ -47,13 +47,13 @@ static struct etcd_entry *find_any(const struct etcd_table *table, const char *n
 
 struct etcd_entry *etcd_table_find(const struct etcd_table *table, const char *name)
 {
-    struct etcd_entry *entry = find_any(table, name);
+    struct etcd_entry *entry = find_entry_or_tombstone(table, name);
     return entry != NULL && entry->value != NULL ? entry : NULL;
 }
 
 int64_t etcd_table_revision(const struct etcd_table *table, const char *name)
 {
-    const struct etcd_entry *entry = find_any(table, name);
+    const struct etcd_entry *entry = find_entry_or_tombstone(table, name);
     return entry != NULL ? entry->mod_revision : 0;
 }
 
@@ -76,7 +76,7 @@ bool etcd_table_full(const struct etcd_table *table)
     return table->n >= LIMIT_KEYS;
 }
 
-static struct etcd_entry *insert(struct etcd_table *table, const char *name)
+static struct etcd_entry *insert_entry(struct etcd_table *table, const char *name)
 {
     if (etcd_table_full(table))
         return NULL;
@@ -94,9 +94,9 @@ static struct etcd_entry *insert(struct etcd_table *table, const char *name)
 
 bool etcd_table_put(struct etcd_table *table, const struct etcd_kv *kv)
 {
-    struct etcd_entry *entry = find_any(table, kv->key);
+    struct etcd_entry *entry = find_entry_or_tombstone(table, kv->key);
     if (entry == NULL)
-        entry = insert(table, kv->key);
+        entry = insert_entry(table, kv->key);
     if (entry == NULL)
         return false;
     entry->confirmed = true;
@@ -115,7 +115,7 @@ bool etcd_table_put(struct etcd_table *table, const struct etcd_kv *kv)
     return true;
 }
 
-static void bury(struct etcd_entry *entry, int64_t revision)
+static void make_tombstone(struct etcd_entry *entry, int64_t revision)
 {
     free(entry->value);
     entry->value = NULL;
@@ -127,11 +127,11 @@ static void bury(struct etcd_entry *entry, int64_t revision)
 
 bool etcd_table_delete(struct etcd_table *table, const char *name, int64_t revision)
 {
-    struct etcd_entry *entry = find_any(table, name);
+    struct etcd_entry *entry = find_entry_or_tombstone(table, name);
     if (entry == NULL || entry->mod_revision >= revision)
         return false;
     bool existed = entry->value != NULL;
-    bury(entry, revision);
+    make_tombstone(entry, revision);
     return existed;
 }
 
@@ -148,7 +148,7 @@ bool etcd_table_end(struct etcd_table *table, int64_t revision)
         struct etcd_entry *entry = &table->entries[at];
         if (entry->confirmed || entry->value == NULL || entry->mod_revision > revision)
             continue;
-        bury(entry, revision);
+        make_tombstone(entry, revision);
         deleted = true;
     }
     return deleted;

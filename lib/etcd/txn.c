@@ -4,10 +4,10 @@
 #include "base/mem.h"
 #include "etcd_internal.h"
 
-/* The three lists of the request, each without its brackets. */
+/* The JSON arrays of comparisons and of both branches, each without its brackets. */
 struct etcd_txn {
     struct text compares;
-    struct text branches[2]; /* by enum etcd_branch */
+    struct text branches[2]; /* indexed by enum etcd_branch */
 };
 
 struct etcd_txn *etcd_txn_new(void)
@@ -182,20 +182,20 @@ static void on_txn(struct etcd_call *call, const struct etcd_outcome *outcome, c
     call->done.txn(call->arg, &result);
 }
 
-struct etcd_call *etcd_txn_send(struct etcd *etcd, const struct etcd_txn *txn, struct etcd_how how,
-                                etcd_txn_fn *done, void *arg)
+struct etcd_call *etcd_txn_send(struct etcd *etcd, const struct etcd_txn *txn,
+                                struct etcd_how options, etcd_txn_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
-    return txn_send_body(etcd, txn_body(txn, &body), how, done, arg);
+    return txn_send_body(etcd, txn_body(txn, &body), options, done, arg);
 }
 
-struct etcd_call *txn_send_body(struct etcd *etcd, const char *json, struct etcd_how how,
+struct etcd_call *txn_send_body(struct etcd *etcd, const char *json, struct etcd_how options,
                                 etcd_txn_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     text_add(&body, json);
     struct call_spec spec = { .path = "/v3/kv/txn", .body = &body, .reply = on_txn };
-    struct etcd_call *call = call_start(etcd, &spec, how);
+    struct etcd_call *call = call_start(etcd, &spec, options);
     call->done.txn = done;
     call->arg = arg;
     return call;

@@ -11,48 +11,48 @@
 struct etcd_watch {
     struct etcd *etcd;
     struct http_call *http;
-    struct etcd_call *login; /* a read, made only to get a token first */
+    struct etcd_call *login; /* a read that is sent only to obtain a token */
     char *body;
     int64_t timeout_ms;
-    struct source *timer; /* until it is created, and to tell from the loop */
+    struct source *timer; /* creation timeout; also reports a failure to start */
     etcd_watch_fn *fn;
     void *arg;
     int endpoint;
     bool created;
-    bool over;
-    struct mono heard;
-    const char *cannot_start; /* told by the timer */
+    bool ended;
+    struct mono last_message_at;
+    const char *start_error; /* error for the timer to report; NULL: none */
 };
 
-static void tell(struct etcd_watch *watch, const struct etcd_news *news)
+static void notify_owner(struct etcd_watch *watch, const struct etcd_news *notification)
 {
-    watch->fn(watch->arg, news);
+    watch->fn(watch->arg, notification);
 }
 
-static void tell_lost(struct etcd_watch *watch, const struct etcd_outcome *outcome,
-                      const struct err *error)
+static void notify_lost(struct etcd_watch *watch, const struct etcd_outcome *outcome,
+                        const struct err *error)
 {
-    if (watch->over)
+    if (watch->ended)
         return;
-    watch->over = true;
+    watch->ended = true;
     source_disarm(watch->timer);
-    /* A token that was refused is not tried again; the next watch starts with a new one. */
+    /* Discard a rejected token, so that the next watch logs in again. */
     if (outcome->failure == ETCD_FAIL_TOKEN || outcome->failure == ETCD_FAIL_LOGIN)
         login_forget(watch->etcd);
     else
         endpoint_failed(watch->etcd, watch->endpoint);
-    tell(watch, &(struct etcd_news){ .kind = ETCD_NEWS_LOST,
-                                     .code = outcome->code,
-                                     .failure = outcome->failure,
-                                     .reason = error->text });
+    notify_owner(watch, &(struct etcd_news){ .kind = ETCD_NEWS_LOST,
+                                             .code = outcome->code,
+                                             .failure = outcome->failure,
+                                             .reason = error->text });
 }
 
-static void lose(struct etcd_watch *watch, enum etcd_failure failure, const char *reason)
+static void fail_watch(struct etcd_watch *watch, enum etcd_failure failure, const char *reason)
 {
     struct err error;
     struct etcd_outcome outcome = { .failure = failure, .code = codec_failure_code(failure) };
     err_set(&error, outcome.code, "%s", reason);
-    tell_lost(watch, &outcome, &error);
+    notify_lost(watch, &outcome, &error);
 }
 
 /* --- events --- */
@@ -112,25 +112,26 @@ static enum err_code decode_events(const json_t *array, struct event_list *ret_l
     return ERR_OK;
 }
 
-static void tell_events(struct etcd_watch *watch, const json_t *array,
-                        const struct etcd_header *header)
+static void notify_events(struct etcd_watch *watch, const json_t *array,
+                          const struct etcd_header *header)
 {
     __attribute__((cleanup(event_list_done))) struct event_list list = { 0 };
     struct err err;
     if (decode_events(array, &list, &err) != ERR_OK) {
-        lose(watch, ETCD_FAIL_PROTOCOL, err.text);
+        fail_watch(watch, ETCD_FAIL_PROTOCOL, err.text);
         return;
     }
-    tell(watch, &(struct etcd_news){ .kind = list.n > 0 ? ETCD_NEWS_EVENTS : ETCD_NEWS_PROGRESS,
-                                     .header = *header,
-                                     .events = list.events,
-                                     .n_events = list.n,
-                                     .reason = "" });
+    notify_owner(watch,
+                 &(struct etcd_news){ .kind = list.n > 0 ? ETCD_NEWS_EVENTS : ETCD_NEWS_PROGRESS,
+                                      .header = *header,
+                                      .events = list.events,
+                                      .n_events = list.n,
+                                      .reason = "" });
 }
 
 /* --- lines --- */
 
-/* {"canceled": true}, with the revision up to which etcd has compacted, or with a reason. */
+/* Handles {"canceled": true}, which carries either the compacted revision or a reason. */
 static void on_cancelled(struct etcd_watch *watch, const json_t *reply,
                          const struct etcd_header *header)
 {
@@ -139,14 +140,15 @@ static void on_cancelled(struct etcd_watch *watch, const json_t *reply,
     const char *reason = json_string_value(json_object_get(reply, "cancel_reason"));
     if (compacted == 0) {
         reason = reason == NULL ? "cancelled by etcd" : reason;
-        lose(watch, codec_failure(0, reason), reason);
+        fail_watch(watch, codec_failure(0, reason), reason);
         return;
     }
-    watch->over = true;
-    tell(watch, &(struct etcd_news){ .kind = ETCD_NEWS_RESYNC, .header = *header, .reason = "" });
+    watch->ended = true;
+    notify_owner(watch,
+                 &(struct etcd_news){ .kind = ETCD_NEWS_RESYNC, .header = *header, .reason = "" });
 }
 
-/* One line may say that the watch was created and that it was cancelled. */
+/* One line may report both "created" and "canceled", so cancellation is checked first. */
 static void on_reply(struct etcd_watch *watch, const json_t *reply,
                      const struct etcd_header *header)
 {
@@ -157,19 +159,19 @@ static void on_reply(struct etcd_watch *watch, const json_t *reply,
     if (json_is_true(json_object_get(reply, "created"))) {
         watch->created = true;
         source_disarm(watch->timer);
-        tell(watch,
-             &(struct etcd_news){ .kind = ETCD_NEWS_CREATED, .header = *header, .reason = "" });
+        notify_owner(watch, &(struct etcd_news){
+                                .kind = ETCD_NEWS_CREATED, .header = *header, .reason = "" });
         return;
     }
-    tell_events(watch, json_object_get(reply, "events"), header);
+    notify_events(watch, json_object_get(reply, "events"), header);
 }
 
 static void on_line(void *arg, const char *line, size_t len)
 {
     struct etcd_watch *watch = arg;
-    if (watch->over)
+    if (watch->ended)
         return;
-    watch->heard = clock_mono();
+    watch->last_message_at = clock_mono();
     struct etcd_outcome outcome = { 0 };
     struct err error = { 0 };
     auto_json json_t *reply = NULL;
@@ -178,7 +180,7 @@ static void on_line(void *arg, const char *line, size_t len)
     if (outcome.code == ERR_OK)
         on_reply(watch, reply, &outcome.header);
     else
-        tell_lost(watch, &outcome, &error);
+        notify_lost(watch, &outcome, &error);
 }
 
 static void on_done(void *arg, const struct http_result *result)
@@ -187,25 +189,25 @@ static void on_done(void *arg, const struct http_result *result)
     struct etcd_outcome outcome = { 0 };
     struct err error = { 0 };
     if (result->code == ERR_OK && result->status == 200) {
-        lose(watch, ETCD_FAIL_NO_ANSWER, "the stream has ended");
+        fail_watch(watch, ETCD_FAIL_NO_ANSWER, "the stream has ended");
         return;
     }
     auto_json json_t *json = NULL;
     reply_read(result, &outcome, &json, &error);
-    tell_lost(watch, &outcome, &error);
+    notify_lost(watch, &outcome, &error);
 }
 
 static void on_timer(void *arg)
 {
     struct etcd_watch *watch = arg;
-    bool possible = watch->cannot_start == NULL;
+    bool started = watch->start_error == NULL;
     watch->http = http_call_free(watch->http);
     watch->login = etcd_call_free(watch->login);
-    lose(watch, ETCD_FAIL_NO_ANSWER,
-         possible ? "timed out creating the watch" : watch->cannot_start);
+    fail_watch(watch, ETCD_FAIL_NO_ANSWER,
+               started ? "timed out creating the watch" : watch->start_error);
 }
 
-/* --- life --- */
+/* --- starting and freeing --- */
 
 static void send_request(struct etcd_watch *watch)
 {
@@ -240,21 +242,21 @@ static void on_login(void *arg, const struct etcd_range_result *result)
         return;
     }
     err_set(&error, result->outcome.code, "%s", result->outcome.error);
-    tell_lost(watch, &result->outcome, &error);
+    notify_lost(watch, &result->outcome, &error);
 }
 
-static void begin(struct etcd_watch *watch, const char *key)
+static void start_watch(struct etcd_watch *watch, const char *key)
 {
     watch->etcd->requests++;
     if (etcd_endpoint_url(watch->etcd, watch->endpoint) == NULL) {
-        watch->cannot_start = "no such endpoint";
+        watch->start_error = "no such endpoint";
         source_arm_in(watch->timer, 0);
     } else if (login_needed(watch->etcd)) {
         struct etcd_range range = {
             .key = key, .serializable = true, .keys_only = true, .limit = 1
         };
-        struct etcd_how how = { .timeout_ms = watch->timeout_ms, .endpoint = watch->endpoint };
-        watch->login = etcd_range(watch->etcd, &range, how, on_login, watch);
+        struct etcd_how options = { .timeout_ms = watch->timeout_ms, .endpoint = watch->endpoint };
+        watch->login = etcd_range(watch->etcd, &range, options, on_login, watch);
     } else {
         send_request(watch);
     }
@@ -267,7 +269,7 @@ struct etcd_watch *etcd_watch_new(struct etcd *etcd, const struct etcd_watch_spe
     watch->fn = spec->fn;
     watch->arg = spec->arg;
     watch->timeout_ms = spec->timeout_ms;
-    watch->heard = clock_mono();
+    watch->last_message_at = clock_mono();
     watch->endpoint = spec->endpoint == ETCD_ANY ? etcd_endpoint_current(etcd) : spec->endpoint;
     watch->timer = loop_timer(etcd->loop, on_timer, watch);
     source_arm_in(watch->timer, spec->timeout_ms);
@@ -277,7 +279,7 @@ struct etcd_watch *etcd_watch_new(struct etcd *etcd, const struct etcd_watch_spe
     text_addf(&body, ",\"start_revision\":\"%lld\",\"progress_notify\":true,\"prev_kv\":%s}}",
               (long long)spec->start_revision, spec->previous ? "true" : "false");
     watch->body = text_take(&body);
-    begin(watch, spec->key);
+    start_watch(watch, spec->key);
     return watch;
 }
 
@@ -295,7 +297,7 @@ struct etcd_watch *etcd_watch_free(struct etcd_watch *watch)
 
 struct mono etcd_watch_heard(const struct etcd_watch *watch)
 {
-    return watch->heard;
+    return watch->last_message_at;
 }
 
 int etcd_watch_endpoint(const struct etcd_watch *watch)
