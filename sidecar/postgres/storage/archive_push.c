@@ -25,7 +25,7 @@ struct locate_job {
     struct archive_push *push;
     char wal[LIMIT_PATH], name[WAL_NAME_MAX];
     bool library, always; /* archive_library is set; archive_mode is "always" */
-    bool present, queued; /* queued: PostgreSQL's archiver is responsible for it */
+    bool present, queued; /* queued: PostgreSQL's archiver will archive the file */
 };
 
 static void finish(struct archive_push *push, enum push_result result)
@@ -48,7 +48,7 @@ static void query(struct archive_push *push, const char *sql, int columns, sessi
 }
 
 /* The server's error quotes the command, which may contain a secret, so it is not passed on. */
-static void on_ran(void *arg, const struct session_answer *answer)
+static void on_command_done(void *arg, const struct session_answer *answer)
 {
     struct archive_push *push = arg;
     if (answer->code == ERR_OK)
@@ -59,8 +59,10 @@ static void on_ran(void *arg, const struct session_answer *answer)
         finish(push, push->present ? PUSH_FAILED : PUSH_MISSING);
 }
 
-/* The previous primary may have archived the file after its last report. */
-static void add_lookup(const struct archive_push *push, const char *path, struct text *script)
+/* Appends shell code that checks with restore_command whether the file is already archived. The
+ * previous primary may have archived it after its last report. */
+static void add_archive_check(const struct archive_push *push, const char *path,
+                              struct text *script)
 {
     static const char copy[] = "pg_wal/pgvigil_check";
     text_addf(script, "rm -f %s\n", copy);
@@ -72,7 +74,7 @@ static void add_lookup(const struct archive_push *push, const char *path, struct
     text_addf(script, " && status=0\nrm -f %s\n", copy);
 }
 
-static void run(struct archive_push *push)
+static void run_archive_command(struct archive_push *push)
 {
     auto_text struct text path = text_new(LIMIT_PATH);
     auto_text struct text script = text_new(LIMIT_FILE);
@@ -86,7 +88,7 @@ static void run(struct archive_push *push)
         text_add(&script, " && exit 0\n");
     }
     if (push->restore_command[0] != '\0')
-        add_lookup(push, text_str(&path), &script);
+        add_archive_check(push, text_str(&path), &script);
     if (script.len == 0 || script.overflow) {
         finish(push, push->present ? PUSH_FAILED : PUSH_MISSING);
         return;
@@ -95,10 +97,10 @@ static void run(struct archive_push *push)
     auto_free char *literal = session_quote_literal(text_str(&sql));
     text_clear(&sql);
     text_addf(&sql, "COPY (SELECT WHERE false) TO PROGRAM %s", literal);
-    query(push, text_str(&sql), 0, on_ran);
+    query(push, text_str(&sql), 0, on_command_done);
 }
 
-static void locate(void *arg)
+static void locate_file(void *arg)
 {
     struct locate_job *job = arg;
     char path[LIMIT_PATH];
@@ -117,7 +119,7 @@ static void on_located(void *arg)
     if (job->queued)
         finish(push, PUSH_DONE);
     else
-        run(push);
+        run_archive_command(push);
 }
 
 static void on_settings(void *arg, const struct session_answer *answer)
@@ -130,7 +132,7 @@ static void on_settings(void *arg, const struct session_answer *answer)
     push->archive_command = mem_strdup(PQgetvalue(answer->result, 0, 0));
     push->restore_command = mem_strdup(PQgetvalue(answer->result, 0, 1));
     if (push->spooled) {
-        run(push);
+        run_archive_command(push);
         return;
     }
     struct locate_job *job = mem_struct(struct locate_job);
@@ -139,7 +141,7 @@ static void on_settings(void *arg, const struct session_answer *answer)
     job->always = probe_state(push->pg->probe)->facts.archive_mode == ARCHIVE_ALWAYS;
     path_join(job->wal, push->pg->place.data, "pg_wal");
     memcpy(job->name, push->name, sizeof(job->name));
-    push->work = loop_work(push->pg->parts.loop, locate, on_located, free, job);
+    push->work = loop_work(push->pg->parts.loop, locate_file, on_located, free, job);
 }
 
 void archive_push(struct archive_push *push, const char *name, bool spooled)

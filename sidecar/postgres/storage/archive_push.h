@@ -3,8 +3,8 @@
  *
  * archive_command runs in the server through COPY TO PROGRAM. It therefore has the archiver's
  * environment, directory and log, works on a standby, and does not occupy the guard's tool slot.
- * Marking the file .ready instead would block the archiver for ever if the file is already archived
- * and the command refuses to overwrite; that is only done for archive_library. */
+ * Marking the file .ready instead would block the archiver forever if the file is already archived
+ * and the command refuses to overwrite it; that is done only for archive_library. */
 #include <stdbool.h>
 
 struct postgres;
@@ -20,5 +20,6 @@ typedef void push_done_fn(void *arg, enum push_result result);
 
 struct archive_push *archive_push_new(struct postgres *postgres, push_done_fn *done, void *arg);
 void archive_push_free(struct archive_push *push);
-/* One at a time. The file is in the spool, or else in pg_wal. */
+/* Starts archiving a file from the spool, or from pg_wal if `spooled` is false. Only one push may
+ * run at a time. */
 void archive_push(struct archive_push *push, const char *name, bool spooled);

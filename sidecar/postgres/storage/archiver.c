@@ -17,20 +17,20 @@ enum {
     SCAN_IDLE_MS = 10000,  /* without archive_mode, only a leftover spool can be found */
     REPORT_WAIT_MS = 2000, /* after a promotion, for the former primary's report */
     RETRY_MS = 2000,
-    FAILING_S = 5, /* age of the oldest .ready file that raises the alarm, after a failure */
-    SLOW_S = 60,   /* and without one */
-    BUSY_MS =
+    FAILING_S = 5, /* alarm when the oldest .ready file is this old and archiving has failed */
+    SLOW_S = 60,   /* the same, if archiving has not failed */
+    PROGRESS_TIMEOUT_MS =
         15000, /* a former primary without progress for this long leaves its files to the leader */
 };
 
 /* An optional change on disk, followed by a scan. */
 struct scan_job {
     struct archiver *archiver;
-    struct place place;
+    struct place paths;
     char save[WAL_NAME_MAX], redo[WAL_NAME_MAX], remove[WAL_NAME_MAX];
     uint64_t received; /* for wal_mark_received; 0: not due */
     struct err err;
-    struct spool_question question;
+    struct spool_question query;
     struct wal_file writing; /* the leader's current segment before the scan; tli 0: not leading */
     struct spool_scan scan;
 };
@@ -45,16 +45,17 @@ struct archiver {
 
     struct archive_keys keys;
     bool keys_known, follows, leads;
-    bool stands_by;     /* leads a standby cluster, whose WAL is the remote's to archive */
-    bool marked;        /* wal_mark_received has run since this standby began to stream */
-    int64_t leader_key; /* create_revision of the key under which `ledger` is ours; 0: none */
-    struct archive_ledger ledger; /* ours, or else a copy of keys.ledger */
+    /* Leads a standby cluster; the remote primary archives its WAL. */
+    bool leads_standby_cluster;
+    bool received_marked; /* wal_mark_received has run since this standby began to stream */
+    int64_t leader_key;   /* create_revision of the leader key while we own `ledger`; 0: none */
+    struct archive_ledger ledger; /* our own as the leader, otherwise a copy of keys.ledger */
     struct wal_file
         written_to; /* end of this member's complete segments when it last was primary */
     struct archive_report report;
 
     bool pushing, from_spool;
-    char spooled[WAL_NAME_MAX]; /* the last attempts */
+    char spooled[WAL_NAME_MAX]; /* the spooled file of the last attempt */
     struct wal_file inherited;
     bool spool_fails, spooled_done;
     enum push_result inherited_failure;
@@ -157,7 +158,8 @@ static bool spooled_is_obsolete(const struct archiver *archiver)
                           archiver->segment_size, file));
 }
 
-/* This server's history left the file's timeline before it: a rewind or clone has discarded that WAL. */
+/* True if the segment lies past the point where this server's history leaves its timeline. A rewind
+ * or clone has discarded that WAL. */
 static bool is_discarded(const struct archiver *archiver, const char *name)
 {
     const struct timeline *timeline = &probe_of(archiver)->view.timeline;
@@ -206,7 +208,8 @@ static bool former_primary_is_busy(const struct archiver *archiver)
     return false;
 }
 
-/* Files and the two sources take turns, so that one file that always fails does not block the rest. */
+/* Rotates through the files, and alternates between the spool and the ledger, so that one file that
+ * always fails does not block the rest. */
 static void push_next(struct archiver *archiver)
 {
     char name[WAL_NAME_MAX];
@@ -236,22 +239,22 @@ static void push_next(struct archiver *archiver)
 
 /* ---- scanning ---- */
 
-static void scan(void *arg)
+static void run_scan(void *arg)
 {
     struct scan_job *job = arg;
     char wal[LIMIT_PATH];
     if (job->remove[0] != '\0')
-        (void)spool_remove(&job->place, job->remove, &job->err);
+        (void)spool_remove(&job->paths, job->remove, &job->err);
     if (job->save[0] != '\0')
-        (void)spool_save(&job->place, path_join(wal, job->place.data, "pg_wal"), job->save,
+        (void)spool_save(&job->paths, path_join(wal, job->paths.data, "pg_wal"), job->save,
                          job->redo, &job->err);
     if (job->received != 0)
-        wal_mark_received(path_join(wal, job->place.data, "pg_wal"), job->question.segment_size,
+        wal_mark_received(path_join(wal, job->paths.data, "pg_wal"), job->query.segment_size,
                           job->received);
-    spool_scan(&job->place, &job->question, &job->scan);
+    spool_scan(&job->paths, &job->query, &job->scan);
 }
 
-static uint64_t lower(uint64_t a, uint64_t b)
+static uint64_t min_u64(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
 }
@@ -262,7 +265,7 @@ static void record_progress(struct archiver *archiver, const struct scan_job *jo
     if (job->writing.tli == 0 || job->writing.tli != probe_of(archiver)->view.timeline.tli ||
         !archiver->leads)
         return;
-    ledger->next = lower(job->scan.oldest_ready_segment, job->writing.segment);
+    ledger->next = min_u64(job->scan.oldest_ready_segment, job->writing.segment);
     ledger->history_pending = job->scan.history_ready;
     if (ledger->tli == 0)
         ledger->since = ledger->next;
@@ -272,10 +275,10 @@ static void record_progress(struct archiver *archiver, const struct scan_job *jo
 static void update_report(struct archiver *archiver, const struct scan_job *job)
 {
     uint64_t oldest = job->scan.oldest_of_timeline;
-    if (job->question.tli != archiver->written_to.tli)
+    if (job->query.tli != archiver->written_to.tli)
         return;
     archiver->report.tli = archiver->written_to.tli;
-    archiver->report.next = lower(oldest, archiver->written_to.segment);
+    archiver->report.next = min_u64(oldest, archiver->written_to.segment);
     archiver->report.busy = oldest != UINT64_MAX;
 }
 
@@ -305,30 +308,31 @@ static void start_scan(struct archiver *archiver, const struct view *view)
     bool idle = view->pg.state == PG_UP && mode == ARCHIVE_OFF;
     struct scan_job *job = mem_struct(struct scan_job);
     job->archiver = archiver;
-    job->place = archiver->pg->place;
-    job->question = (struct spool_question){ archiver->segment_size, archiver->written_to.tli };
-    memcpy(job->question.after, archiver->spooled, WAL_NAME_MAX);
+    job->paths = archiver->pg->place;
+    job->query = (struct spool_question){ archiver->segment_size, archiver->written_to.tli };
+    memcpy(job->query.after, archiver->spooled, WAL_NAME_MAX);
     if (archiver->spooled_done)
         memcpy(job->remove, archiver->spooled, WAL_NAME_MAX);
     archiver->spooled_done = false;
     if (archiver->follows && mode == ARCHIVE_ON)
         memcpy(job->save, archiver->scan.oldest_ready, WAL_NAME_MAX);
     bool streams = archiver->follows && mode == ARCHIVE_ON && view->pg.streaming;
-    if (streams && !archiver->marked)
+    if (streams && !archiver->received_marked)
         job->received = view->pg.position / archiver->segment_size;
-    archiver->marked = streams;
+    archiver->received_marked = streams;
     controldata_redo_file(&archiver->pg->look.found.control, job->redo);
     if (archiver->leads && mode != ARCHIVE_OFF)
         job->writing =
             (struct wal_file){ view->pg.timeline.tli, view->pg.position / archiver->segment_size };
     archiver->scan_at = mono_add(view->now, idle ? SCAN_IDLE_MS : SCAN_MS);
-    archiver->work = loop_work(archiver->pg->parts.loop, scan, on_scanned, free, job);
+    archiver->work = loop_work(archiver->pg->parts.loop, run_scan, on_scanned, free, job);
 }
 
 /* ---- the cycle ---- */
 
-/* Only a stopped primary's .done files prove archiving: a standby marks everything .done. */
-static void note_demotion(struct archiver *archiver, const struct view *view)
+/* Records the last complete segment of a stopped former primary. Only then do its .done files prove
+ * archiving: a standby marks everything .done. */
+static void record_demotion(struct archiver *archiver, const struct view *view)
 {
     struct wal_file end;
     const struct pg_view *pg = &view->pg;
@@ -345,7 +349,7 @@ static void note_demotion(struct archiver *archiver, const struct view *view)
     archiver->scan_at = archiver->progress_at = view->now;
 }
 
-static void lead(struct archiver *archiver, const struct view *view)
+static void update_leader_ledger(struct archiver *archiver, const struct view *view)
 {
     struct archive_ledger *ledger = &archiver->ledger;
     struct wal_file ignored = ignored_before(archiver);
@@ -379,23 +383,23 @@ void archiver_update(struct archiver *archiver, const struct view *view,
         return;
     archiver->keys = *keys;
     archiver->leads = up && view_is_primary(view) && view_self_leads(view);
-    archiver->stands_by = remote_self_leads(view);
+    archiver->leads_standby_cluster = remote_self_leads(view);
     archiver->follows =
-        (up && view->pg.in_recovery && view_other_leads(view)) || archiver->stands_by;
+        (up && view->pg.in_recovery && view_other_leads(view)) || archiver->leads_standby_cluster;
     if (archiver->leader_key == 0 || archiver->leader_key != view->store.leader_create_revision)
         archiver->ledger = keys->ledger;
-    if (archiver->stands_by)
+    if (archiver->leads_standby_cluster)
         archiver->ledger = (struct archive_ledger){ .tli = 0 };
     if (archiver->leads)
-        lead(archiver, view);
-    note_demotion(archiver, view);
-    if (archiver->spool_fails || mono_diff(view->now, archiver->progress_at) > BUSY_MS)
+        update_leader_ledger(archiver, view);
+    record_demotion(archiver, view);
+    if (archiver->spool_fails || mono_diff(view->now, archiver->progress_at) > PROGRESS_TIMEOUT_MS)
         archiver->report.busy = false;
     update_gap_alarm(archiver);
     update_backlog_alarm(archiver);
     if (!up)
         archiver->scan_at = mono_min(archiver->scan_at, mono_add(view->now, SCAN_MS));
-    if (view->pg.streaming && !archiver->marked &&
+    if (view->pg.streaming && !archiver->received_marked &&
         probe_of(archiver)->facts.archive_mode == ARCHIVE_ON && archiver->follows)
         archiver->scan_at = view->now;
     if (archiver->work == NULL && !mono_before(view->now, archiver->scan_at))
@@ -405,7 +409,8 @@ void archiver_update(struct archiver *archiver, const struct view *view,
 const struct archive_ledger *archiver_ledger(const struct archiver *archiver)
 {
     bool in_use = archiver->ledger.tli != 0 || archiver->keys.ledger.tli != 0;
-    return (archiver->leads || archiver->stands_by) && in_use ? &archiver->ledger : NULL;
+    return (archiver->leads || archiver->leads_standby_cluster) && in_use ? &archiver->ledger
+                                                                          : NULL;
 }
 
 const struct archive_ledger *archiver_known_ledger(const struct archiver *archiver)

@@ -1,8 +1,9 @@
 #pragma once
-/* Keeps the WAL archive complete across failovers (cluster/archive.h). Runs beside the cycle:
+/* Keeps the WAL archive complete across failovers (cluster/archive.h). Runs outside the plans.
  *
- *   the leader        records its archiver's progress, and archives what earlier primaries left
- *   a former primary  archives its own remaining files and reports how far it is */
+ * The leader records its archiver's progress in the ledger, an etcd key, and archives the files
+ * that earlier primaries left. A former primary archives its own remaining files and reports its
+ * progress. */
 #include "cluster/archive.h"
 #include "sidecar/core/view.h"
 
@@ -22,18 +23,20 @@ void archiver_free(struct archiver *archiver);
 /* Once per cycle. */
 void archiver_update(struct archiver *archiver, const struct view *view,
                      const struct archive_keys *keys);
-/* What this member should write to etcd; NULL: nothing. */
+/* The values that this member should write to etcd; NULL: none. */
 const struct archive_ledger *archiver_ledger(const struct archiver *archiver);
 const struct archive_report *archiver_report(const struct archiver *archiver);
 
-/* The ledger as this member knows it, whoever leads. NULL: not read yet. */
+/* The ledger as this member knows it, on the leader or a standby. NULL if it has not been read
+ * yet. */
 const struct archive_ledger *archiver_known_ledger(const struct archiver *archiver);
-/* The leader has looked at the archive; see archive_ledger.foreign. */
+/* On the leader, records the newest timeline that another server has archived; see struct
+ * archive_ledger. */
 void archiver_note_foreign(struct archiver *archiver, uint32_t tli);
 
-/* Files that this member is responsible for and has not archived. */
+/* The number of files that this member is responsible for and has not archived. */
 uint64_t archiver_backlog(const struct archiver *archiver);
 uint64_t archiver_lag_s(const struct archiver *archiver);
-/* The oldest WAL that this member may have to archive for another primary; LSN_NONE: none.
- * False while that is not known. */
+/* Sets *ret_lsn to the oldest WAL that this member may have to archive for another primary, or to
+ * LSN_NONE. Returns false while that is not known. */
 bool archiver_needs(const struct archiver *archiver, lsn_t *ret_lsn);

@@ -25,18 +25,19 @@ static const char *aside_name(char buffer[LIMIT_PATH], const char *path)
     return buffer;
 }
 
-/* The directory itself, where the configured path is a symbolic link. */
-static char *real_data(char buffer[LIMIT_PATH], const struct place *place)
+/* Returns the path of the data directory, resolving the configured path if it is a symbolic
+ * link. */
+static char *real_data_path(char buffer[LIMIT_PATH], const struct place *paths)
 {
-    auto_free char *real = place->fixed ? realpath(place->data, NULL) : NULL;
-    (void)text_copy(buffer, LIMIT_PATH, real != NULL ? real : place->data);
+    auto_free char *real = paths->fixed ? realpath(paths->data, NULL) : NULL;
+    (void)text_copy(buffer, LIMIT_PATH, real != NULL ? real : paths->data);
     return buffer;
 }
 
-unsigned aside_count(const struct place *place)
+unsigned aside_count(const struct place *paths)
 {
     char parent[LIMIT_PATH], base[LIMIT_PATH];
-    char *slash = strrchr(real_data(parent, place), '/');
+    char *slash = strrchr(real_data_path(parent, paths), '/');
     (void)text_copy(base, sizeof(base), slash + 1);
     slash[1] = '\0';
     unsigned count = 0;
@@ -52,21 +53,22 @@ static bool same_volume(const char *a, const char *b)
     return stat(a, &sa) == 0 && stat(b, &sb) == 0 && sa.st_dev == sb.st_dev;
 }
 
-static bool can_have_sibling(const char *directory)
+static bool can_create_sibling_dir(const char *directory)
 {
     char parent[LIMIT_PATH];
     return same_volume(directory, path_join(parent, directory, "..")) && access(parent, W_OK) == 0;
 }
 
-/* Inside the data directory, backups would copy the old data and pg_rewind would delete it. */
-static enum err_code check_sibling(const struct place *place, struct err *err)
+/* The old data must go beside the data directory. Inside it, backups would copy the old data and
+ * pg_rewind would delete it. */
+static enum err_code check_can_move_aside(const struct place *paths, struct err *err)
 {
-    if (!place->fixed || (can_have_sibling(place->data) && !path_is_mount_point(place->data)))
+    if (!paths->fixed || (can_create_sibling_dir(paths->data) && !path_is_mount_point(paths->data)))
         return ERR_OK;
     return err_set(err, ERR_LIMIT,
                    "the old data cannot be kept beside %s, which is a mount point or has no "
                    "writable parent; copy what you need and run \"pgvigilctl reinit\"",
-                   place->data);
+                   paths->data);
 }
 
 static enum err_code move_entries(const char *from, const char *prefix, const char *to,
@@ -84,16 +86,16 @@ static enum err_code move_entries(const char *from, const char *prefix, const ch
 /* ---- directories that PGDATA links to ---- */
 
 struct linked {
-    const struct place *place;
+    const struct place *paths;
     char link[LIMIT_PATH];
-    char
-        prefix[32]; /* of the entries that are ours: another major version may share a tablespace */
-    uint64_t bytes; /* for check_linked: what will be added to the data volume */
+    char prefix[32]; /* name prefix of our entries; another major version may share a tablespace */
+    uint64_t bytes;  /* check_linked() adds the bytes that the data volume must take */
 };
 typedef enum err_code linked_fn(struct linked *linked, const char *directory, struct err *err);
 
-/* An interrupted attempt may have moved the directory already. */
-static enum err_code visit(struct linked *linked, linked_fn *fn, struct err *err)
+/* Calls `fn` for the target of the link, unless an interrupted attempt has already moved it
+ * aside. */
+static enum err_code visit_link(struct linked *linked, linked_fn *fn, struct err *err)
 {
     auto_free char *directory = path_is_link(linked->link) ? realpath(linked->link, NULL) : NULL;
     return directory == NULL || strstr(strrchr(directory, '/'), ASIDE_INFIX) != NULL
@@ -101,24 +103,24 @@ static enum err_code visit(struct linked *linked, linked_fn *fn, struct err *err
                : fn(linked, directory, err);
 }
 
-static enum err_code each_linked(struct linked *linked, linked_fn *fn, struct err *err)
+static enum err_code for_each_linked_dir(struct linked *linked, linked_fn *fn, struct err *err)
 {
     char path[LIMIT_PATH];
     auto_text struct text version = text_new(16);
-    path_join(linked->link, linked->place->data, "pg_wal");
-    enum err_code code = visit(linked, fn, err);
-    (void)file_read(path_join(path, linked->place->data, "PG_VERSION"), &version, NULL);
+    path_join(linked->link, linked->paths->data, "pg_wal");
+    enum err_code code = visit_link(linked, fn, err);
+    (void)file_read(path_join(path, linked->paths->data, "PG_VERSION"), &version, NULL);
     (void)snprintf(linked->prefix, sizeof(linked->prefix), "PG_%ld_",
                    strtol(text_str(&version), NULL, 10));
-    auto_dir DIR *dir = opendir(path_join(path, linked->place->data, "pg_tblspc"));
+    auto_dir DIR *dir = opendir(path_join(path, linked->paths->data, "pg_tblspc"));
     for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;) {
         path_join(linked->link, path, name);
-        code = visit(linked, fn, err);
+        code = visit_link(linked, fn, err);
     }
     return code;
 }
 
-static enum err_code require(const char *path, uint64_t bytes, struct err *err)
+static enum err_code require_space(const char *path, uint64_t bytes, struct err *err)
 {
     struct volume volume = volume_of(path);
     uint64_t required = space_required(volume, bytes);
@@ -132,29 +134,29 @@ static enum err_code require(const char *path, uint64_t bytes, struct err *err)
 
 static enum err_code check_linked(struct linked *linked, const char *directory, struct err *err)
 {
-    if (can_have_sibling(directory) && !same_volume(directory, place_volume(linked->place)))
-        return require(directory, tree_size(directory), err);
+    if (can_create_sibling_dir(directory) && !same_volume(directory, place_volume(linked->paths)))
+        return require_space(directory, tree_size(directory), err);
     linked->bytes += tree_size(directory);
     return ERR_OK;
 }
 
-enum err_code aside_check_room(const struct place *place, uint64_t source_bytes, struct err *err)
+enum err_code aside_check_room(const struct place *paths, uint64_t source_bytes, struct err *err)
 {
     char path[LIMIT_PATH];
-    struct linked linked = { .place = place };
+    struct linked linked = { .paths = paths };
     uint64_t bytes =
-        source_bytes != 0 ? source_bytes : tree_size(path_join(path, place->data, "base"));
-    enum err_code code = check_sibling(place, err);
+        source_bytes != 0 ? source_bytes : tree_size(path_join(path, paths->data, "base"));
+    enum err_code code = check_can_move_aside(paths, err);
     if (code == ERR_OK)
-        code = each_linked(&linked, check_linked, err);
-    return code == ERR_OK ? require(place_volume(place), bytes + linked.bytes, err) : code;
+        code = for_each_linked_dir(&linked, check_linked, err);
+    return code == ERR_OK ? require_space(place_volume(paths), bytes + linked.bytes, err) : code;
 }
 
 /* Afterwards the old data directory no longer refers to the directory that the clone will use. */
 static enum err_code move_linked(struct linked *linked, const char *directory, struct err *err)
 {
     char to[LIMIT_PATH];
-    bool sibling = can_have_sibling(directory);
+    bool sibling = can_create_sibling_dir(directory);
     enum err_code code = move_entries(directory, linked->prefix,
                                       aside_name(to, sibling ? directory : linked->link), err);
     if (code == ERR_OK)
@@ -169,28 +171,29 @@ static enum err_code move_linked(struct linked *linked, const char *directory, s
                : err_errno(err, errno, "could not create %s", linked->link);
 }
 
-/* The marker keeps a partly moved directory from being started. */
-enum err_code aside_move(const struct place *place, struct err *err)
+/* The marker file of a rewind keeps PostgreSQL from being started on a partly moved directory. */
+enum err_code aside_move(const struct place *paths, struct err *err)
 {
     char to[LIMIT_PATH], real[LIMIT_PATH];
-    struct linked linked = { .place = place };
-    enum err_code code = check_sibling(place, err);
-    aside_name(to, real_data(real, place));
+    struct linked linked = { .paths = paths };
+    enum err_code code = check_can_move_aside(paths, err);
+    aside_name(to, real_data_path(real, paths));
     if (code == ERR_OK)
-        code = file_replace(place->rewinding, "", 0, 0600, err);
+        code = file_replace(paths->rewinding, "", 0, 0600, err);
     if (code == ERR_OK)
-        code = each_linked(&linked, move_linked, err);
+        code = for_each_linked_dir(&linked, move_linked, err);
     if (code == ERR_OK)
-        code = place->fixed ? move_entries(real, "", to, err) : dir_rename(place->data, to, err);
+        code = paths->fixed ? move_entries(real, "", to, err) : dir_rename(paths->data, to, err);
     if (code != ERR_OK)
         return code;
     log_warn("moved the old data directory to %s; delete it when you no longer need it", to);
-    return file_remove(place->rewinding, err);
+    return file_remove(paths->rewinding, err);
 }
 
 /* ---- directories whose PGDATA is lost ---- */
 
-/* Every PostgreSQL process has its data directory as working directory. */
+/* Fails if a running server uses `directory`. `pattern` finds such servers in /proc, since every
+ * PostgreSQL process has its data directory as its working directory. */
 static enum err_code check_unused(const char *directory, const char *pattern, struct err *err)
 {
     glob_t found = { .gl_pathc = 0 };
@@ -225,7 +228,7 @@ static bool belongs_to_wal(const char *path, const char *name, uint64_t system_i
            (id == 0 || id == system_id);
 }
 
-enum err_code orphan_clear_wal(const struct place *place, const char *directory, uint64_t system_id,
+enum err_code orphan_clear_wal(const struct place *paths, const char *directory, uint64_t system_id,
                                struct err *err)
 {
     char path[LIMIT_PATH];
@@ -240,14 +243,14 @@ enum err_code orphan_clear_wal(const struct place *place, const char *directory,
                 "%s is not a WAL file of this cluster; move it away or configure a different waldir",
                 path);
     if (code == ERR_OK)
-        code = spool_save(place, directory, NULL, SPOOL_MOVE_ANY, err);
+        code = spool_save(paths, directory, NULL, SPOOL_MOVE_ANY, err);
     rewinddir(dir);
     for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
         code = dir_remove(path_join(path, directory, name), err);
     return code;
 }
 
-enum err_code orphan_move_tablespace(const struct place *place, const char *directory,
+enum err_code orphan_move_tablespace(const struct place *paths, const char *directory,
                                      const char *prefix, struct err *err)
 {
     char to[LIMIT_PATH], inside[LIMIT_PATH];
@@ -257,15 +260,15 @@ enum err_code orphan_move_tablespace(const struct place *place, const char *dire
     enum err_code code = check_unused(directory, "/proc/[0-9]*/cwd/pg_tblspc/*", err);
     if (code != ERR_OK)
         return code;
-    if (can_have_sibling(directory)) {
+    if (can_create_sibling_dir(directory)) {
         aside_name(to, directory);
     } else {
         char real[LIMIT_PATH];
-        code = check_sibling(place, err);
+        code = check_can_move_aside(paths, err);
         if (code == ERR_OK)
-            code = require(place_volume(place), tree_size(directory), err);
+            code = require_space(place_volume(paths), tree_size(directory), err);
         if (code == ERR_OK)
-            code = dir_make(aside_name(inside, real_data(real, place)), 0700, err);
+            code = dir_make(aside_name(inside, real_data_path(real, paths)), 0700, err);
         if (code != ERR_OK)
             return code;
         (void)snprintf(to, sizeof(to), "%.*s/tablespace.XXXXXX", LIMIT_PATH - 32, inside);

@@ -13,23 +13,23 @@
 #include "sidecar/postgres/storage/aside.h"
 #include "sidecar/postgres/storage/tree.h"
 
-enum { CALM_MS = 1000, SLACK_MS = 1000, CLOSE_MS = 100, QUERY_MS = 300000, RETRY_MS = 2000 };
-static const uint64_t little_space = UINT64_C(4)
-                                     << 30; /* WAL can fill this between two calm checks */
+enum { IDLE_MS = 1000, SLACK_MS = 1000, URGENT_MS = 100, QUERY_MS = 300000, RETRY_MS = 2000 };
+static const uint64_t low_space_bytes = UINT64_C(4)
+                                        << 30; /* WAL can fill this much between two idle checks */
 
 struct retention {
     struct postgres *pg;
     struct session *session;
     struct source *timer, *work;
-    struct mono upkeep_at; /* the archive slot is not changed before */
+    struct mono next_change_at; /* earliest time for the next change of the archive slot */
     struct storage_usage usage;
-    struct slot_usage *slots; /* of `usage` */
+    struct slot_usage *slots; /* storage for usage.slots */
     size_t slots_room;
 };
 
 struct measure_job {
     struct retention *retention;
-    struct place place;
+    struct place paths;
     struct volume data, wal;
     unsigned set_aside;
 };
@@ -39,7 +39,7 @@ static void on_executed(void *arg, const struct session_answer *answer)
     struct retention *retention = arg;
     if (answer->code == ERR_REFUSED && !text_starts_with(answer->sqlstate, "57P")) {
         log_warn("could not change a replication slot: %s", answer->err->text);
-        retention->upkeep_at = mono_add(loop_now(retention->pg->parts.loop), 10 * RETRY_MS);
+        retention->next_change_at = mono_add(loop_now(retention->pg->parts.loop), 10 * RETRY_MS);
     }
     session_close(retention->session);
     probe_look(retention->pg->probe);
@@ -48,15 +48,16 @@ static void on_executed(void *arg, const struct session_answer *answer)
 static void execute(struct retention *retention, const char *sql)
 {
     struct mono now = loop_now(retention->pg->parts.loop);
-    retention->upkeep_at = mono_add(now, RETRY_MS);
+    retention->next_change_at = mono_add(now, RETRY_MS);
     session_query(retention->session, &(struct session_query){ .sql = sql,
                                                                .deadline = mono_add(now, QUERY_MS),
                                                                .done = on_executed,
                                                                .arg = retention });
 }
 
-/* The new slot reserves no WAL until its member streams again. The checkpoint frees the space. */
-static void release(struct retention *retention, const struct slot_usage *slot)
+/* Drops and recreates the slot, so that it stops retaining WAL; the checkpoint then frees the
+ * space. A new member slot reserves no WAL until its member streams again. */
+static void release_slot(struct retention *retention, const struct slot_usage *slot)
 {
     auto_text struct text sql = text_new(1024);
     auto_free char *name = session_quote_literal(slot->name);
@@ -107,13 +108,12 @@ static uint64_t wal_keep_size(const struct postgres *postgres)
     return (uint64_t)mb << 20;
 }
 
-/* `keep_size` is wal_keep_size, or UINT64_MAX until a slot has needed it. */
+/* `keep_size` caches wal_keep_size; it is UINT64_MAX until it is first needed. */
 static void check_slot(struct retention *retention, const struct slot_usage *slot, bool ours,
                        uint64_t *keep_size)
 {
     struct volume wal = retention->usage.wal;
-    if (space_slot_pressure(wal, slot->retained, 0) ==
-        SLOT_FINE) /* saves building the parameters */
+    if (space_slot_pressure(wal, slot->retained, 0) == SLOT_FINE) /* avoids reading wal_keep_size */
         return;
     if (*keep_size == UINT64_MAX)
         *keep_size = wal_keep_size(retention->pg);
@@ -129,14 +129,15 @@ static void check_slot(struct retention *retention, const struct slot_usage *slo
                 ? "It will be released before the volume fills; repair WAL archiving"
                 : "It will be released before the volume fills; start its member to avoid a new clone");
     if (pressure == SLOT_RELEASE && ours && !session_busy(retention->session))
-        release(retention, slot);
+        release_slot(retention, slot);
 }
 
-/* True if one of our slots holds WAL back. */
+/* Returns true if one of our slots retains WAL: an inactive member slot on a primary, or any that
+ * retains more than an eighth of the free space. */
 static bool check_slots(struct retention *retention, const struct pg_facts *facts)
 {
     lsn_t end = facts->in_recovery ? facts->received : facts->location;
-    bool holds = false;
+    bool retains = false;
     uint64_t keep_size = UINT64_MAX;
     retention->usage.slots = list_reserve(retention->slots, retention->slots_room, facts->n_slots);
     for (size_t i = 0; i < facts->n_slots; i++) {
@@ -147,11 +148,11 @@ static bool check_slots(struct retention *retention, const struct pg_facts *fact
         bool reserves = slot->restart_lsn != LSN_NONE;
         memcpy(usage->name, slot->name, sizeof(usage->name));
         usage->retained = reserves && slot->restart_lsn < end ? end - slot->restart_lsn : 0;
-        holds |= (member && reserves && !slot->active && !facts->in_recovery) ||
-                 (ours && usage->retained > retention->usage.wal.free / 8);
+        retains |= (member && reserves && !slot->active && !facts->in_recovery) ||
+                   (ours && usage->retained > retention->usage.wal.free / 8);
         check_slot(retention, usage, ours, &keep_size);
     }
-    return holds;
+    return retains;
 }
 
 static void check_space(struct retention *retention)
@@ -174,13 +175,13 @@ static void check_space(struct retention *retention)
         alarm_clear(alarms, ALARM_DISK_LOW);
 }
 
-static void measure(void *arg)
+static void measure_volumes(void *arg)
 {
     struct measure_job *job = arg;
     char path[LIMIT_PATH];
-    job->data = volume_of(place_volume(&job->place));
-    job->wal = volume_of(path_join(path, job->place.data, "pg_wal"));
-    job->set_aside = aside_count(&job->place);
+    job->data = volume_of(place_volume(&job->paths));
+    job->wal = volume_of(path_join(path, job->paths.data, "pg_wal"));
+    job->set_aside = aside_count(&job->paths);
 }
 
 static void on_measured(void *arg)
@@ -195,17 +196,17 @@ static void on_measured(void *arg)
         (struct storage_usage){ .data = job->data, .wal = job->wal, .set_aside = job->set_aside };
     check_space(retention);
     alarm_clear(&postgres->alarms, ALARM_SLOT_RETENTION);
-    if (up && check_slots(retention, facts) && job->wal.free < little_space) {
+    if (up && check_slots(retention, facts) && job->wal.free < low_space_bytes) {
         probe_look(postgres->probe);
         postgres_changed(postgres);
-        source_arm_in(retention->timer, CLOSE_MS);
-    } else if (up && job->wal.free < little_space / 4) {
-        source_arm_loosely(retention->timer, CLOSE_MS, 2 * CLOSE_MS);
+        source_arm_in(retention->timer, URGENT_MS);
+    } else if (up && job->wal.free < low_space_bytes / 4) {
+        source_arm_loosely(retention->timer, URGENT_MS, 2 * URGENT_MS);
     } else {
-        source_arm_loosely(retention->timer, CALM_MS, SLACK_MS);
+        source_arm_loosely(retention->timer, IDLE_MS, SLACK_MS);
     }
     if (up && !session_busy(retention->session) &&
-        !mono_before(loop_now(postgres->parts.loop), retention->upkeep_at))
+        !mono_before(loop_now(postgres->parts.loop), retention->next_change_at))
         maintain_archive_slot(retention, facts);
 }
 
@@ -214,8 +215,8 @@ static void on_timer(void *arg)
     struct retention *retention = arg;
     struct measure_job *job = mem_struct(struct measure_job);
     job->retention = retention;
-    job->place = retention->pg->place;
-    retention->work = loop_work(retention->pg->parts.loop, measure, on_measured, free, job);
+    job->paths = retention->pg->place;
+    retention->work = loop_work(retention->pg->parts.loop, measure_volumes, on_measured, free, job);
 }
 
 struct retention *retention_new(struct postgres *postgres)

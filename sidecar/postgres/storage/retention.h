@@ -1,6 +1,6 @@
 #pragma once
-/* Watches free space, and limits the WAL that pgvigil's own replication slots retain. Users' slots only
- * raise an alarm, which is why this does not use max_slot_wal_keep_size. */
+/* Watches free space, and limits the WAL that pgvigil's own replication slots retain. Users' slots
+ * only raise an alarm, which is why this does not use max_slot_wal_keep_size. */
 #include "sidecar/core/space.h"
 
 /* On a standby, retains the WAL that the primary has not archived. */
@@ -11,5 +11,5 @@ struct retention;
 
 struct retention *retention_new(struct postgres *postgres);
 void retention_free(struct retention *retention);
-/* Everything but archive_pending. */
+/* The last measurement. The field archive_pending is not set. */
 const struct storage_usage *retention_usage(const struct retention *retention);

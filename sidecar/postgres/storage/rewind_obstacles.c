@@ -9,21 +9,22 @@
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/storage/tree.h"
 
-static const char *kept_path(char buffer[LIMIT_PATH], const struct place *place)
+static const char *kept_path(char buffer[LIMIT_PATH], const struct place *paths)
 {
-    (void)snprintf(buffer, LIMIT_PATH, "%.512s%.256s.rewind-kept", place_outside(place),
-                   strrchr(place->data, '/'));
+    (void)snprintf(buffer, LIMIT_PATH, "%.512s%.256s.rewind-kept", place_outside(paths),
+                   strrchr(paths->data, '/'));
     return buffer;
 }
 
-static bool is_servers_directory(const char *name)
+static bool is_postgres_directory(const char *name)
 {
     return strcmp(name, "base") == 0 || strcmp(name, "global") == 0 ||
            (text_starts_with(name, "pg_") && strchr(name, '.') == NULL &&
             strcmp(name, "pg_log") != 0);
 }
 
-/* Crash recovery may need the content, for example of an included configuration file. */
+/* Moves the original to `kept` and leaves a writable copy. Crash recovery may need the content, for
+ * example of an included configuration file. */
 static enum err_code replace_by_copy(const char *path, const char *kept, struct err *err)
 {
     char copy[LIMIT_PATH + 8];
@@ -35,20 +36,20 @@ static enum err_code replace_by_copy(const char *path, const char *kept, struct 
     return code == ERR_OK && copied ? dir_rename(copy, path, err) : code;
 }
 
-/* LIMIT_PATH bounds the recursion, here and in restore. */
-static enum err_code clear(const char *directory, const char *kept, struct err *err)
+/* LIMIT_PATH bounds the recursion, here and in restore_originals(). */
+static enum err_code move_obstacles(const char *directory, const char *kept, struct err *err)
 {
     char path[LIMIT_PATH], to[LIMIT_PATH];
     struct stat st;
     enum err_code code = dir_make(kept, 0700, err);
     auto_dir DIR *dir = opendir(directory);
     for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;) {
-        if (is_servers_directory(name) || lstat(path_join(path, directory, name), &st) != 0)
+        if (is_postgres_directory(name) || lstat(path_join(path, directory, name), &st) != 0)
             continue;
         path_join(to, kept, name);
         if (S_ISDIR(st.st_mode)) {
             (void)chmod(path, st.st_mode | S_IRWXU);
-            code = clear(path, to, err);
+            code = move_obstacles(path, to, err);
         } else if (S_ISLNK(st.st_mode) || access(path, W_OK) != 0) {
             code = replace_by_copy(path, to, err);
         }
@@ -57,7 +58,7 @@ static enum err_code clear(const char *directory, const char *kept, struct err *
     return code;
 }
 
-static enum err_code restore(const char *kept, const char *directory, struct err *err)
+static enum err_code restore_originals(const char *kept, const char *directory, struct err *err)
 {
     char from[LIMIT_PATH], path[LIMIT_PATH];
     struct stat st;
@@ -66,7 +67,7 @@ static enum err_code restore(const char *kept, const char *directory, struct err
     for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;) {
         path_join(path, directory, name);
         if (lstat(path_join(from, kept, name), &st) == 0 && S_ISDIR(st.st_mode)) {
-            code = restore(from, path, err);
+            code = restore_originals(from, path, err);
             continue;
         }
         code = dir_remove(path, err);
@@ -77,14 +78,14 @@ static enum err_code restore(const char *kept, const char *directory, struct err
     return code;
 }
 
-enum err_code obstacles_remove(const struct place *place, struct err *err)
+enum err_code obstacles_remove(const struct place *paths, struct err *err)
 {
     char kept[LIMIT_PATH];
-    return clear(place->data, kept_path(kept, place), err);
+    return move_obstacles(paths->data, kept_path(kept, paths), err);
 }
 
-enum err_code obstacles_restore(const struct place *place, struct err *err)
+enum err_code obstacles_restore(const struct place *paths, struct err *err)
 {
     char kept[LIMIT_PATH];
-    return restore(kept_path(kept, place), place->data, err);
+    return restore_originals(kept_path(kept, paths), paths->data, err);
 }

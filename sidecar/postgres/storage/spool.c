@@ -14,10 +14,10 @@
 
 enum { SEGMENT_NAME_LEN = 24 };
 
-const char *spool_name(const struct place *place, char ret_name[LIMIT_PATH])
+const char *spool_name(const struct place *paths, char ret_name[LIMIT_PATH])
 {
     auto_text struct text name = text_new(LIMIT_PATH - 1);
-    for (const char *c = strrchr(place->data, '/') + 1; *c != '\0'; c++) {
+    for (const char *c = strrchr(paths->data, '/') + 1; *c != '\0'; c++) {
         bool plain = isalnum((unsigned char)*c) || strchr("._-", *c) != NULL;
         text_addf(&name, plain ? "%c" : "+%02x", (unsigned char)*c);
     }
@@ -26,17 +26,18 @@ const char *spool_name(const struct place *place, char ret_name[LIMIT_PATH])
     return ret_name;
 }
 
-/* %p is not quoted, so a directory with special characters in its path is reached by a descriptor. */
-void spool_shell_path(const struct place *place, const char *name, struct text *script,
+/* %p is not quoted, so a directory with special characters in its path is opened as descriptor 9
+ * and reached through /proc. */
+void spool_shell_path(const struct place *paths, const char *name, struct text *script,
                       struct text *path)
 {
     char spool[LIMIT_PATH];
-    const char *directory = place->fixed ? place->state_dir : "..";
+    const char *directory = paths->fixed ? paths->state_dir : "..";
     const char *c = directory;
     while (*c != '\0' && (isalnum((unsigned char)*c) || strchr("/._-", *c) != NULL))
         c++;
     text_addf(path, "%s/%s/%s", *c == '\0' ? directory : "/proc/self/fd/9",
-              spool_name(place, spool), name);
+              spool_name(paths, spool), name);
     if (*c == '\0')
         return;
     text_add(script, "exec 9<'");
@@ -45,8 +46,9 @@ void spool_shell_path(const struct place *place, const char *name, struct text *
     text_add(script, "'\n");
 }
 
-/* The subshell keeps the command's traps from protecting the shell that PostgreSQL waits for.
- * pgBackRest's asynchronous mode only pushes files that are marked .ready. */
+/* The command runs in a subshell, so that its signal traps do not apply to the shell that
+ * PostgreSQL waits for. pgBackRest's asynchronous mode is turned off, because it only pushes files
+ * that are marked .ready. */
 void archive_shell_command(const char *command, const char *path, const char *name, struct text *to)
 {
     text_add(to, "(export PGBACKREST_ARCHIVE_ASYNC=n\n");
@@ -64,10 +66,10 @@ void archive_shell_command(const char *command, const char *path, const char *na
     text_add(to, "\n)");
 }
 
-static const char *spool_path(char buffer[LIMIT_PATH], const struct place *place)
+static const char *spool_path(char buffer[LIMIT_PATH], const struct place *paths)
 {
     char name[LIMIT_PATH];
-    return path_join(buffer, place_outside(place), spool_name(place, name));
+    return path_join(buffer, place_outside(paths), spool_name(paths, name));
 }
 
 static const char *status_path(char buffer[LIMIT_PATH], const char *wal, const char *name,
@@ -78,7 +80,7 @@ static const char *status_path(char buffer[LIMIT_PATH], const char *wal, const c
     return path_join(buffer, wal, relative);
 }
 
-static DIR *open_status(const char *wal)
+static DIR *open_archive_status(const char *wal)
 {
     char path[LIMIT_PATH];
     return opendir(status_path(path, wal, "", ""));
@@ -98,19 +100,19 @@ static bool next_file(DIR *dir, const char *suffix, char ret_name[WAL_NAME_MAX])
     return false;
 }
 
-static void keep_first(char first[WAL_NAME_MAX], const char *name)
+static void keep_lowest_name(char first[WAL_NAME_MAX], const char *name)
 {
     if (first[0] == '\0' || strcmp(name, first) < 0)
         (void)text_copy(first, WAL_NAME_MAX, name);
 }
 
-static void note_file(const struct spool_question *question, const char *name, bool ready,
-                      struct spool_scan *scan)
+static void record_file(const struct spool_question *query, const char *name, bool ready,
+                        struct spool_scan *scan)
 {
     struct wal_file file;
-    if (question->segment_size == 0 || !wal_file_parse(name, question->segment_size, &file))
+    if (query->segment_size == 0 || !wal_file_parse(name, query->segment_size, &file))
         return;
-    if (file.tli == question->tli && file.segment < scan->oldest_of_timeline)
+    if (file.tli == query->tli && file.segment < scan->oldest_of_timeline)
         scan->oldest_of_timeline = file.segment;
     if (ready && file.segment == WAL_HISTORY)
         scan->history_ready = true;
@@ -118,40 +120,40 @@ static void note_file(const struct spool_question *question, const char *name, b
         scan->oldest_ready_segment = file.segment;
 }
 
-/* pg_wal comes first, so that a file that is being saved is seen at least once. */
-void spool_scan(const struct place *place, const struct spool_question *question,
+/* pg_wal is scanned before the spool, so that a file that is being saved is seen at least once. */
+void spool_scan(const struct place *paths, const struct spool_question *query,
                 struct spool_scan *ret_scan)
 {
     char wal[LIMIT_PATH], path[LIMIT_PATH], name[WAL_NAME_MAX], first[WAL_NAME_MAX] = "";
     struct spool_scan scan = { .oldest_ready_segment = UINT64_MAX,
                                .oldest_of_timeline = UINT64_MAX };
     struct stat st;
-    auto_dir DIR *status = open_status(path_join(wal, place->data, "pg_wal"));
+    auto_dir DIR *status = open_archive_status(path_join(wal, paths->data, "pg_wal"));
     scan.readable = status != NULL;
     for (; next_file(status, ".ready", name); scan.ready++) {
-        keep_first(scan.oldest_ready, name);
-        note_file(question, name, true, &scan);
+        keep_lowest_name(scan.oldest_ready, name);
+        record_file(query, name, true, &scan);
     }
     if (scan.ready > 0 && stat(status_path(path, wal, scan.oldest_ready, ".ready"), &st) == 0)
         scan.oldest_ready_age_s = clock_wall().ms / 1000 - st.st_mtime;
-    auto_dir DIR *spool = opendir(spool_path(path, place));
+    auto_dir DIR *spool = opendir(spool_path(path, paths));
     scan.readable &= spool != NULL || file_is_absent(path);
     for (; next_file(spool, "", name); scan.spooled++) {
-        keep_first(strcmp(name, question->after) > 0 ? scan.next_spooled : first, name);
-        note_file(question, name, false, &scan);
+        keep_lowest_name(strcmp(name, query->after) > 0 ? scan.next_spooled : first, name);
+        record_file(query, name, false, &scan);
     }
     if (scan.next_spooled[0] == '\0')
         memcpy(scan.next_spooled, first, sizeof(first));
     *ret_scan = scan;
 }
 
-void spool_newest_complete(const struct place *place, char ret_name[WAL_NAME_MAX])
+void spool_newest_complete(const struct place *paths, char ret_name[WAL_NAME_MAX])
 {
     static const char *const suffixes[] = { ".ready", ".done" };
     char wal[LIMIT_PATH], name[WAL_NAME_MAX];
     ret_name[0] = '\0';
     for (size_t i = 0; i < 2; i++) {
-        auto_dir DIR *status = open_status(path_join(wal, place->data, "pg_wal"));
+        auto_dir DIR *status = open_archive_status(path_join(wal, paths->data, "pg_wal"));
         while (next_file(status, suffixes[i], name))
             if (strlen(name) == SEGMENT_NAME_LEN && strcmp(name, ret_name) > 0)
                 memcpy(ret_name, name, sizeof(name));
@@ -179,7 +181,7 @@ enum err_code wal_mark_done(const char *wal, const char *name, struct err *err)
     if (name != NULL)
         return mark_done(wal, name, err);
     enum err_code code = ERR_OK;
-    auto_dir DIR *status = open_status(wal);
+    auto_dir DIR *status = open_archive_status(wal);
     while (code == ERR_OK && next_file(status, ".ready", next))
         code = mark_done(wal, next, err);
     return code;
@@ -204,15 +206,15 @@ void wal_mark_received(const char *wal, uint64_t segment_size, uint64_t end)
             (void)file_replace_soon(done, "", 0, 0600, NULL);
 }
 
-/* A copy is preferred because pg_rewind may read segments before the redo point. A hard link would be
- * overwritten when PostgreSQL recycles the segment. */
-static enum err_code save(const struct place *place, const char *wal, const char *name,
-                          const char *redo, struct err *err)
+/* A copy is preferred because pg_rewind may read segments before the redo point. A hard link would
+ * be overwritten when PostgreSQL recycles the segment. */
+static enum err_code save_file(const struct place *paths, const char *wal, const char *name,
+                               const char *redo, struct err *err)
 {
     char spool[LIMIT_PATH], from[LIMIT_PATH], to[LIMIT_PATH];
     if (file_is_absent(path_join(from, wal, name)))
         return mark_done(wal, name, err);
-    enum err_code code = dir_make(spool_path(spool, place), 0700, err);
+    enum err_code code = dir_make(spool_path(spool, paths), 0700, err);
     if (code != ERR_OK)
         return code;
     path_join(to, spool, name);
@@ -230,26 +232,26 @@ static enum err_code save(const struct place *place, const char *wal, const char
     return code == ERR_OK ? mark_done(wal, name, err) : code;
 }
 
-enum err_code spool_save(const struct place *place, const char *wal, const char *name,
+enum err_code spool_save(const struct place *paths, const char *wal, const char *name,
                          const char *redo, struct err *err)
 {
     char next[WAL_NAME_MAX];
     /* The name may come from a scan during pg_rewind, which copies the source's .ready files. */
     if (name != NULL)
-        return wal_is_ready(wal, name) ? save(place, wal, name, redo, err) : ERR_OK;
+        return wal_is_ready(wal, name) ? save_file(paths, wal, name, redo, err) : ERR_OK;
     enum err_code code = ERR_OK;
-    auto_dir DIR *status = open_status(wal);
+    auto_dir DIR *status = open_archive_status(wal);
     if (status == NULL && errno != ENOENT && errno != ENOTDIR)
         return err_errno(err, errno, "cannot look for unarchived WAL in %s/archive_status", wal);
     while (code == ERR_OK && next_file(status, ".ready", next))
-        code = save(place, wal, next, redo, err);
+        code = save_file(paths, wal, next, redo, err);
     return code;
 }
 
-enum err_code spool_remove(const struct place *place, const char *name, struct err *err)
+enum err_code spool_remove(const struct place *paths, const char *name, struct err *err)
 {
     char spool[LIMIT_PATH], path[LIMIT_PATH];
-    enum err_code code = file_remove(path_join(path, spool_path(spool, place), name), err);
+    enum err_code code = file_remove(path_join(path, spool_path(spool, paths), name), err);
     (void)rmdir(spool); /* succeeds after the last file */
     return code;
 }

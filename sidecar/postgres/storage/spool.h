@@ -1,16 +1,17 @@
 #pragma once
-/* WAL files that wait to be archived: those marked .ready in pg_wal, and those in the spool,
- * <data>.unarchived. A standby deletes .ready files at a restartpoint, and a rewind or clone replaces
- * pg_wal, so a former primary saves them in the spool.
- * Everything but spool_name and the two shell functions blocks: thread pool only. */
+/* WAL files that are not archived yet: those marked .ready in pg_wal, and those in the spool,
+ * <data>.unarchived. A standby deletes .ready files at a restartpoint, and a rewind or clone
+ * replaces pg_wal, so a former primary saves them in the spool. All functions except spool_name()
+ * and the two that build shell text block: thread pool only. */
 #include "base/text.h"
 #include "cluster/archive.h"
 #include "sidecar/postgres/datadir/place.h"
 
 /* The spool's directory name. It is safe to substitute for %p without quoting. */
-const char *spool_name(const struct place *place, char ret_name[LIMIT_PATH]);
-/* The path of a spooled file for %p. Adds to `script` what must run before it is used. */
-void spool_shell_path(const struct place *place, const char *name, struct text *script,
+const char *spool_name(const struct place *paths, char ret_name[LIMIT_PATH]);
+/* Appends the path of a spooled file, for %p, to `path`. Appends the shell commands that must run
+ * before it is used to `script`. */
+void spool_shell_path(const struct place *paths, const char *name, struct text *script,
                       struct text *path);
 /* archive_command or restore_command with %p and %f substituted, to be run in PGDATA. */
 void archive_shell_command(const char *command, const char *path, const char *name,
@@ -29,26 +30,30 @@ struct spool_scan {
     int64_t oldest_ready_age_s;
     uint64_t oldest_ready_segment; /* UINT64_MAX: none */
     bool history_ready;
-    char next_spooled[WAL_NAME_MAX]; /* the first after question.after, wrapping around */
-    uint64_t oldest_of_timeline;     /* ready or spooled; UINT64_MAX: none */
+    /* The first spooled file that sorts after `after`, wrapping around. */
+    char next_spooled[WAL_NAME_MAX];
+    /* Oldest ready or spooled segment of `tli`; UINT64_MAX: none. */
+    uint64_t oldest_of_timeline;
 };
 
-void spool_scan(const struct place *place, const struct spool_question *question,
+void spool_scan(const struct place *paths, const struct spool_question *query,
                 struct spool_scan *ret_scan);
 /* The newest segment that is marked .ready or .done; "" if there is none. */
-void spool_newest_complete(const struct place *place, char ret_name[WAL_NAME_MAX]);
+void spool_newest_complete(const struct place *paths, char ret_name[WAL_NAME_MAX]);
 
-/* Saves a .ready file of the directory `wal` in the spool and marks it .done. When space is short, a
- * segment whose name sorts before `redo` is moved instead of copied. NULL `name`: all .ready files. */
+/* Saves a .ready file of the directory `wal` in the spool and marks it .done. When space is short,
+ * a segment whose name sorts before `redo` is moved instead of copied. NULL `name`: all .ready
+ * files. */
 #define SPOOL_MOVE_ANY "G" /* as `redo`: sorts after every segment */
-enum err_code spool_save(const struct place *place, const char *wal, const char *name,
+enum err_code spool_save(const struct place *paths, const char *wal, const char *name,
                          const char *redo, struct err *err);
-enum err_code spool_remove(const struct place *place, const char *name, struct err *err);
+enum err_code spool_remove(const struct place *paths, const char *name, struct err *err);
 
-/* NULL `name`: all .ready files. */
+/* Marks a .ready file as .done, or all .ready files if `name` is NULL. */
 enum err_code wal_mark_done(const char *wal, const char *name, struct err *err);
 enum err_code wal_mark_ready(const char *wal, const char *name, struct err *err);
 bool wal_is_ready(const char *wal, const char *name);
-/* On a standby: marks the segments before `end` that have no status as .done. pg_basebackup and pg_rewind
- * leave such segments, and after a promotion PostgreSQL would archive them a second time. */
+/* On a standby: marks the segments before `end` that have no status as .done. pg_basebackup and
+ * pg_rewind leave such segments, and after a promotion PostgreSQL would archive them a second
+ * time. */
 void wal_mark_received(const char *wal, uint64_t segment_size, uint64_t end);

@@ -52,7 +52,8 @@ static bool copy_content(const char *from, const char *to)
     for (ssize_t sent; (sent = sendfile(out, in, NULL, 1 << 24)) != 0;)
         if (sent < 0 && errno != EINTR)
             return false;
-    /* PostgreSQL recycles a WAL segment by renaming and then overwriting it. */
+    /* Check that the source still exists: PostgreSQL recycles a WAL segment by renaming and then
+     * overwriting it. */
     return fsync(out) == 0 && file_exists(from);
 }
 
@@ -67,7 +68,8 @@ enum err_code file_copy(const char *from, const char *to, struct err *err)
     return code;
 }
 
-/* The copy belongs to this user, and PostgreSQL refuses its own key file if others may read it. */
+/* The copy is owned by this user, and PostgreSQL refuses a key file that it owns if others may read
+ * it. A copy of another user's file therefore gets mode 0400. */
 static enum err_code copy_entry(const char *from, const char *to, struct err *err)
 {
     char target[LIMIT_PATH] = "";

@@ -1,5 +1,6 @@
 #pragma once
-/* Measuring, copying and moving files and directory trees. Everything here blocks: thread pool only. */
+/* Measuring, copying and moving files and directory trees. Everything here blocks: thread pool
+ * only. */
 #include <dirent.h>
 #include <stdint.h>
 

@@ -12,9 +12,10 @@
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/storage/tree.h"
 
-/* The position in the first page of a complete segment, and the one that its name stands for. */
-static bool read_start(const char *directory, const char *name, uint64_t segment_size,
-                       lsn_t *ret_found, lsn_t *ret_named)
+/* Returns the page address in the first page of a complete segment, and the LSN that the segment's
+ * name indicates. */
+static bool read_start_lsn(const char *directory, const char *name, uint64_t segment_size,
+                           lsn_t *ret_found, lsn_t *ret_named)
 {
     struct {
         uint16_t magic;
@@ -39,13 +40,13 @@ static bool read_start(const char *directory, const char *name, uint64_t segment
 bool wal_segment_is_current(const char *directory, const char *name, uint64_t segment_size)
 {
     lsn_t found, named;
-    return read_start(directory, name, segment_size, &found, &named) && found == named;
+    return read_start_lsn(directory, name, segment_size, &found, &named) && found == named;
 }
 
 bool wal_segment_is_spare(const char *directory, const char *name, uint64_t segment_size)
 {
     lsn_t found, named;
-    return read_start(directory, name, segment_size, &found, &named) && found != named;
+    return read_start_lsn(directory, name, segment_size, &found, &named) && found != named;
 }
 
 void wal_remove_blank(const char *directory, uint64_t segment_size, lsn_t after)
@@ -54,7 +55,7 @@ void wal_remove_blank(const char *directory, uint64_t segment_size, lsn_t after)
     lsn_t found, named;
     auto_dir DIR *dir = opendir(directory);
     for (const char *name; (name = dir_next(dir)) != NULL;)
-        if (read_start(directory, name, segment_size, &found, &named) && found == LSN_NONE &&
+        if (read_start_lsn(directory, name, segment_size, &found, &named) && found == LSN_NONE &&
             named > after)
             (void)unlink(path_join(path, directory, name));
 }
@@ -74,15 +75,16 @@ static enum err_code zero_from(const char *path, uint64_t offset, uint64_t size,
     return ERR_OK;
 }
 
-/* The first record past `end` goes last, so a trim that was interrupted is found to be due again. */
-enum err_code wal_trim(const struct place *place, uint32_t tli, uint64_t segment_size, lsn_t end,
+/* The first record past `end` is erased last, so that an interrupted trim is detected and
+ * repeated. */
+enum err_code wal_trim(const struct place *paths, uint32_t tli, uint64_t segment_size, lsn_t end,
                        struct err *err)
 {
     char wal[LIMIT_PATH], path[LIMIT_PATH], last[WAL_NAME_MAX];
     const struct wal_file first = { tli, end / segment_size };
     struct wal_file file;
     enum err_code code = ERR_OK;
-    auto_dir DIR *dir = opendir(path_join(wal, place->data, "pg_wal"));
+    auto_dir DIR *dir = opendir(path_join(wal, paths->data, "pg_wal"));
     if (dir == NULL)
         return err_set(err, ERR_SYSTEM, "could not open %s: %s", wal, strerror(errno));
     for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
@@ -97,11 +99,11 @@ enum err_code wal_trim(const struct place *place, uint32_t tli, uint64_t segment
     return zero_from(path, end % segment_size, segment_size, err);
 }
 
-enum err_code wal_backup_start(const struct place *place, lsn_t *ret_start, struct err *err)
+enum err_code wal_backup_start(const struct place *paths, lsn_t *ret_start, struct err *err)
 {
     char path[LIMIT_PATH], position[LSN_TEXT_MAX];
     auto_text struct text label = text_new(LIMIT_FILE);
-    enum err_code code = file_read(path_join(path, place->data, "backup_label"), &label, err);
+    enum err_code code = file_read(path_join(path, paths->data, "backup_label"), &label, err);
     if (code != ERR_OK)
         return code;
     if (sscanf(text_str(&label), "START WAL LOCATION: %19s", position) != 1 ||

@@ -12,8 +12,8 @@
 #include "sidecar/postgres/storage/tree.h"
 #include "sidecar/postgres/storage/wal_files.h"
 
-/* Only pg_wal is sure to be on the WAL's file system. pg_rewind removes whatever the source lacks there,
- * except paths that contain ".DS_Store". */
+/* Only pg_wal is sure to be on the WAL's file system. pg_rewind removes files there that the source
+ * lacks, except paths that contain ".DS_Store". */
 static const char pin_directory[] = "pg_wal/pgvigil_pins.DS_Store";
 
 static bool is_segment_name(const char *name)
@@ -21,18 +21,19 @@ static bool is_segment_name(const char *name)
     return strlen(name) == 24 && strspn(name, "0123456789ABCDEF") == 24;
 }
 
-void wal_pin(const struct place *place)
+void wal_pin(const struct place *paths)
 {
     char wal[LIMIT_PATH], pins[LIMIT_PATH], from[LIMIT_PATH], to[LIMIT_PATH];
-    (void)mkdir(path_join(pins, place->data, pin_directory), 0700);
-    auto_dir DIR *dir = opendir(path_join(wal, place->data, "pg_wal"));
+    (void)mkdir(path_join(pins, paths->data, pin_directory), 0700);
+    auto_dir DIR *dir = opendir(path_join(wal, paths->data, "pg_wal"));
     for (const char *name; (name = dir_next(dir)) != NULL;)
         if (is_segment_name(name) &&
             link(path_join(from, wal, name), path_join(to, pins, name)) != 0)
             continue; /* pinned already, just removed, or the file system has no links */
 }
 
-/* A checkpoint may have recycled a pinned segment. Under its new name it would be overwritten. */
+/* A checkpoint may have recycled a pinned segment. PostgreSQL would overwrite it under its new
+ * name, so remove that name. */
 static enum err_code remove_recycled(const char *wal, uint64_t segment_size, struct err *err)
 {
     char path[LIMIT_PATH];
@@ -46,15 +47,15 @@ static enum err_code remove_recycled(const char *wal, uint64_t segment_size, str
     return code;
 }
 
-enum err_code wal_pin_restore(const struct place *place, uint64_t segment_size, lsn_t from,
+enum err_code wal_pin_restore(const struct place *paths, uint64_t segment_size, lsn_t from,
                               lsn_t to, struct err *err)
 {
     char wal[LIMIT_PATH], pins[LIMIT_PATH], pin[LIMIT_PATH], path[LIMIT_PATH];
     struct wal_file file;
-    auto_dir DIR *dir = opendir(path_join(pins, place->data, pin_directory));
+    auto_dir DIR *dir = opendir(path_join(pins, paths->data, pin_directory));
     if (dir == NULL || segment_size == 0)
         return ERR_OK;
-    enum err_code code = remove_recycled(path_join(wal, place->data, "pg_wal"), segment_size, err);
+    enum err_code code = remove_recycled(path_join(wal, paths->data, "pg_wal"), segment_size, err);
     for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;) {
         bool wanted = wal_file_parse(name, segment_size, &file) &&
                       file.segment >= from / segment_size && file.segment < to / segment_size;
@@ -68,8 +69,8 @@ enum err_code wal_pin_restore(const struct place *place, uint64_t segment_size, 
 /* ---- a running server ---- */
 
 struct pin_job {
-    struct wal_pins *pins; /* for the loop only */
-    struct place place;
+    struct wal_pins *pins; /* not to be used in the worker thread */
+    struct place paths;
     bool pin;
 };
 
@@ -78,9 +79,9 @@ static void run_job(void *arg)
     const struct pin_job *job = arg;
     char pins[LIMIT_PATH];
     if (job->pin)
-        wal_pin(&job->place);
+        wal_pin(&job->paths);
     else
-        (void)dir_remove(path_join(pins, job->place.data, pin_directory), NULL);
+        (void)dir_remove(path_join(pins, job->paths.data, pin_directory), NULL);
 }
 
 static void on_job_done(void *arg)
@@ -90,19 +91,19 @@ static void on_job_done(void *arg)
     free(job);
 }
 
-void wal_pins_update(struct wal_pins *pins, struct loop *loop, const struct place *place,
+void wal_pins_update(struct wal_pins *pins, struct loop *loop, const struct place *paths,
                      const struct view *view)
 {
     bool primary = view_is_primary(view);
     bool safe = lease_left_ms(&view->lease, view->now) > view->policy.ttl_ms / 2;
     bool pin = primary && !safe && view->policy.use_rewind && !pins->pinned;
-    bool settled = view->pg.state == PG_UP && (primary ? safe : replay_streams(view));
-    if (view->pg.state == PG_DOWN) /* a rewind may leave some */
+    bool healthy = view->pg.state == PG_UP && (primary ? safe : replay_streams(view));
+    if (view->pg.state == PG_DOWN) /* a rewind may leave pins behind */
         pins->pinned = pins->dropped = false;
-    if (pins->work != NULL || !(pin || (settled && !pins->dropped)))
+    if (pins->work != NULL || !(pin || (healthy && !pins->dropped)))
         return;
     struct pin_job *job = mem_struct(struct pin_job);
-    *job = (struct pin_job){ .pins = pins, .place = *place, .pin = pin };
+    *job = (struct pin_job){ .pins = pins, .paths = *paths, .pin = pin };
     pins->pinned = pin;
     pins->dropped = !pin;
     pins->work = loop_work(loop, run_job, on_job_done, free, job);
