@@ -7,43 +7,43 @@
 
 static const char comment[] = " # pgvigil: until the password is set\n";
 
-static const char *trust_path(char buffer[LIMIT_PATH], const struct place *place)
+static const char *trust_path(char buffer[LIMIT_PATH], const struct place *paths)
 {
-    return path_join(buffer, place->state_dir, "bootstrap_trust");
+    return path_join(buffer, paths->state_dir, "bootstrap_trust");
 }
 
-char *bootstrap_trust_line(const struct place *place, const struct config_login *superuser)
+char *bootstrap_trust_line(const struct place *paths, const struct config_login *superuser)
 {
     if (superuser->password == NULL || text_equal(superuser->channel_binding, "require") ||
         strpbrk(superuser->username, "\"\r\n") != NULL)
         return NULL;
     struct text line = text_new(LIMIT_PATH);
-    bool socket = place->local_host[0] == '/';
+    bool socket = paths->local_host[0] == '/';
     text_addf(&line, "%s all \"%s\" %strust%s", socket ? "local" : "host", superuser->username,
               socket ? "" : "samehost ", comment);
     return text_take(&line);
 }
 
-enum err_code bootstrap_trust_begin(const struct place *place, const char *line, struct err *err)
+enum err_code bootstrap_trust_begin(const struct place *paths, const char *line, struct err *err)
 {
     char path[LIMIT_PATH];
-    trust_path(path, place);
+    trust_path(path, paths);
     return line == NULL ? file_remove(path, err)
                         : file_replace(path, line, strlen(line), 0600, err);
 }
 
-bool bootstrap_trust_is_on(const struct place *place)
+bool bootstrap_trust_is_on(const struct place *paths)
 {
     char path[LIMIT_PATH];
-    return file_exists(trust_path(path, place));
+    return file_exists(trust_path(path, paths));
 }
 
-static enum err_code set_first_line(const struct place *place, const char *line, struct err *err)
+static enum err_code set_first_line(const struct place *paths, const char *line, struct err *err)
 {
     char path[LIMIT_PATH];
     auto_text struct text old = text_new(LIMIT_FILE);
     auto_text struct text hba = text_new(LIMIT_FILE + LIMIT_PATH);
-    enum err_code code = file_read(path_join(path, place->conf_dir, "pg_hba.conf"), &old, err);
+    enum err_code code = file_read(path_join(path, paths->conf_dir, "pg_hba.conf"), &old, err);
     if (code != ERR_OK)
         return code == ERR_NOT_FOUND ? ERR_OK : code;
     const char *rest = text_str(&old);
@@ -55,20 +55,20 @@ static enum err_code set_first_line(const struct place *place, const char *line,
     return file_replace(path, text_str(&hba), hba.len, 0600, err);
 }
 
-enum err_code bootstrap_trust_apply(const struct place *place, struct err *err)
+enum err_code bootstrap_trust_apply(const struct place *paths, struct err *err)
 {
     char path[LIMIT_PATH];
     auto_text struct text line = text_new(LIMIT_PATH);
-    if (!bootstrap_trust_is_on(place))
+    if (!bootstrap_trust_is_on(paths))
         return ERR_OK;
-    enum err_code code = file_read(trust_path(path, place), &line, err);
-    return code == ERR_OK ? set_first_line(place, text_str(&line), err) : code;
+    enum err_code code = file_read(trust_path(path, paths), &line, err);
+    return code == ERR_OK ? set_first_line(paths, text_str(&line), err) : code;
 }
 
-enum err_code bootstrap_trust_end(const struct place *place, struct err *err)
+enum err_code bootstrap_trust_end(const struct place *paths, struct err *err)
 {
-    if (!bootstrap_trust_is_on(place))
+    if (!bootstrap_trust_is_on(paths))
         return ERR_OK;
-    enum err_code code = set_first_line(place, "", err);
-    return code == ERR_OK ? bootstrap_trust_begin(place, NULL, err) : code;
+    enum err_code code = set_first_line(paths, "", err);
+    return code == ERR_OK ? bootstrap_trust_begin(paths, NULL, err) : code;
 }

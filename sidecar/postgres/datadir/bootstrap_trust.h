@@ -1,16 +1,18 @@
 #pragma once
-/* Restored data have the passwords of their source. Until the sidecar has set the configured one, the first
- * line of pg_hba.conf lets it in from this host without one. <state_dir>/bootstrap_trust holds that line for
- * as long as it is needed. Everything but bootstrap_trust_line blocks: thread pool only. */
+/* A restored data directory has the passwords of its source. Until the sidecar has set the
+ * configured password, a trust line at the top of pg_hba.conf lets it connect from this host.
+ * <state_dir>/bootstrap_trust holds that line for as long as it is needed. All functions except
+ * bootstrap_trust_line block, and must run in the thread pool. */
 #include "sidecar/postgres/datadir/place.h"
 
-/* Heap; NULL if the login does not depend on a password, or would refuse a server that asks for none. */
-char *bootstrap_trust_line(const struct place *place, const struct config_login *superuser);
+/* Returns the trust line, which the caller frees. Returns NULL if the login does not use a
+ * password, or would refuse a server that asks for none. */
+char *bootstrap_trust_line(const struct place *paths, const struct config_login *superuser);
 
-/* `line` NULL: none is needed. */
-enum err_code bootstrap_trust_begin(const struct place *place, const char *line, struct err *err);
-bool bootstrap_trust_is_on(const struct place *place);
-/* After pg_hba.conf was written: puts the line in, if one is needed. */
-enum err_code bootstrap_trust_apply(const struct place *place, struct err *err);
-/* Removes it permanently. The caller reloads the server. */
-enum err_code bootstrap_trust_end(const struct place *place, struct err *err);
+/* Records `line` for bootstrap_trust_apply. NULL means that no trust line is needed. */
+enum err_code bootstrap_trust_begin(const struct place *paths, const char *line, struct err *err);
+bool bootstrap_trust_is_on(const struct place *paths);
+/* Inserts the trust line, if one is recorded. Call after pg_hba.conf was written. */
+enum err_code bootstrap_trust_apply(const struct place *paths, struct err *err);
+/* Removes the trust line and its record. The caller reloads the server. */
+enum err_code bootstrap_trust_end(const struct place *paths, struct err *err);

@@ -25,8 +25,8 @@ const char *control_state_name(enum control_state state)
 
 enum { VALUE_MAX = 128 };
 
-/* The value behind "<label>:" at the beginning of a line. */
-static bool find(const char *output, const char *label, char ret_value[VALUE_MAX])
+/* Finds the line that starts with "<label>:" and copies its value. */
+static bool find_value(const char *output, const char *label, char ret_value[VALUE_MAX])
 {
     size_t len = strlen(label);
     for (const char *line = output; line != NULL; line = strchr(line, '\n')) {
@@ -45,104 +45,104 @@ static bool find(const char *output, const char *label, char ret_value[VALUE_MAX
     return false;
 }
 
-/* A parse that goes on after the first fault and tells of that one only. */
-struct reading {
+/* Parser state. After the first error, later fields are skipped, and only that error is
+ * reported. */
+struct parser {
     const char *output;
     enum err_code code;
     struct err *err;
 };
 
-static bool take(struct reading *reading, const char *label, char ret_value[VALUE_MAX])
+static bool read_value(struct parser *parser, const char *label, char ret_value[VALUE_MAX])
 {
-    if (reading->code != ERR_OK)
+    if (parser->code != ERR_OK)
         return false;
-    if (find(reading->output, label, ret_value))
+    if (find_value(parser->output, label, ret_value))
         return true;
-    reading->code = err_set(reading->err, ERR_PROTOCOL, "pg_controldata: missing line '%s'", label);
+    parser->code = err_set(parser->err, ERR_PROTOCOL, "pg_controldata: missing line '%s'", label);
     return false;
 }
 
-static void bad(struct reading *reading, const char *label, const char *value)
+static void set_invalid_value(struct parser *parser, const char *label, const char *value)
 {
-    reading->code =
-        err_set(reading->err, ERR_PROTOCOL, "pg_controldata: %s: invalid value '%s'", label, value);
+    parser->code =
+        err_set(parser->err, ERR_PROTOCOL, "pg_controldata: %s: invalid value '%s'", label, value);
 }
 
-static uint64_t take_number(struct reading *reading, const char *label)
+static uint64_t read_number(struct parser *parser, const char *label)
 {
     char value[VALUE_MAX];
     char *end;
-    if (!take(reading, label, value))
+    if (!read_value(parser, label, value))
         return 0;
     unsigned long long number = strtoull(value, &end, 10);
     if (end == value || *end != '\0')
-        bad(reading, label, value);
+        set_invalid_value(parser, label, value);
     return number;
 }
 
-static lsn_t take_lsn(struct reading *reading, const char *label)
+static lsn_t read_lsn(struct parser *parser, const char *label)
 {
     char value[VALUE_MAX];
     lsn_t lsn = LSN_NONE;
-    if (take(reading, label, value) && !lsn_parse(value, &lsn))
-        bad(reading, label, value);
+    if (read_value(parser, label, value) && !lsn_parse(value, &lsn))
+        set_invalid_value(parser, label, value);
     return lsn;
 }
 
-static enum control_state take_state(struct reading *reading)
+static enum control_state read_state(struct parser *parser)
 {
     static const char label[] = "Database cluster state";
     char value[VALUE_MAX];
-    if (!take(reading, label, value))
+    if (!read_value(parser, label, value))
         return CONTROL_STARTING_UP;
     for (size_t i = 0; i < CONTROL_STATE_MAX; i++)
         if (strcmp(value, state_names[i]) == 0)
             return (enum control_state)i;
-    bad(reading, label, value);
+    set_invalid_value(parser, label, value);
     return CONTROL_STARTING_UP;
 }
 
-/* Lines that older or newer servers may lack. */
-static bool has_value(const char *output, const char *label, const char *unwanted)
+/* For optional lines, which some versions lack. Returns whether the line exists and its value
+ * differs from `unwanted`. */
+static bool has_other_value(const char *output, const char *label, const char *unwanted)
 {
     char value[VALUE_MAX];
-    return find(output, label, value) && strcmp(value, unwanted) != 0;
+    return find_value(output, label, value) && strcmp(value, unwanted) != 0;
 }
 
-static void take_settings(struct reading *reading, struct controldata *control)
+static void read_settings(struct parser *parser, struct controldata *control)
 {
-    control->max_connections = (int64_t)take_number(reading, "max_connections setting");
-    control->max_worker_processes = (int64_t)take_number(reading, "max_worker_processes setting");
-    control->max_wal_senders = (int64_t)take_number(reading, "max_wal_senders setting");
-    control->max_prepared_transactions =
-        (int64_t)take_number(reading, "max_prepared_xacts setting");
-    control->max_locks_per_transaction =
-        (int64_t)take_number(reading, "max_locks_per_xact setting");
-    control->wal_log_hints = has_value(reading->output, "wal_log_hints setting", "off");
-    control->data_checksums = has_value(reading->output, "Data page checksum version", "0");
+    control->max_connections = (int64_t)read_number(parser, "max_connections setting");
+    control->max_worker_processes = (int64_t)read_number(parser, "max_worker_processes setting");
+    control->max_wal_senders = (int64_t)read_number(parser, "max_wal_senders setting");
+    control->max_prepared_transactions = (int64_t)read_number(parser, "max_prepared_xacts setting");
+    control->max_locks_per_transaction = (int64_t)read_number(parser, "max_locks_per_xact setting");
+    control->wal_log_hints = has_other_value(parser->output, "wal_log_hints setting", "off");
+    control->data_checksums = has_other_value(parser->output, "Data page checksum version", "0");
 }
 
 enum err_code controldata_parse(const char *output, struct controldata *ret, struct err *err)
 {
-    struct reading reading = { .output = output, .code = ERR_OK, .err = err };
+    struct parser parser = { .output = output, .code = ERR_OK, .err = err };
     struct controldata control = { .version = 0 };
-    control.version = (int)take_number(&reading, "pg_control version number");
-    control.system_id = take_number(&reading, "Database system identifier");
-    control.state = take_state(&reading);
-    control.checkpoint = take_lsn(&reading, "Latest checkpoint location");
-    control.redo = take_lsn(&reading, "Latest checkpoint's REDO location");
-    control.checkpoint_tli = (uint32_t)take_number(&reading, "Latest checkpoint's TimeLineID");
-    control.minimum_recovery_end = take_lsn(&reading, "Minimum recovery ending location");
+    control.version = (int)read_number(&parser, "pg_control version number");
+    control.system_id = read_number(&parser, "Database system identifier");
+    control.state = read_state(&parser);
+    control.checkpoint = read_lsn(&parser, "Latest checkpoint location");
+    control.redo = read_lsn(&parser, "Latest checkpoint's REDO location");
+    control.checkpoint_tli = (uint32_t)read_number(&parser, "Latest checkpoint's TimeLineID");
+    control.minimum_recovery_end = read_lsn(&parser, "Minimum recovery ending location");
     control.minimum_recovery_tli =
-        (uint32_t)take_number(&reading, "Min recovery ending loc's timeline");
-    control.in_backup = has_value(output, "Backup start location", "0/0");
-    control.segment_size = take_number(&reading, "Bytes per WAL segment");
-    if (reading.code == ERR_OK && control.segment_size == 0)
-        bad(&reading, "Bytes per WAL segment", "0");
-    take_settings(&reading, &control);
-    if (reading.code == ERR_OK)
+        (uint32_t)read_number(&parser, "Min recovery ending loc's timeline");
+    control.in_backup = has_other_value(output, "Backup start location", "0/0");
+    control.segment_size = read_number(&parser, "Bytes per WAL segment");
+    if (parser.code == ERR_OK && control.segment_size == 0)
+        set_invalid_value(&parser, "Bytes per WAL segment", "0");
+    read_settings(&parser, &control);
+    if (parser.code == ERR_OK)
         *ret = control;
-    return reading.code;
+    return parser.code;
 }
 
 static bool recovery_end_is_later(const struct controldata *control)

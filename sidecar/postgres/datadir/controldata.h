@@ -1,6 +1,6 @@
 #pragma once
-/* What pg_controldata says of a data directory (LC_ALL=C), as far as we use it. The tool is run
- * through the guard by whoever wants to know; the reading of its output is here, and pure. */
+/* Parses the output of pg_controldata (LC_ALL=C). The callers run the program through the guard;
+ * there is no I/O here. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -37,21 +37,21 @@ struct controldata {
     int64_t max_wal_senders;
     int64_t max_prepared_transactions;
     int64_t max_locks_per_transaction;
-    int version; /* pg_control version number: 1300 is 13 to 17's form; for a person */
+    int version; /* pg_control version number, such as 1300; informational */
 };
 
-/* ERR_PROTOCOL names the line that is missing or makes no sense. */
+/* Errors: ERR_PROTOCOL, which names the missing or invalid line. */
 enum err_code controldata_parse(const char *output, struct controldata *ret, struct err *err);
 
 const char *control_state_name(enum control_state state);
 
-/* Where the directory's WAL surely ends, and on which timeline: the checkpoint, or the minimum
- * recovery end where that is later (patroni-compat 1.7). */
+/* These return the position that the directory's WAL is known to reach, and its timeline: the
+ * latest checkpoint, or the minimum recovery point if that is later, as in Patroni. */
 lsn_t controldata_position(const struct controldata *control);
 uint32_t controldata_timeline(const struct controldata *control);
-/* Shut down, or shut down in recovery. */
+/* Returns whether the state is "shut down" or "shut down in recovery". */
 bool controldata_clean(const struct controldata *control);
-/* It last ran as primary. */
+/* Returns whether the server last ran as a primary. */
 bool controldata_was_primary(const struct controldata *control);
 /* The first WAL segment that crash recovery needs; "" if the control file was not read. */
 void controldata_redo_file(const struct controldata *control, char ret_name[WAL_NAME_MAX]);

@@ -23,79 +23,85 @@ static bool exists_in(const char *directory, const char *name)
     return file_exists(path_join(path, directory, name));
 }
 
-static enum data_dir broken(struct datadir *dir, const char *what, const char *path)
+static enum data_dir report_broken(struct datadir *dir, const char *problem, const char *path)
 {
-    snprintf(dir->trouble, sizeof(dir->trouble), "%.200s %s", path, what);
+    snprintf(dir->trouble, sizeof(dir->trouble), "%.200s %s", path, problem);
     return DATA_DIR_BROKEN;
 }
 
-static enum data_dir without_data(const struct place *place, struct datadir *dir)
+static enum data_dir classify_without_data(const struct place *paths, struct datadir *dir)
 {
-    const char *waiting = fill_waiting(place);
-    dir->staged = waiting == place->fresh_data;
+    const char *waiting = fill_waiting(paths);
+    dir->staged = waiting == paths->fresh_data;
     return waiting != NULL ? DATA_DIR_FRESH : DATA_DIR_EMPTY;
 }
 
-/* It may be a partial copy, or the only whole one: neither started nor replaced. */
-static enum data_dir in_doubt(const struct place *place, struct datadir *dir, const char *sign)
+/* The directory may be a partial copy or the only complete one, so it is neither started nor
+ * replaced. */
+static enum data_dir report_possibly_incomplete(const struct place *paths, struct datadir *dir,
+                                                const char *marker_file)
 {
     snprintf(dir->trouble, sizeof(dir->trouble),
              "%.150s may be incomplete: a clone or bootstrap was interrupted, and its files have "
              "changed since. If you have put whole data there, remove %.200s",
-             place->data, sign);
+             paths->data, marker_file);
     return DATA_DIR_BROKEN;
 }
 
-/* The contents are read before the marker: it is written before them and removed after them. */
-static enum data_dir classify(const struct place *place, struct datadir *dir)
+/* The contents are read before the marker, because the marker is written before them and removed
+ * after them. */
+static enum data_dir classify_data_dir(const struct place *paths, struct datadir *dir)
 {
     char path[LIMIT_PATH];
-    bool vacant = true;
+    bool empty = true;
     struct err err = { .code = ERR_OK };
 
-    const char *obstacle = data_dir_obstacle(place->data);
+    const char *obstacle = data_dir_obstacle(paths->data);
     if (obstacle != NULL)
-        return broken(dir, obstacle, place->data);
-    if (!place->fixed && data_dir_is_fixed(place->data))
-        return broken(dir,
-                      "has become a mount point or symbolic link, or its parent is not "
-                      "writable for this user; undo that or restart the sidecar",
-                      place->data);
-    if (!place->fixed && !path_has_writable_parent(place->data))
-        return broken(dir,
-                      "cannot be replaced because its parent directory is not writable; check "
-                      "the volume and its mount options",
-                      place->data);
-    if (fill_is_vacant(place, &vacant, &err) != ERR_OK) {
+        return report_broken(dir, obstacle, paths->data);
+    if (!paths->fixed && data_dir_is_fixed(paths->data))
+        return report_broken(dir,
+                             "has become a mount point or symbolic link, or its parent is not "
+                             "writable for this user; undo that or restart the sidecar",
+                             paths->data);
+    if (!paths->fixed && !path_has_writable_parent(paths->data))
+        return report_broken(
+            dir,
+            "cannot be replaced because its parent directory is not writable; check "
+            "the volume and its mount options",
+            paths->data);
+    if (fill_is_vacant(paths, &empty, &err) != ERR_OK) {
         snprintf(dir->trouble, sizeof(dir->trouble), "%s", err.text);
         return DATA_DIR_BROKEN;
     }
-    enum marker marker = marker_read(place);
+    enum marker marker = marker_read(paths);
     if (marker == MARKER_UNREADABLE)
-        return broken(dir,
-                      "cannot be read, so it is not known whether the data directory is complete; "
-                      "check the owner, permissions and volume of its directory",
-                      marker_path(path, place));
+        return report_broken(
+            dir,
+            "cannot be read, so it is not known whether the data directory is complete; "
+            "check the owner, permissions and volume of its directory",
+            marker_path(path, paths));
     if (marker == MARKER_OUTDATED)
-        return in_doubt(place, dir, marker_path(path, place));
-    if (vacant || marker != MARKER_NONE)
-        return without_data(place, dir);
-    if (place->fixed && file_exists(place->fresh))
-        return in_doubt(place, dir, place->fresh);
-    if ((dir->manual_restore = manual_restore_sign(place)) != NULL)
-        return broken(dir, "was restored by hand and is left untouched", place->data);
-    if (!exists_in(place->data, "PG_VERSION") || !exists_in(place->data, "global/pg_control"))
-        return broken(dir,
-                      "is not empty and is not a PostgreSQL data directory; move its contents "
-                      "elsewhere",
-                      place->data);
-    if (access(place->data, R_OK | W_OK | X_OK) != 0)
-        return broken(dir, "is not writable; check its owner, permissions and mount options",
-                      place->data);
+        return report_possibly_incomplete(paths, dir, marker_path(path, paths));
+    if (empty || marker != MARKER_NONE)
+        return classify_without_data(paths, dir);
+    if (paths->fixed && file_exists(paths->fresh))
+        return report_possibly_incomplete(paths, dir, paths->fresh);
+    if ((dir->manual_restore = manual_restore_sign(paths)) != NULL)
+        return report_broken(dir, "was restored by hand and is left untouched", paths->data);
+    if (!exists_in(paths->data, "PG_VERSION") || !exists_in(paths->data, "global/pg_control"))
+        return report_broken(
+            dir,
+            "is not empty and is not a PostgreSQL data directory; move its contents "
+            "elsewhere",
+            paths->data);
+    if (access(paths->data, R_OK | W_OK | X_OK) != 0)
+        return report_broken(dir, "is not writable; check its owner, permissions and mount options",
+                             paths->data);
     return DATA_DIR_VALID;
 }
 
-static int read_major(const char *directory)
+static int read_major_version(const char *directory)
 {
     char path[LIMIT_PATH];
     auto_text struct text text = text_new(LIMIT_NAME);
@@ -105,82 +111,83 @@ static int read_major(const char *directory)
     return major > 0 && major < 100 ? (int)major : 0;
 }
 
-void datadir_look(const struct place *place, struct datadir *ret)
+void datadir_look(const struct place *paths, struct datadir *ret)
 {
     struct datadir dir = { .dir = DATA_DIR_UNKNOWN };
-    dir.dir = classify(place, &dir);
-    dir.major =
-        dir.dir == DATA_DIR_EMPTY ? 0 : read_major(dir.staged ? place->fresh_data : place->data);
+    dir.dir = classify_data_dir(paths, &dir);
+    dir.major = dir.dir == DATA_DIR_EMPTY
+                    ? 0
+                    : read_major_version(dir.staged ? paths->fresh_data : paths->data);
     if (dir.dir == DATA_DIR_VALID) {
-        dir.standby_signal = exists_in(place->data, "standby.signal");
+        dir.standby_signal = exists_in(paths->data, "standby.signal");
         dir.restoring =
-            exists_in(place->data, "recovery.signal") && file_exists(place->post_bootstrap);
-        dir.backup_label = exists_in(place->data, "backup_label");
-        dir.rewinding = file_exists(place->rewinding);
-        spool_newest_complete(place, dir.newest_segment);
-        conf_state_read(place, &dir.conf);
+            exists_in(paths->data, "recovery.signal") && file_exists(paths->post_bootstrap);
+        dir.backup_label = exists_in(paths->data, "backup_label");
+        dir.rewinding = file_exists(paths->rewinding);
+        spool_newest_complete(paths, dir.newest_segment);
+        conf_state_read(paths, &dir.conf);
     }
     *ret = dir;
 }
 
-/* The number alone may be any process's by now; a postmaster works in its PGDATA. */
-enum err_code datadir_check_unused(const struct place *place, struct err *err)
+/* The PID may have been reused, so the process counts only if its working directory is PGDATA. */
+enum err_code datadir_check_unused(const struct place *paths, struct err *err)
 {
     char path[LIMIT_PATH];
     struct stat data;
-    struct stat works_in;
+    struct stat process_cwd;
     auto_text struct text pid_file = text_new(LIMIT_FILE);
-    if (file_is_absent(path_join(path, place->data, "postmaster.pid")))
+    if (file_is_absent(path_join(path, paths->data, "postmaster.pid")))
         return ERR_OK;
     enum err_code code = file_read(path, &pid_file, err);
     if (code != ERR_OK)
         return code == ERR_NOT_FOUND ? ERR_OK : code;
-    long pid = labs(strtol(text_str(&pid_file), NULL, 10)); /* negative: without a postmaster */
+    long pid = labs(strtol(text_str(&pid_file), NULL, 10)); /* negative in single-user mode */
     (void)snprintf(path, sizeof(path), "/proc/%ld/cwd", pid);
-    if (stat(place->data, &data) != 0 || stat(path, &works_in) != 0 ||
-        data.st_dev != works_in.st_dev || data.st_ino != works_in.st_ino)
+    if (stat(paths->data, &data) != 0 || stat(path, &process_cwd) != 0 ||
+        data.st_dev != process_cwd.st_dev || data.st_ino != process_cwd.st_ino)
         return ERR_OK;
     return err_set(err, ERR_CONFLICT,
                    "process %ld is using %s but was not started by pgvigil; stop it (a "
                    "paused Patroni leaves PostgreSQL running)",
-                   pid, place->data);
+                   pid, paths->data);
 }
 
-char *datadir_config(const struct place *place)
+char *datadir_config(const struct place *paths)
 {
     char path[LIMIT_PATH];
     struct text text = text_new(LIMIT_HTTP_BODY);
-    if (file_read(path_join(path, place->data, DATADIR_DYNAMIC), &text, NULL) == ERR_OK)
+    if (file_read(path_join(path, paths->data, DATADIR_DYNAMIC), &text, NULL) == ERR_OK)
         return text_take(&text);
     text_done(&text);
     return NULL;
 }
 
-static enum err_code read_history(const struct place *place, uint32_t tli, struct text *text,
+static enum err_code read_history(const struct place *paths, uint32_t tli, struct text *text,
                                   struct err *err)
 {
     char name[64];
     char path[LIMIT_PATH];
     snprintf(name, sizeof(name), "pg_wal/%08X.history", tli);
-    return tli == 1 ? ERR_OK : file_read(path_join(path, place->data, name), text, err);
+    return tli == 1 ? ERR_OK : file_read(path_join(path, paths->data, name), text, err);
 }
 
-enum err_code datadir_history(const struct place *place, uint32_t tli, struct timeline *ret,
+enum err_code datadir_history(const struct place *paths, uint32_t tli, struct timeline *ret,
                               struct err *err)
 {
     auto_text struct text text = text_new(TIMELINE_FILE_MAX);
-    enum err_code code = read_history(place, tli, &text, err);
+    enum err_code code = read_history(paths, tli, &text, err);
     return code == ERR_OK ? timeline_parse(tli, text_str(&text), ret, err) : code;
 }
 
-char *datadir_history_file(const struct place *place, uint32_t tli)
+char *datadir_history_file(const struct place *paths, uint32_t tli)
 {
     auto_text struct text text = text_new(TIMELINE_FILE_MAX);
-    return read_history(place, tli, &text, NULL) == ERR_OK ? text_take(&text) : NULL;
+    return read_history(paths, tli, &text, NULL) == ERR_OK ? text_take(&text) : NULL;
 }
 
-/* Of two timelines that share a segment the later one's file holds all of it. */
-static uint32_t timeline_of(const struct timeline *timeline, lsn_t segment_end)
+/* If two timelines share a segment, the later timeline's file has all of its WAL. */
+static uint32_t segment_timeline(const struct timeline *timeline, lsn_t segment_end)
 {
     for (size_t i = 0; i < timeline->n; i++)
         if (timeline->entries[i].switch_at >= segment_end)
@@ -188,24 +195,24 @@ static uint32_t timeline_of(const struct timeline *timeline, lsn_t segment_end)
     return timeline->tli;
 }
 
-enum err_code datadir_wal_end(const struct place *place, const struct controldata *control,
+enum err_code datadir_wal_end(const struct place *paths, const struct controldata *control,
                               struct wal_end *ret_end, struct err *err)
 {
     char wal[LIMIT_PATH], path[LIMIT_PATH], name[WAL_NAME_MAX];
     uint64_t size = control->segment_size;
-    lsn_t start = control->redo; /* after pg_rewind, that is the source's */
+    lsn_t start = control->redo; /* after pg_rewind, this is the source's redo point */
     struct timeline timeline;
     struct stat st;
-    enum err_code code = wal_backup_start(place, &start, err);
+    enum err_code code = wal_backup_start(paths, &start, err);
     if (code == ERR_OK || code == ERR_NOT_FOUND)
-        code = datadir_history(place, controldata_timeline(control), &timeline, err);
+        code = datadir_history(paths, controldata_timeline(control), &timeline, err);
     if (code != ERR_OK)
         return code;
-    path_join(wal, place->data, "pg_wal");
+    path_join(wal, paths->data, "pg_wal");
     *ret_end = (struct wal_end){ .position = start - start % size };
     for (;; ret_end->position += size) {
         lsn_t at = ret_end->position;
-        wal_file_name((struct wal_file){ timeline_of(&timeline, at + size), at / size }, size,
+        wal_file_name((struct wal_file){ segment_timeline(&timeline, at + size), at / size }, size,
                       name);
         if (!wal_segment_is_current(wal, name, size))
             return ERR_OK;

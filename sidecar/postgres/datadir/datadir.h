@@ -1,5 +1,6 @@
 #pragma once
-/* Looks at the data directory and what lies beside it (thread pool). Classifies, changes nothing. */
+/* Inspects and classifies the data directory and the files beside it, without changing them. For
+ * use in the thread pool. */
 #include <stdbool.h>
 
 #include "cluster/sync_state.h"
@@ -12,44 +13,45 @@
 struct datadir {
     enum data_dir dir;
     int major;   /* from PG_VERSION; 0: not known */
-    bool staged; /* DATA_DIR_FRESH: in place.fresh_data, not yet in place.data */
+    bool staged; /* with DATA_DIR_FRESH: the new cluster is still in the staging directory */
     bool standby_signal;
-    bool restoring; /* bootstrap.<method> made these data, and their recovery has not ended */
-    /* A copy that was never started: pg_control speaks of the server it was taken of. */
+    bool restoring; /* created by bootstrap.<method>, and its recovery has not finished */
+    /* The copy was never started, so pg_control describes the server that it was taken from. */
     bool backup_label;
-    bool rewinding;                    /* pg_rewind began and did not end: only a clone may go on */
-    char newest_segment[WAL_NAME_MAX]; /* that is marked .ready or .done */
-    char trouble[512];                 /* DATA_DIR_BROKEN: what is wrong and the way out */
+    bool rewinding; /* pg_rewind was interrupted, so only a clone can repair the data */
+    char newest_segment[WAL_NAME_MAX]; /* the newest that is marked .ready or .done */
+    char trouble[512];                 /* with DATA_DIR_BROKEN: the problem and its remedy */
     const char *manual_restore;        /* DATA_DIR_BROKEN: see manual_restore_sign() */
-    struct conf_state conf;            /* what postgresql.conf says of what we write into it */
+    struct conf_state conf;            /* the state that pgvigil has recorded in postgresql.conf */
 };
 
 /* Blocks: call it in the thread pool. */
-void datadir_look(const struct place *place, struct datadir *ret);
+void datadir_look(const struct place *paths, struct datadir *ret);
 
-/* G3 binds who takes the lock. A postmaster that was there before us does not: Patroni in pause leaves its own
- * running. Only for who knows that none of ours runs. Blocks.
- * Errors: ERR_CONFLICT. */
-enum err_code datadir_check_unused(const struct place *place, struct err *err);
+/* Checks that no unmanaged postmaster is using the data directory. The lock (G3) does not exclude
+ * one that was started earlier, such as the one that a paused Patroni leaves running. The caller
+ * must know that the guard has no child. Blocks. Errors: ERR_CONFLICT. */
+enum err_code datadir_check_unused(const struct place *paths, struct err *err);
 
-/* The store's `config` as it was last seen by whoever ran these data, Patroni included; heap; NULL: not there.
- * Blocks. */
-char *datadir_config(const struct place *place);
+/* Returns the copy of etcd's /config that pgvigil or Patroni last saved in the data directory, or
+ * NULL. The caller frees it. Blocks. */
+char *datadir_config(const struct place *paths);
 
 /* The history of a timeline from <data>/pg_wal. Timeline 1 has none. Blocks.
  * Errors: ERR_NOT_FOUND (not there yet), ERR_PROTOCOL, ERR_SYSTEM. */
-enum err_code datadir_history(const struct place *place, uint32_t tli, struct timeline *ret,
+enum err_code datadir_history(const struct place *paths, uint32_t tli, struct timeline *ret,
                               struct err *err);
 
-/* The text of that file; heap; NULL: it cannot be read. Blocks. */
-char *datadir_history_file(const struct place *place, uint32_t tli);
+/* Returns the text of a timeline's history file, or NULL if it cannot be read. The caller frees it.
+ * Blocks. */
+char *datadir_history_file(const struct place *paths, uint32_t tli);
 
 struct wal_end {
-    lsn_t position;    /* the beginning of the first segment that is not there */
-    int64_t changed_s; /* when the others were last written, for example by restore_command */
+    lsn_t position;    /* the start of the first missing segment */
+    int64_t changed_s; /* latest modification time of the segments before it */
 };
 
-/* Where the files in <data>/pg_wal end that recovery needs from its start on. Blocks.
- * Errors: as datadir_history. */
-enum err_code datadir_wal_end(const struct place *place, const struct controldata *control,
+/* Finds the end of the consecutive segments in <data>/pg_wal, from the point where recovery starts.
+ * Blocks. Errors: as for datadir_history. */
+enum err_code datadir_wal_end(const struct place *paths, const struct controldata *control,
                               struct wal_end *ret_end, struct err *err);

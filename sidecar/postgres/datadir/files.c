@@ -15,7 +15,7 @@ const char *path_join(char *buffer, const char *directory, const char *name)
 {
     int len = snprintf(buffer, LIMIT_PATH, "%s/%s", directory, name);
     if (len < 0 || len >= LIMIT_PATH)
-        buffer[0] = '\0'; /* opens nothing */
+        buffer[0] = '\0'; /* an empty path makes any use of it fail */
     return buffer;
 }
 
@@ -34,12 +34,12 @@ static enum err_code write_all(int fd, const char *path, const char *content, si
 {
     size_t at = 0;
     while (at < len) {
-        ssize_t put = write(fd, content + at, len - at);
-        if (put < 0 && errno == EINTR)
+        ssize_t written = write(fd, content + at, len - at);
+        if (written < 0 && errno == EINTR)
             continue;
-        if (put < 0)
+        if (written < 0)
             return err_errno(err, errno, "cannot write %s", path);
-        at += (size_t)put;
+        at += (size_t)written;
     }
     return ERR_OK;
 }
@@ -72,7 +72,7 @@ enum err_code dir_sync_system(const char *path, struct err *err)
     return ERR_OK;
 }
 
-/* What is to be put in place, and how surely. */
+/* The new contents of a file, and whether to fsync them. */
 struct content {
     const char *bytes;
     size_t len;
@@ -80,7 +80,8 @@ struct content {
     bool durable;
 };
 
-static enum err_code write_beside(const char *path, const struct content *content, struct err *err)
+static enum err_code write_and_rename(const char *path, const struct content *content,
+                                      struct err *err)
 {
     char temporary[LIMIT_PATH + 8];
     snprintf(temporary, sizeof(temporary), "%s.tmp", path);
@@ -102,12 +103,13 @@ static enum err_code write_beside(const char *path, const struct content *conten
     return ERR_OK;
 }
 
-static enum err_code replace(const char *path, const struct content *content, struct err *err)
+static enum err_code replace_if_changed(const char *path, const struct content *content,
+                                        struct err *err)
 {
     char parent[LIMIT_PATH];
     if (has_content(path, content->bytes, content->len, content->mode))
         return ERR_OK;
-    enum err_code code = write_beside(path, content, err);
+    enum err_code code = write_and_rename(path, content, err);
     return code == ERR_OK && content->durable ? dir_fsync(parent_of(path, parent), err) : code;
 }
 
@@ -115,14 +117,14 @@ enum err_code file_replace(const char *path, const char *content, size_t len, mo
                            struct err *err)
 {
     const struct content durable = { content, len, mode, true };
-    return replace(path, &durable, err);
+    return replace_if_changed(path, &durable, err);
 }
 
 enum err_code file_replace_soon(const char *path, const char *content, size_t len, mode_t mode,
                                 struct err *err)
 {
-    const struct content soon = { content, len, mode, false };
-    return replace(path, &soon, err);
+    const struct content unsynced = { content, len, mode, false };
+    return replace_if_changed(path, &unsynced, err);
 }
 
 enum err_code file_remove(const char *path, struct err *err)

@@ -1,6 +1,7 @@
 #pragma once
-/* Files and directories, for use in the thread pool only: every function here may block. Whatever
- * replaces something does it by temporary file, fsync, rename, fsync of the directory. */
+/* File and directory operations. All of them may block, so they are for the thread pool only. A
+ * file is replaced atomically: write a temporary file, fsync it, rename it, and fsync the
+ * directory. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
@@ -14,31 +15,31 @@
 enum err_code file_replace(const char *path, const char *content, size_t len, mode_t mode,
                            struct err *err);
 
-/* The same without waiting for the disk: after a crash of the node either may be there. */
+/* Like file_replace, but without fsync. After a host crash, either version may be there. */
 enum err_code file_replace_soon(const char *path, const char *content, size_t len, mode_t mode,
                                 struct err *err);
 
-/* Missing is fine. */
+/* A missing file is not an error. */
 enum err_code file_remove(const char *path, struct err *err);
 bool file_exists(const char *path);
-/* Not the opposite: after any other error, such as EACCES or EIO, both are false. */
+/* Not the negation of file_exists: after an error such as EACCES or EIO, both return false. */
 bool file_is_absent(const char *path);
 
 enum err_code dir_fsync(const char *path, struct err *err);
-/* All that was written on the directory's file system, by whomever. */
+/* Flushes the whole file system that contains `path` (syncfs). */
 enum err_code dir_sync_system(const char *path, struct err *err);
-/* Missing parents are not made; an existing directory is fine. */
+/* Does not create missing parents. An existing directory is not an error. */
 enum err_code dir_make(const char *path, mode_t mode, struct err *err);
-/* The same, with its missing parents. */
+/* Like dir_make, but also creates missing parents. */
 enum err_code dir_make_all(const char *path, mode_t mode, struct err *err);
-/* Nothing in it but "." and ".."; a missing directory is empty. */
+/* A missing directory counts as empty. */
 enum err_code dir_is_empty(const char *path, bool *ret_empty, struct err *err);
-/* Everything below and the directory itself; does not follow links, does not leave the file system.
- * Missing is fine. */
+/* Removes the directory recursively, without following links or crossing file systems. A missing
+ * directory is not an error. */
 enum err_code dir_remove(const char *path, struct err *err);
-/* Renames and makes it durable. */
+/* Renames, and fsyncs both parent directories. */
 enum err_code dir_rename(const char *from, const char *to, struct err *err);
 
-/* "<directory>/<name>" in the caller's buffer of LIMIT_PATH bytes; a path that does not fit is a fault
- * of the configuration that place_init has refused. Returns the buffer. */
+/* Writes "<directory>/<name>" to `buffer`, which has LIMIT_PATH bytes, and returns it. A path that
+ * does not fit gives ""; place_init rejects configured paths that are long enough for that. */
 const char *path_join(char *buffer, const char *directory, const char *name);

@@ -14,22 +14,22 @@
 
 enum { PRIVATE_FILE = 0600, PRIVATE_DIR = 0700 };
 
-static const char mark_text[] = "This directory was made by pgvigil and is deleted by it.\n";
+static const char marker_text[] = "This directory was made by pgvigil and is deleted by it.\n";
 
-/* Ours, or nothing of anybody's. */
-static enum err_code check_owner(const struct place *place, struct err *err)
+/* Succeeds if the staging directory has pgvigil's marker file, or is empty or missing. */
+static enum err_code check_created_by_pgvigil(const struct place *paths, struct err *err)
 {
     bool empty = true;
-    if (file_exists(place->fresh_mark))
+    if (file_exists(paths->fresh_mark))
         return ERR_OK;
-    enum err_code code = dir_is_empty(place->fresh, &empty, err);
+    enum err_code code = dir_is_empty(paths->fresh, &empty, err);
     if (code == ERR_OK && !empty)
         return err_set(err, ERR_REFUSED, "%s was not created by pgvigil; move it elsewhere",
-                       place->fresh);
+                       paths->fresh);
     return code;
 }
 
-/* ---- what lies elsewhere ---- */
+/* ---- linked WAL directories and tablespaces ---- */
 
 static enum err_code remove_entries(const char *directory, const char *prefix, struct err *err)
 {
@@ -47,7 +47,7 @@ static enum err_code remove_entries(const char *directory, const char *prefix, s
     return code;
 }
 
-/* Another major version may have its data in the same place: only PG_<ours>_… goes. */
+/* Another major version may share a tablespace, so only this version's PG_<major>_* is removed. */
 static enum err_code remove_tablespaces(const char *data, struct err *err)
 {
     char path[LIMIT_PATH];
@@ -78,7 +78,8 @@ static enum err_code remove_linked_wal(const char *data, struct err *err)
     return linked ? remove_entries(wal, "", err) : ERR_OK;
 }
 
-/* Initdb and pg_basebackup want the places that it has elsewhere empty. */
+/* Also empties the linked WAL directory and tablespaces, because initdb and pg_basebackup require
+ * them to be empty. */
 static enum err_code remove_with_links(const char *data, struct err *err)
 {
     enum err_code code = remove_tablespaces(data, err);
@@ -87,7 +88,7 @@ static enum err_code remove_with_links(const char *data, struct err *err)
     return code == ERR_OK ? dir_remove(data, err) : code;
 }
 
-static void tell_link(const char *directory, const char *name)
+static void warn_about_kept_link(const char *directory, const char *name)
 {
     char link[LIMIT_PATH];
     char target[LIMIT_PATH];
@@ -99,15 +100,16 @@ static void tell_link(const char *directory, const char *name)
                  link, (int)len, target);
 }
 
-/* A plain copy of a backup has links to the backup's own tablespaces. */
+/* Keeps the targets of links, because a plain copy of a backup links to the backup's own
+ * tablespaces. */
 static enum err_code remove_without_links(const char *data, struct err *err)
 {
     char links[LIMIT_PATH];
     DIR *dir = opendir(path_join(links, data, "pg_tblspc"));
-    tell_link(data, "pg_wal");
+    warn_about_kept_link(data, "pg_wal");
     if (dir != NULL) {
         for (const struct dirent *entry = readdir(dir); entry != NULL; entry = readdir(dir))
-            tell_link(links, entry->d_name);
+            warn_about_kept_link(links, entry->d_name);
         closedir(dir);
     }
     return dir_remove(data, err);
@@ -115,15 +117,17 @@ static enum err_code remove_without_links(const char *data, struct err *err)
 
 /* ---- <data>.new ---- */
 
-/* There while <data>.new/data is the work of initdb or pg_basebackup. In it: the tablespaces that
- * pg_basebackup fills, which it does before it links to them. */
-static const char *own_path(char *buffer, const struct place *place)
+/* The file "own" exists while initdb or pg_basebackup is responsible for <data>.new/data. It lists
+ * the tablespace directories, because pg_basebackup populates them before it links to them. */
+static const char *tablespace_list_path(char *buffer, const struct place *paths)
 {
-    return path_join(buffer, place->fresh, "own");
+    return path_join(buffer, paths->fresh, "own");
 }
 
-/* "/space/PG_17_": what begins with PG_17_ in /space. */
-static const char *split_folder(const char *line, size_t len, char ret_directory[LIMIT_PATH])
+/* Splits a line such as "/space/PG_17_" into the directory "/space" and the name prefix "PG_17_",
+ * which it returns. Returns NULL for an invalid line. */
+static const char *split_tablespace_line(const char *line, size_t len,
+                                         char ret_directory[LIMIT_PATH])
 {
     (void)snprintf(ret_directory, LIMIT_PATH, "%.*s", (int)len, line);
     char *slash = strrchr(ret_directory, '/');
@@ -134,14 +138,14 @@ static const char *split_folder(const char *line, size_t len, char ret_directory
     return slash + 1;
 }
 
-static enum err_code remove_expected(const char *own, struct err *err)
+static enum err_code remove_listed_tablespaces(const char *own, struct err *err)
 {
     char directory[LIMIT_PATH];
     auto_text struct text folders = text_new(LIMIT_FILE);
     enum err_code code = file_read(own, &folders, err);
     for (const char *line = text_str(&folders); *line != '\0' && code == ERR_OK;) {
         size_t len = strcspn(line, "\n");
-        const char *prefix = split_folder(line, len, directory);
+        const char *prefix = split_tablespace_line(line, len, directory);
         if (prefix != NULL)
             code = remove_entries(directory, prefix, err);
         line += len + (line[len] == '\n');
@@ -149,126 +153,127 @@ static enum err_code remove_expected(const char *own, struct err *err)
     return code;
 }
 
-static enum err_code remove_fresh_data(const struct place *place, struct err *err)
+static enum err_code remove_staged_data(const struct place *paths, struct err *err)
 {
     char own[LIMIT_PATH];
-    if (!file_exists(own_path(own, place)))
-        return remove_without_links(place->fresh_data, err);
-    enum err_code code = remove_expected(own, err);
+    if (!file_exists(tablespace_list_path(own, paths)))
+        return remove_without_links(paths->fresh_data, err);
+    enum err_code code = remove_listed_tablespaces(own, err);
     if (code == ERR_OK)
-        code = remove_linked_wal(place->fresh_data, err);
+        code = remove_linked_wal(paths->fresh_data, err);
     if (code == ERR_OK)
-        code = remove_without_links(place->fresh_data, err);
+        code = remove_without_links(paths->fresh_data, err);
     return code == ERR_OK ? file_remove(own, err) : code;
 }
 
-enum err_code fresh_expect(const struct place *place, const char *folders, struct err *err)
+enum err_code fresh_expect(const struct place *paths, const char *folders, struct err *err)
 {
     char path[LIMIT_PATH];
     auto_text struct text empty_ones = text_new(LIMIT_FILE);
     for (const char *line = folders; *line != '\0';) {
         bool empty = false;
         size_t len = strcspn(line, "\n");
-        if (split_folder(line, len, path) != NULL && dir_is_empty(path, &empty, NULL) == ERR_OK &&
-            empty)
+        if (split_tablespace_line(line, len, path) != NULL &&
+            dir_is_empty(path, &empty, NULL) == ERR_OK && empty)
             text_addf(&empty_ones, "%.*s\n", (int)len, line);
         line += len + (line[len] == '\n');
     }
-    return file_replace(own_path(path, place), text_str(&empty_ones), empty_ones.len, PRIVATE_FILE,
-                        err);
+    return file_replace(tablespace_list_path(path, paths), text_str(&empty_ones), empty_ones.len,
+                        PRIVATE_FILE, err);
 }
 
-enum err_code fresh_begin(const struct place *place, bool own, struct err *err)
+enum err_code fresh_begin(const struct place *paths, bool own, struct err *err)
 {
     char path[LIMIT_PATH];
-    enum err_code code = remove_fresh_data(place, err);
-    return code == ERR_OK && own ? file_replace(own_path(path, place), "", 0, PRIVATE_FILE, err)
-                                 : code;
-}
-
-enum err_code fresh_remove(const struct place *place, struct err *err)
-{
-    char removed[LIMIT_PATH];
-    enum err_code code = check_owner(place, err);
-    if (code == ERR_OK)
-        code = file_remove(place->fresh_done, err);
-    if (code == ERR_OK)
-        code = remove_fresh_data(place, err);
-    if (code == ERR_OK)
-        code = remove_with_links(path_join(removed, place->fresh, "removed"), err);
-    /* The mark goes last. */
-    return code == ERR_OK ? dir_remove(place->fresh, err) : code;
-}
-
-static enum err_code make_marked(const struct place *place, struct err *err)
-{
-    enum err_code code = dir_make_all(place->fresh, PRIVATE_DIR, err);
-    return code == ERR_OK
-               ? file_replace(place->fresh_mark, mark_text, strlen(mark_text), PRIVATE_FILE, err)
+    enum err_code code = remove_staged_data(paths, err);
+    return code == ERR_OK && own
+               ? file_replace(tablespace_list_path(path, paths), "", 0, PRIVATE_FILE, err)
                : code;
 }
 
-enum err_code fresh_prepare(const struct place *place, struct err *err)
+enum err_code fresh_remove(const struct place *paths, struct err *err)
 {
-    enum err_code code = fresh_remove(place, err);
-    return code == ERR_OK ? make_marked(place, err) : code;
+    char removed[LIMIT_PATH];
+    enum err_code code = check_created_by_pgvigil(paths, err);
+    if (code == ERR_OK)
+        code = file_remove(paths->fresh_done, err);
+    if (code == ERR_OK)
+        code = remove_staged_data(paths, err);
+    if (code == ERR_OK)
+        code = remove_with_links(path_join(removed, paths->fresh, "removed"), err);
+    /* The marker file is removed last. */
+    return code == ERR_OK ? dir_remove(paths->fresh, err) : code;
 }
 
-enum err_code fresh_disown(const struct place *place, struct err *err)
+static enum err_code create_with_marker(const struct place *paths, struct err *err)
 {
-    char own[LIMIT_PATH];
-    return file_remove(own_path(own, place), err);
-}
-
-enum err_code fresh_complete(const struct place *place, const char *kind, struct err *err)
-{
-    enum err_code code = dir_fsync(place->fresh_data, err);
-    return code == ERR_OK ? file_replace(place->fresh_done, kind, strlen(kind), PRIVATE_FILE, err)
+    enum err_code code = dir_make_all(paths->fresh, PRIVATE_DIR, err);
+    return code == ERR_OK ? file_replace(paths->fresh_mark, marker_text, strlen(marker_text),
+                                         PRIVATE_FILE, err)
                           : code;
 }
 
-bool fresh_is_complete(const struct place *place, const char *kind)
+enum err_code fresh_prepare(const struct place *paths, struct err *err)
 {
-    struct text word = text_new(64);
+    enum err_code code = fresh_remove(paths, err);
+    return code == ERR_OK ? create_with_marker(paths, err) : code;
+}
+
+enum err_code fresh_disown(const struct place *paths, struct err *err)
+{
+    char own[LIMIT_PATH];
+    return file_remove(tablespace_list_path(own, paths), err);
+}
+
+enum err_code fresh_complete(const struct place *paths, const char *kind, struct err *err)
+{
+    enum err_code code = dir_fsync(paths->fresh_data, err);
+    return code == ERR_OK ? file_replace(paths->fresh_done, kind, strlen(kind), PRIVATE_FILE, err)
+                          : code;
+}
+
+bool fresh_is_complete(const struct place *paths, const char *kind)
+{
+    struct text content = text_new(64);
     char version[LIMIT_PATH];
-    bool complete = file_exists(place->fresh_mark) &&
-                    file_exists(path_join(version, place->fresh_data, "PG_VERSION")) &&
-                    file_read(place->fresh_done, &word, NULL) == ERR_OK &&
-                    strcmp(text_str(&word), kind) == 0;
-    text_done(&word);
+    bool complete = file_exists(paths->fresh_mark) &&
+                    file_exists(path_join(version, paths->fresh_data, "PG_VERSION")) &&
+                    file_read(paths->fresh_done, &content, NULL) == ERR_OK &&
+                    strcmp(text_str(&content), kind) == 0;
+    text_done(&content);
     return complete;
 }
 
-enum err_code fresh_adopt(const struct place *place, struct err *err)
+enum err_code fresh_adopt(const struct place *paths, struct err *err)
 {
     bool empty = true;
-    enum err_code code = dir_is_empty(place->data, &empty, err);
+    enum err_code code = dir_is_empty(paths->data, &empty, err);
     if (code != ERR_OK)
         return code;
-    if (!empty && file_exists(place->fresh_data))
-        return err_set(err, ERR_REFUSED, "%s is not empty", place->data);
-    if (empty && !fresh_is_complete(place, "initdb") && !fresh_is_complete(place, "clone"))
+    if (!empty && file_exists(paths->fresh_data))
+        return err_set(err, ERR_REFUSED, "%s is not empty", paths->data);
+    if (empty && !fresh_is_complete(paths, "initdb") && !fresh_is_complete(paths, "clone"))
         return err_set(err, ERR_NOT_FOUND, "there is no complete data directory in %s",
-                       place->fresh);
+                       paths->fresh);
     if (empty) {
-        if (rmdir(place->data) != 0 && errno != ENOENT)
-            return err_errno(err, errno, "cannot replace %s", place->data);
-        code = fresh_disown(place, err);
+        if (rmdir(paths->data) != 0 && errno != ENOENT)
+            return err_errno(err, errno, "cannot replace %s", paths->data);
+        code = fresh_disown(paths, err);
         if (code == ERR_OK)
-            code = dir_rename(place->fresh_data, place->data, err);
+            code = dir_rename(paths->fresh_data, paths->data, err);
     }
-    return code == ERR_OK ? fresh_remove(place, err) : code;
+    return code == ERR_OK ? fresh_remove(paths, err) : code;
 }
 
-enum err_code fresh_remove_data(const struct place *place, struct err *err)
+enum err_code fresh_remove_data(const struct place *paths, struct err *err)
 {
     char removed[LIMIT_PATH];
-    if (!file_exists(place->data))
-        return fresh_remove(place, err);
-    enum err_code code = fresh_prepare(place, err);
+    if (!file_exists(paths->data))
+        return fresh_remove(paths, err);
+    enum err_code code = fresh_prepare(paths, err);
     if (code == ERR_OK)
-        code = dir_rename(place->data, path_join(removed, place->fresh, "removed"), err);
+        code = dir_rename(paths->data, path_join(removed, paths->fresh, "removed"), err);
     if (code == ERR_OK)
-        code = file_remove(place->rewinding, err);
-    return code == ERR_OK ? fresh_remove(place, err) : code;
+        code = file_remove(paths->rewinding, err);
+    return code == ERR_OK ? fresh_remove(paths, err) : code;
 }

@@ -1,28 +1,33 @@
 #pragma once
-/* <data>.new: where a data directory is made before it is renamed into place (thread pool only). Our
- * mark is the first thing in it and the last that goes, so that what a crash leaves is always known
- * to be ours; whatever lies there without it is a person's and is refused. */
+/* The staging directory, <data>.new, where a data directory is built before it is renamed into
+ * place. Thread pool only. pgvigil's marker file is created first and removed last, so the
+ * leftovers of a crash are always recognized. Contents without the marker belong to the
+ * administrator and are never removed. */
 #include "base/err.h"
 #include "sidecar/postgres/datadir/place.h"
 
-/* An empty <data>.new with our mark; <data>.new/data does not exist. ERR_REFUSED: not ours. */
-enum err_code fresh_prepare(const struct place *place, struct err *err);
-/* Before each attempt to fill <data>.new/data: removes what the one before left. `own`: initdb or
- * pg_basebackup fills it, so that the WAL that it has elsewhere goes with it. Where other links lead to is
- * left alone, and told in the log. */
-enum err_code fresh_begin(const struct place *place, bool own, struct err *err);
-/* After fresh_begin with `own`: the tablespaces to be filled, "/space/PG_17_" in a line each. Those that are
- * empty now go with the data; "": none does. */
-enum err_code fresh_expect(const struct place *place, const char *folders, struct err *err);
-/* Before the data are moved into place: from then on, what they have elsewhere is in use. */
-enum err_code fresh_disown(const struct place *place, struct err *err);
-/* <data>.new/data is complete: "initdb" or "clone". */
-enum err_code fresh_complete(const struct place *place, const char *kind, struct err *err);
-/* Is a complete one of that kind there? */
-bool fresh_is_complete(const struct place *place, const char *kind);
-/* Renames it to <data>, which must be missing or empty; done before is fine. */
-enum err_code fresh_adopt(const struct place *place, struct err *err);
-/* Missing is fine. ERR_REFUSED: not ours. */
-enum err_code fresh_remove(const struct place *place, struct err *err);
-/* Deletes <data>: first moves it away in one step, so that no half of it is ever taken for a whole. */
-enum err_code fresh_remove_data(const struct place *place, struct err *err);
+/* Creates a staging directory that has only the marker file. Errors: ERR_REFUSED if pgvigil did not
+ * create the existing one. */
+enum err_code fresh_prepare(const struct place *paths, struct err *err);
+/* Call before each attempt to populate <data>.new/data. Removes the leftovers of the previous
+ * attempt. `own` means that initdb or pg_basebackup populates it, so a separate WAL directory is
+ * emptied with it. The targets of other links are kept and logged. */
+enum err_code fresh_begin(const struct place *paths, bool own, struct err *err);
+/* Call after fresh_begin with `own`. Records the tablespace directories that will be populated, one
+ * per line in the form "/space/PG_17_". Those that are empty now will be cleaned up with the staged
+ * data. "" records none. */
+enum err_code fresh_expect(const struct place *paths, const char *folders, struct err *err);
+/* Call before the staged data is moved into place. From then on, its WAL directory and tablespaces
+ * are in use and are not cleaned up. */
+enum err_code fresh_disown(const struct place *paths, struct err *err);
+/* Marks <data>.new/data as complete. `kind` is "initdb" or "clone". */
+enum err_code fresh_complete(const struct place *paths, const char *kind, struct err *err);
+/* Returns whether a complete data directory of that kind is staged. */
+bool fresh_is_complete(const struct place *paths, const char *kind);
+/* Renames the staged directory to <data>, which must be missing or empty. Idempotent. */
+enum err_code fresh_adopt(const struct place *paths, struct err *err);
+/* A missing staging directory is not an error. Errors: ERR_REFUSED if pgvigil did not create it. */
+enum err_code fresh_remove(const struct place *paths, struct err *err);
+/* Deletes <data>. It is first renamed into the staging directory, so that a half-deleted directory
+ * is never mistaken for a complete one. */
+enum err_code fresh_remove_data(const struct place *paths, struct err *err);

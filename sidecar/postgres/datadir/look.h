@@ -1,44 +1,45 @@
 #pragma once
-/* A look at the directory while no postmaster runs, and once after taking one over. For struct postgres
- * and its steps only. */
+/* Scans the data directory while no postmaster is running, and once when the sidecar starts beside
+ * a running one. Private to the sources under sidecar/postgres. */
 #include "sidecar/postgres/datadir/controldata.h"
 #include "sidecar/postgres/datadir/datadir.h"
 
 struct postgres;
 
-/* What one look has found. */
+/* The result of one scan. */
 struct findings {
     struct datadir dir;
-    bool looked_up;     /* the programs were looked up for these findings */
-    bool wrong_version; /* of pg_view */
+    bool looked_up;     /* PostgreSQL's programs were located during this scan */
+    bool wrong_version; /* the programs are of another major version than the data */
     bool control_known;
     struct controldata control;
-    struct timeline timeline; /* of the control file's position; tli 0: not known */
+    struct timeline timeline; /* history at the control file's position; tli 0: not known */
 };
 
 struct look {
     bool wanted;
     bool running;
-    unsigned round; /* tells an answer to an older question */
+    unsigned round; /* unused */
     struct source *work;
     struct tool_call *tool;
-    struct source *timer; /* looks again while Postgres is down */
+    struct source *timer; /* repeats the scan while PostgreSQL is down */
     bool dir_known;
-    bool looked;            /* at least once since the sidecar started */
-    struct findings found;  /* by the last look that came to its end */
-    struct findings coming; /* by the one that is under way: decisions need all of it at once */
-    char trouble[512];      /* why pg_control could not be read; "" */
-    char *config;           /* what the directory keeps of the store's `config`; NULL: nothing */
+    bool looked;            /* a scan has completed since the sidecar started */
+    struct findings found;  /* the result of the last completed scan */
+    struct findings coming; /* partial result of the running scan, hidden from decisions */
+    char trouble[512];      /* why pg_control could not be read, or "" */
+    char *config;           /* the data directory's copy of etcd's /config, or NULL */
 };
 
-/* These data ended as a primary's. */
+/* Returns whether the data directory last ran as a primary. */
 static inline bool findings_was_primary(const struct findings *found)
 {
     return found->control_known && !found->dir.backup_label &&
            controldata_was_primary(&found->control);
 }
 
-/* Their files may be newer than the control file says, until recovery reaches the end of the backup. */
+/* Returns whether recovery has yet to reach the end of a base backup. Until then, the data files
+ * may be newer than the control file indicates. */
 static inline bool findings_in_backup(const struct findings *found)
 {
     return found->dir.backup_label || (found->control_known && found->control.in_backup);
@@ -46,4 +47,5 @@ static inline bool findings_in_backup(const struct findings *found)
 
 void look_begin(struct postgres *postgres);
 void look_end(struct postgres *postgres);
-void look_again(struct postgres *postgres); /* what is known may be wrong now */
+/* invalidates the last result and starts a new scan */
+void look_again(struct postgres *postgres);

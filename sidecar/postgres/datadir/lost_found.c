@@ -6,15 +6,15 @@
 #include "base/log.h"
 #include "sidecar/postgres/datadir/files.h"
 
-static const char *note_path(char buffer[LIMIT_PATH], const struct place *place)
+static const char *removal_marker_path(char buffer[LIMIT_PATH], const struct place *paths)
 {
-    return path_join(buffer, place->state_dir, "lost+found.removed");
+    return path_join(buffer, paths->state_dir, "lost+found.removed");
 }
 
-void lost_found_make_readable(const struct place *place)
+void lost_found_make_readable(const struct place *paths)
 {
     char path[LIMIT_PATH];
-    if (access(path_join(path, place->data, LOST_AND_FOUND), R_OK | X_OK) == 0 || errno != EACCES)
+    if (access(path_join(path, paths->data, LOST_AND_FOUND), R_OK | X_OK) == 0 || errno != EACCES)
         return;
     if (rmdir(path) == 0)
         (void)dir_make(path, 0700, NULL);
@@ -24,17 +24,17 @@ void lost_found_make_readable(const struct place *place)
                  path);
 }
 
-void lost_found_hide(const struct place *place)
+void lost_found_hide(const struct place *paths)
 {
     char path[LIMIT_PATH];
-    if (rmdir(path_join(path, place->data, LOST_AND_FOUND)) == 0)
-        (void)file_replace(note_path(path, place), "", 0, 0600, NULL);
+    if (rmdir(path_join(path, paths->data, LOST_AND_FOUND)) == 0)
+        (void)file_replace(removal_marker_path(path, paths), "", 0, 0600, NULL);
 }
 
-void lost_found_restore(const struct place *place)
+void lost_found_restore(const struct place *paths)
 {
-    char note[LIMIT_PATH], path[LIMIT_PATH];
-    if (file_exists(note_path(note, place)) &&
-        dir_make(path_join(path, place->data, LOST_AND_FOUND), 0700, NULL) == ERR_OK)
-        (void)file_remove(note, NULL);
+    char marker[LIMIT_PATH], path[LIMIT_PATH];
+    if (file_exists(removal_marker_path(marker, paths)) &&
+        dir_make(path_join(path, paths->data, LOST_AND_FOUND), 0700, NULL) == ERR_OK)
+        (void)file_remove(marker, NULL);
 }

@@ -20,7 +20,7 @@ static size_t line_length(const char *line)
     return len + (line[len] == '\n');
 }
 
-static bool sets_target(const char *line)
+static bool sets_recovery_target(const char *line)
 {
     static const char *const names[] = { "recovery_target", "recovery_target_lsn",
                                          "recovery_target_name", "recovery_target_time",
@@ -35,68 +35,71 @@ static bool sets_target(const char *line)
     return false;
 }
 
-static bool has_target(const char *directory, const char *name)
+static bool has_recovery_target(const char *directory, const char *name)
 {
     char path[LIMIT_PATH];
     auto_text struct text conf = text_new(LIMIT_FILE);
     (void)file_read(path_join(path, directory, name), &conf, NULL);
     for (const char *line = text_str(&conf); *line != '\0'; line += line_length(line))
-        if (sets_target(line))
+        if (sets_recovery_target(line))
             return true;
     return false;
 }
 
 /* pg_rewind leaves a backup_label, too, and copies the source's settings. */
-static bool was_rewound(const struct place *place)
+static bool was_rewound(const struct place *paths)
 {
     char path[LIMIT_PATH];
     auto_text struct text label = text_new(LIMIT_FILE);
-    (void)file_read(path_join(path, place->data, "backup_label"), &label, NULL);
-    return file_exists(place->rewinding) ||
+    (void)file_read(path_join(path, paths->data, "backup_label"), &label, NULL);
+    return file_exists(paths->rewinding) ||
            strstr(text_str(&label), "\nBACKUP METHOD: pg_rewind\n") != NULL;
 }
 
-/* A base backup with standby.signal and no target is how a standby is made by hand. */
-const char *manual_restore_sign(const struct place *place)
+/* A base backup with standby.signal and no recovery target is a manually created standby, not a
+ * restore. */
+const char *manual_restore_sign(const struct place *paths)
 {
-    const char *data = place->data;
+    const char *data = paths->data;
     bool standby = exists_in(data, "standby.signal");
     /* pgBackRest removes pg_control first and restores it last. */
     if (exists_in(data, "backup.manifest") && !exists_in(data, "global/pg_control"))
         return "an unfinished pgBackRest restore";
-    if (file_exists(place->post_bootstrap)) /* the work of bootstrap.method */
+    if (file_exists(paths->post_bootstrap)) /* bootstrap.method created this directory */
         return NULL;
-    /* standby.signal overrides it. Patroni leaves both on a standby that pgBackRest has created. */
+    /* standby.signal overrides recovery.signal. Patroni leaves both on a standby that pgBackRest
+     * has created. */
     if (!standby && exists_in(data, "recovery.signal"))
         return "recovery.signal";
-    if (was_rewound(place))
+    if (was_rewound(paths))
         return NULL;
     if (!standby)
         return exists_in(data, "backup_label") ? "backup_label without standby.signal" : NULL;
-    if (has_target(data, "postgresql.auto.conf") || has_target(place->conf_dir, "postgresql.conf"))
+    if (has_recovery_target(data, "postgresql.auto.conf") ||
+        has_recovery_target(paths->conf_dir, "postgresql.conf"))
         return "a recovery target";
     return NULL;
 }
 
-enum err_code manual_restore_check(const struct place *place, struct err *err)
+enum err_code manual_restore_check(const struct place *paths, struct err *err)
 {
-    const char *sign = marker_read(place) == MARKER_NONE ? manual_restore_sign(place) : NULL;
-    if (sign == NULL)
+    const char *evidence = marker_read(paths) == MARKER_NONE ? manual_restore_sign(paths) : NULL;
+    if (evidence == NULL)
         return ERR_OK;
     return err_set(err, ERR_REFUSED, "%s was restored by hand (it has %s) and is left untouched",
-                   place->data, sign);
+                   paths->data, evidence);
 }
 
-static enum err_code remove_targets(const char *data, const char *name, struct err *err)
+static enum err_code remove_recovery_targets(const char *data, const char *name, struct err *err)
 {
     char path[LIMIT_PATH];
     auto_text struct text conf = text_new(LIMIT_FILE);
     auto_text struct text kept = text_new(LIMIT_FILE);
-    if (!has_target(data, name))
+    if (!has_recovery_target(data, name))
         return ERR_OK;
     enum err_code code = file_read(path_join(path, data, name), &conf, err);
     for (const char *line = text_str(&conf); *line != '\0'; line += line_length(line))
-        if (!sets_target(line))
+        if (!sets_recovery_target(line))
             text_add_bytes(&kept, line, line_length(line));
     return code == ERR_OK ? file_replace(path, text_str(&kept), kept.len, 0600, err) : code;
 }
@@ -104,9 +107,9 @@ static enum err_code remove_targets(const char *data, const char *name, struct e
 enum err_code manual_restore_disown(const char *data, struct err *err)
 {
     char path[LIMIT_PATH];
-    enum err_code code = remove_targets(data, "postgresql.auto.conf", err);
+    enum err_code code = remove_recovery_targets(data, "postgresql.auto.conf", err);
     if (code == ERR_OK)
-        code = remove_targets(data, "postgresql.conf", err);
+        code = remove_recovery_targets(data, "postgresql.conf", err);
     if (code == ERR_OK)
         code = file_replace(path_join(path, data, "standby.signal"), "", 0, 0600, err);
     return code == ERR_OK ? file_remove(path_join(path, data, "recovery.signal"), err) : code;

@@ -1,16 +1,17 @@
 #pragma once
-/* A data directory that an administrator has restored. Starting it as a standby would replay past the
- * target, and a rewind or clone would discard it, so it is left untouched. Thread pool only. */
+/* A data directory that an administrator has restored. Starting it as a standby would replay past
+ * the target, and a rewind or clone would discard it, so it is left untouched. Thread pool only. */
 #include "base/err.h"
 #include "sidecar/postgres/datadir/place.h"
 
-/* What shows such a restore, in words; NULL: nothing does. Static. */
-const char *manual_restore_sign(const struct place *place);
+/* Returns a static description of the evidence of a manual restore, or NULL if there is none. */
+const char *manual_restore_sign(const struct place *paths);
 
-/* For a step that is about to change the directory, which may have been restored since it was last
- * looked at. Errors: ERR_REFUSED. */
-enum err_code manual_restore_check(const struct place *place, struct err *err);
+/* Call before a step changes the directory, which may have been restored since the last scan.
+ * Errors: ERR_REFUSED. */
+enum err_code manual_restore_check(const struct place *paths, struct err *err);
 
-/* Writes standby.signal and removes those signs from data that are ours: the result of a replica method,
- * or a demoted primary that still has the target of its bootstrap. */
+/* Writes standby.signal, and removes recovery.signal and recovery targets so that the directory is
+ * not mistaken for a manual restore. For the result of a replica method, or a demoted primary that
+ * still has the recovery target of its bootstrap. */
 enum err_code manual_restore_disown(const char *data, struct err *err);

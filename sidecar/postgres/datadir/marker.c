@@ -11,12 +11,13 @@
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/storage/tree.h"
 
-/* The first line. Each further one is "<directory>/<prefix of the names that are ours>". */
+/* The marker file's first line. Each further line is "<directory>/<prefix of the names to
+ * remove>". */
 static const char partial[] = "partial\n", bootstrapped[] = "bootstrapped\n";
 
-const char *marker_path(char buffer[LIMIT_PATH], const struct place *place)
+const char *marker_path(char buffer[LIMIT_PATH], const struct place *paths)
 {
-    return path_join(buffer, place->state_dir, MARKER_FILE);
+    return path_join(buffer, paths->state_dir, MARKER_FILE);
 }
 
 static int64_t nanoseconds(struct statx_timestamp at)
@@ -24,8 +25,8 @@ static int64_t nanoseconds(struct statx_timestamp at)
     return at.tv_sec * 1000000000 + at.tv_nsec;
 }
 
-/* 0: not known. */
-static int64_t time_of(const char *path, unsigned kind)
+/* Returns the file's STATX_BTIME or STATX_MTIME in nanoseconds, or 0 if it is not known. */
+static int64_t file_time_ns(const char *path, unsigned kind)
 {
     struct statx info;
     if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, kind, &info) != 0 || (info.stx_mask & kind) == 0)
@@ -33,26 +34,28 @@ static int64_t time_of(const char *path, unsigned kind)
     return nanoseconds(kind == STATX_BTIME ? info.stx_btime : info.stx_mtime);
 }
 
-/* Each start of a postmaster writes postmaster.opts. Backup tools leave it out, and marker_write removes it.
- * One that a command has copied is a new file with an old modification time. */
-static bool has_been_used(const struct place *place, int64_t marked_at)
+/* Each postmaster start writes postmaster.opts. Backup tools omit it, and marker_write removes it.
+ * If a command has copied it, it is a new file with an old modification time, which does not
+ * count. */
+static bool has_been_used(const struct place *paths, int64_t marked_at)
 {
     char path[LIMIT_PATH];
-    int64_t created_at = time_of(path_join(path, place->data, "postmaster.opts"), STATX_BTIME);
-    return time_of(path, STATX_MTIME) > marked_at || (created_at != 0 && created_at < marked_at);
+    int64_t created_at = file_time_ns(path_join(path, paths->data, "postmaster.opts"), STATX_BTIME);
+    return file_time_ns(path, STATX_MTIME) > marked_at ||
+           (created_at != 0 && created_at < marked_at);
 }
 
-enum marker marker_read(const struct place *place)
+enum marker marker_read(const struct place *paths)
 {
     char path[LIMIT_PATH];
     auto_text struct text text = text_new(LIMIT_FILE);
-    enum err_code code = file_read(marker_path(path, place), &text, NULL);
+    enum err_code code = file_read(marker_path(path, paths), &text, NULL);
     if (code == ERR_NOT_FOUND)
         return MARKER_NONE;
-    int64_t marked_at = time_of(path, STATX_MTIME);
+    int64_t marked_at = file_time_ns(path, STATX_MTIME);
     if (code != ERR_OK || marked_at == 0)
         return MARKER_UNREADABLE;
-    if (has_been_used(place, marked_at))
+    if (has_been_used(paths, marked_at))
         return MARKER_OUTDATED;
     return text_starts_with(text_str(&text), bootstrapped) ? MARKER_BOOTSTRAPPED : MARKER_PARTIAL;
 }
@@ -78,14 +81,14 @@ static void add_links(struct text *lines, const char *data)
         add_link(lines, path_join(link, path, name), prefix);
 }
 
-/* A path that was cut would name another directory. */
-static enum err_code too_many_links(struct err *err)
+/* This is an error because a truncated path would name another directory. */
+static enum err_code fail_too_many_links(struct err *err)
 {
     return err_set(err, ERR_LIMIT, "the locations of the tablespaces take more than %d kB",
                    LIMIT_FILE >> 10);
 }
 
-static void add_recorded(struct text *lines, const char *path)
+static void add_recorded_links(struct text *lines, const char *path)
 {
     auto_text struct text text = text_new(LIMIT_FILE);
     (void)file_read(path, &text, NULL);
@@ -94,33 +97,34 @@ static void add_recorded(struct text *lines, const char *path)
         text_add(lines, end + 1);
 }
 
-enum err_code marker_write(const struct place *place, enum marker marker, const char *owner,
+enum err_code marker_write(const struct place *paths, enum marker marker, const char *owner,
                            struct err *err)
 {
     char path[LIMIT_PATH], opts[LIMIT_PATH];
     auto_text struct text text = text_new(LIMIT_FILE);
     auto_text struct text links = text_new(LIMIT_FILE);
     text_add(&text, marker == MARKER_BOOTSTRAPPED ? bootstrapped : partial);
-    add_recorded(&text, marker_path(path, place));
+    add_recorded_links(&text, marker_path(path, paths));
     if (owner != NULL)
         add_links(&links, owner);
     if (strstr(text_str(&text), text_str(&links)) == NULL)
         text_add(&text, text_str(&links));
     if (text.overflow || links.overflow)
-        return too_many_links(err);
-    enum err_code code = dir_make_all(place->state_dir, 0700, err);
+        return fail_too_many_links(err);
+    enum err_code code = dir_make_all(paths->state_dir, 0700, err);
     if (code == ERR_OK)
-        code = file_remove(path_join(opts, place->data, "postmaster.opts"), err);
+        code = file_remove(path_join(opts, paths->data, "postmaster.opts"), err);
     return code == ERR_OK ? file_replace(path, text_str(&text), text.len, 0600, err) : code;
 }
 
-enum err_code marker_remove(const struct place *place, struct err *err)
+enum err_code marker_remove(const struct place *paths, struct err *err)
 {
     char path[LIMIT_PATH];
-    return file_remove(marker_path(path, place), err);
+    return file_remove(marker_path(path, paths), err);
 }
 
-/* `since` 0: whatever its age. */
+/* Removes the entries that start with `prefix` and were created at or after `since` (0: any
+ * time). */
 static enum err_code clear_folder(const char *directory, const char *prefix, int64_t since,
                                   struct err *err)
 {
@@ -131,7 +135,7 @@ static enum err_code clear_folder(const char *directory, const char *prefix, int
     for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;) {
         if (!text_starts_with(name, prefix) || strcmp(name, LOST_AND_FOUND) == 0)
             continue;
-        if (time_of(path_join(path, directory, name), STATX_BTIME) >= since)
+        if (file_time_ns(path_join(path, directory, name), STATX_BTIME) >= since)
             code = dir_remove(path, err);
         else
             kept = true;
@@ -160,16 +164,16 @@ static enum err_code clear_folders(const struct text *lines, int64_t since, stru
     return code;
 }
 
-enum err_code marker_clear_linked(const struct place *place, struct err *err)
+enum err_code marker_clear_linked(const struct place *paths, struct err *err)
 {
     char path[LIMIT_PATH];
     auto_text struct text recorded = text_new(LIMIT_FILE);
     auto_text struct text linked = text_new(LIMIT_FILE);
-    add_recorded(&recorded, marker_path(path, place));
-    add_links(&linked, place->data);
+    add_recorded_links(&recorded, marker_path(path, paths));
+    add_links(&linked, paths->data);
     if (linked.overflow)
-        return too_many_links(err);
-    int64_t written = time_of(path, STATX_MTIME);
+        return fail_too_many_links(err);
+    int64_t written = file_time_ns(path, STATX_MTIME);
     enum err_code code = clear_folders(&recorded, 0, err);
     return code == ERR_OK && written != 0 ? clear_folders(&linked, written + 1, err) : code;
 }

@@ -1,7 +1,7 @@
 #pragma once
-/* <state_dir>/incomplete: while it exists, what is in the data directory is not a database. It is made
- * durable before the first change to a directory that is filled or emptied in place, and removed after the
- * last. Thread pool only. */
+/* The marker file <state_dir>/incomplete. While it exists, the contents of the data directory are
+ * not a usable database. It is made durable before the first change to a directory that is
+ * populated or emptied in place, and removed after the last. Thread pool only. */
 #include "sidecar/postgres/datadir/place.h"
 
 #define MARKER_FILE "incomplete"
@@ -9,20 +9,22 @@
 enum marker {
     MARKER_NONE,
     MARKER_PARTIAL,
-    MARKER_BOOTSTRAPPED, /* whole, but not yet chosen as the new cluster's data */
-    MARKER_OUTDATED,     /* somebody has since run PostgreSQL there, or moved other data there */
-    MARKER_UNREADABLE,   /* I2: there may be none */
+    MARKER_BOOTSTRAPPED, /* complete, but not yet chosen as the new cluster's data */
+    MARKER_OUTDATED,     /* PostgreSQL has since run there, or other data was moved there */
+    MARKER_UNREADABLE,   /* I2: it is not known whether a marker exists */
 };
 
-enum marker marker_read(const struct place *place);
-const char *marker_path(char buffer[LIMIT_PATH], const struct place *place);
+enum marker marker_read(const struct place *paths);
+const char *marker_path(char buffer[LIMIT_PATH], const struct place *paths);
 
-/* `owner` is a data directory whose separate WAL directory and tablespaces go with the marked data, or NULL.
- * Those of an earlier marker stay on record. */
-enum err_code marker_write(const struct place *place, enum marker marker, const char *owner,
+/* `owner` is NULL, or a data directory whose separate WAL directory and tablespaces are recorded
+ * for removal with the incomplete data. Those that an earlier marker recorded are kept in the
+ * list. */
+enum err_code marker_write(const struct place *paths, enum marker marker, const char *owner,
                            struct err *err);
-enum err_code marker_remove(const struct place *place, struct err *err);
+enum err_code marker_remove(const struct place *paths, struct err *err);
 
-/* Empties the WAL directory and tablespaces that are on record. From the others that the data directory
- * links to, it removes only what was created after the marker: they may be a backup's. */
-enum err_code marker_clear_linked(const struct place *place, struct err *err);
+/* Empties the WAL directory and tablespaces that the marker records. From other directories that
+ * the data directory links to, removes only files created after the marker, because older ones may
+ * belong to a backup. */
+enum err_code marker_clear_linked(const struct place *paths, struct err *err);

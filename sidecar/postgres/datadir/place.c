@@ -8,8 +8,9 @@
 #include "settings/data_dir.h"
 #include "sidecar/postgres/datadir/files.h"
 
-/* The directory of the socket: the first of unix_socket_directories of the local file. */
-static bool choose_socket(const struct config *config, char *ret_host, size_t size)
+/* Finds the socket directory: the first entry of unix_socket_directories in the local configuration
+ * file. */
+static bool find_socket_directory(const struct config *config, char *ret_host, size_t size)
 {
     const json_t *value = option_get(config->postgresql.tree, "parameters.unix_socket_directories");
     const char *directories = json_string_value(value);
@@ -25,7 +26,8 @@ static bool choose_socket(const struct config *config, char *ret_host, size_t si
     return true;
 }
 
-static enum err_code take_path(const char *from, const char *key, char *to, struct err *err)
+static enum err_code copy_absolute_path(const char *from, const char *key, char *to,
+                                        struct err *err)
 {
     size_t len = from == NULL ? 0 : strlen(from);
     while (len > 1 && from[len - 1] == '/')
@@ -39,52 +41,53 @@ static enum err_code take_path(const char *from, const char *key, char *to, stru
     return ERR_OK;
 }
 
-static enum err_code take_paths(const struct config *config, struct place *place, struct err *err)
+static enum err_code copy_configured_paths(const struct config *config, struct place *paths,
+                                           struct err *err)
 {
     const struct config_postgresql *pg = &config->postgresql;
     const char *conf_dir = pg->config_dir != NULL ? pg->config_dir : pg->data_dir;
-    enum err_code code = take_path(pg->data_dir, "postgresql.data_dir", place->data, err);
+    enum err_code code = copy_absolute_path(pg->data_dir, "postgresql.data_dir", paths->data, err);
     if (code == ERR_OK)
-        code = take_path(conf_dir, "postgresql.config_dir", place->conf_dir, err);
+        code = copy_absolute_path(conf_dir, "postgresql.config_dir", paths->conf_dir, err);
     if (code == ERR_OK)
-        code = take_path(config->state_dir, "pgvigil.state_dir", place->state_dir, err);
+        code = copy_absolute_path(config->state_dir, "pgvigil.state_dir", paths->state_dir, err);
     if (code == ERR_OK)
-        code = take_path(pg->pgpass, "postgresql.pgpass", place->pgpass, err);
+        code = copy_absolute_path(pg->pgpass, "postgresql.pgpass", paths->pgpass, err);
     return code;
 }
 
-bool place_take_address(const struct config *config, struct place *place)
+bool place_take_address(const struct config *config, struct place *paths)
 {
     char hosts[LIMIT_URL];
-    if (!config_split_address(config->postgresql.listen, 5432, hosts, &place->port))
+    if (!config_split_address(config->postgresql.listen, 5432, hosts, &paths->port))
         return false;
-    if (!choose_socket(config, place->local_host, sizeof(place->local_host)))
-        (void)config_local_address(hosts, place->local_host);
+    if (!find_socket_directory(config, paths->local_host, sizeof(paths->local_host)))
+        (void)config_local_address(hosts, paths->local_host);
     return true;
 }
 
-enum err_code place_init(const struct config *config, struct place *ret_place, struct err *err)
+enum err_code place_init(const struct config *config, struct place *ret_paths, struct err *err)
 {
-    struct place place = { .port = 0 };
-    enum err_code code = take_paths(config, &place, err);
+    struct place paths = { .port = 0 };
+    enum err_code code = copy_configured_paths(config, &paths, err);
     if (code != ERR_OK)
         return code;
-    const char *slash = strrchr(place.data, '/');
-    snprintf(place.parent, sizeof(place.parent), "%.*s",
-             slash == place.data ? 1 : (int)(slash - place.data), place.data);
-    place.fixed = data_dir_is_fixed(place.data);
-    snprintf(place.fresh, sizeof(place.fresh), "%.*s%s", PLACE_MAX_PATH, place.data,
-             place.fixed ? "/" PLACE_STAGING : ".new");
-    path_join(place.fresh_data, place.fresh, "data");
-    path_join(place.fresh_mark, place.fresh, "pgvigil");
-    path_join(place.fresh_done, place.fresh, "complete");
-    path_join(place.rewinding, place.state_dir, "rewinding");
-    path_join(place.post_bootstrap, place.state_dir, "post_bootstrap");
-    path_join(place.slots, place.state_dir, "slots");
-    if (!place_take_address(config, &place))
+    const char *slash = strrchr(paths.data, '/');
+    snprintf(paths.parent, sizeof(paths.parent), "%.*s",
+             slash == paths.data ? 1 : (int)(slash - paths.data), paths.data);
+    paths.fixed = data_dir_is_fixed(paths.data);
+    snprintf(paths.fresh, sizeof(paths.fresh), "%.*s%s", PLACE_MAX_PATH, paths.data,
+             paths.fixed ? "/" PLACE_STAGING : ".new");
+    path_join(paths.fresh_data, paths.fresh, "data");
+    path_join(paths.fresh_mark, paths.fresh, "pgvigil");
+    path_join(paths.fresh_done, paths.fresh, "complete");
+    path_join(paths.rewinding, paths.state_dir, "rewinding");
+    path_join(paths.post_bootstrap, paths.state_dir, "post_bootstrap");
+    path_join(paths.slots, paths.state_dir, "slots");
+    if (!place_take_address(config, &paths))
         return err_set(err, ERR_INVALID, "postgresql.listen: expected host:port, not '%s'",
                        config->postgresql.listen);
-    *ret_place = place;
+    *ret_paths = paths;
     return ERR_OK;
 }
 

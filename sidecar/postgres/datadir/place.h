@@ -1,11 +1,12 @@
 #pragma once
-/* Where the local Postgres lives: its directories and files, worked out once from the configuration, and
- * its address, which is that of the server that runs: a new one takes effect with the next start.
+/* The paths and the address of the local PostgreSQL server. The paths are computed once from the
+ * configuration. The address is that of the running server; a new one takes effect at the next
+ * start.
  *
- * Nothing of ours lies inside PGDATA (design part 6): state_dir holds our state, and
- * <data>.new is where a data directory is made: our mark, then `data` in it, then the word that it is
- * complete. initdb and pg_basebackup want an empty directory, so that the mark cannot lie beside
- * their files. A data directory that cannot be renamed has that directory inside it while it is made. */
+ * pgvigil keeps its state in state_dir, not in PGDATA. A new data directory is built in the staging
+ * directory <data>.new, which gets a marker file, then `data`, then a file that declares it
+ * complete. initdb and pg_basebackup require an empty directory, so the marker cannot be inside
+ * `data`. If PGDATA cannot be renamed, the staging directory is inside it. */
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -13,48 +14,50 @@
 #include "base/limits.h"
 #include "settings/config.h"
 
-/* In PGDATA: the last `config` that was seen (patroni-compat 1.1). Patroni reads and writes it as well. */
+/* The file in PGDATA with the last /config seen in etcd. Patroni also reads and writes it. */
 #define DATADIR_DYNAMIC "patroni.dynamic.json"
 
 #define PLACE_STAGING "pgvigil.new"
 
 struct place {
-    char data[LIMIT_PATH]; /* PGDATA, without a slash at its end */
+    char data[LIMIT_PATH]; /* PGDATA, without a trailing slash */
     char parent[LIMIT_PATH];
-    bool fixed;                /* it cannot be renamed: see data_dir_is_fixed */
+    bool fixed;                /* PGDATA cannot be renamed; see data_dir_is_fixed */
     char conf_dir[LIMIT_PATH]; /* postgresql.conf, pg_hba.conf, pg_ident.conf */
     char state_dir[LIMIT_PATH];
     char pgpass[LIMIT_PATH];
-    char fresh[LIMIT_PATH];          /* <data>.new, or <data>/pgvigil.new if it is fixed */
+    /* The staging directory: <data>.new, or <data>/pgvigil.new if PGDATA cannot be renamed. */
+    char fresh[LIMIT_PATH];
     char fresh_data[LIMIT_PATH];     /* <data>.new/data */
-    char fresh_mark[LIMIT_PATH];     /* <data>.new/pgvigil: ours to delete */
+    char fresh_mark[LIMIT_PATH];     /* <data>.new/pgvigil: pgvigil may delete the directory */
     char fresh_done[LIMIT_PATH];     /* <data>.new/complete: "initdb" or "clone" */
-    char rewinding[LIMIT_PATH];      /* <state_dir>/rewinding: pg_rewind has begun and not ended */
-    char post_bootstrap[LIMIT_PATH]; /* <state_dir>/post_bootstrap: it has not ended yet */
-    char slots[LIMIT_PATH];          /* <state_dir>/slots: the slots that we made */
-    char local_host[LIMIT_URL];      /* where we connect: a socket directory or an address */
+    char rewinding[LIMIT_PATH];      /* <state_dir>/rewinding: pg_rewind has not finished */
+    char post_bootstrap[LIMIT_PATH]; /* <state_dir>/post_bootstrap: it has not finished */
+    char slots[LIMIT_PATH];          /* <state_dir>/slots: the slots that pgvigil created */
+    char local_host[LIMIT_URL];      /* socket directory or IP address for local connections */
     int port;
 };
 
 enum { PLACE_MAX_PATH = LIMIT_PATH - 64 };
 
-/* Looks at the disk, so it is called before the loop runs. Errors: ERR_INVALID with the key's name. */
-enum err_code place_init(const struct config *config, struct place *ret_place, struct err *err);
-/* Where a server that is started with this configuration is reached. False: `listen` is no address. */
-bool place_take_address(const struct config *config, struct place *place);
+/* Accesses the disk, so call it before the loop runs. Errors: ERR_INVALID, naming the option. */
+enum err_code place_init(const struct config *config, struct place *ret_paths, struct err *err);
+/* Sets the local host and port of a server that is started with `config`. Returns false if
+ * postgresql.listen is invalid. */
+bool place_take_address(const struct config *config, struct place *paths);
 
-/* Where files wait that must outlast the contents of the data directory. */
-static inline const char *place_outside(const struct place *place)
+/* Returns the directory for files that must survive the replacement of the data directory. */
+static inline const char *place_outside(const struct place *paths)
 {
-    return place->fixed ? place->state_dir : place->parent;
+    return paths->fixed ? paths->state_dir : paths->parent;
 }
 
-/* An existing directory on the volume of the data. */
-static inline const char *place_volume(const struct place *place)
+/* Returns an existing directory on the data volume. */
+static inline const char *place_volume(const struct place *paths)
 {
-    return place->fixed ? place->data : place->parent;
+    return paths->fixed ? paths->data : paths->parent;
 }
 
-/* The name that our own server's certificate has for `address`: localhost, as Patroni connects, unless it
- * listens elsewhere. Anything but a loopback address is returned as it is. */
+/* Returns the host name to verify in the local server's certificate: "localhost" for a loopback
+ * address, as in Patroni, and otherwise `address` itself. */
 const char *place_host_name(const char *address);
