@@ -31,8 +31,9 @@ static bool is_older(int64_t time_s, int64_t age_s)
     return llabs(agent_now_s() - time_s) >= age_s;
 }
 
-/* What was known in another role may be outdated. The catalog stays until it has been read again. */
-static void follow_role(struct agent *agent)
+/* After a role change, discards the status that may be outdated. The catalog is kept until it has
+ * been read again. */
+static void apply_role_change(struct agent *agent)
 {
     static const char *const stale[] = { "read", "repository_error", "failure",       "interrupted",
                                          "next", "foreign_timeline", "timeline_clash" };
@@ -45,7 +46,7 @@ static void follow_role(struct agent *agent)
     json_object_set(agent->status, "role", role);
 }
 
-static enum err_code refresh(struct agent *agent, struct err *err)
+static enum err_code refresh_catalog(struct agent *agent, struct err *err)
 {
     enum err_code code = agent_read_repository(agent, err);
     const char *before = agent_text(agent->status, "repository_error");
@@ -75,7 +76,7 @@ static bool refresh_is_due(const struct agent *agent)
                     is_primary(agent) ? period_s : READ_STANDBY_S);
 }
 
-/* An invalid schedule is reported and never fires; the others go on. */
+/* An invalid schedule is reported and never fires; the other schedules still apply. */
 static void read_schedules(struct agent *agent, struct due_input *input)
 {
     static const char *const keys[BACKUP_TYPES] = { "", "incremental", "differential", "full" };
@@ -92,8 +93,9 @@ static void read_schedules(struct agent *agent, struct due_input *input)
                              keys[type]));
 }
 
-/* Also records it in the status. One that stays due keeps its time, from which it is overdue. */
-static struct due find_due(struct agent *agent)
+/* Computes the next backup and records it in the status. A backup that stays due keeps its original
+ * time, which shows how long it is overdue. */
+static struct due update_next_backup(struct agent *agent)
 {
     struct due_input input = {
         .now_s = agent_now_s(),
@@ -117,8 +119,8 @@ static struct due find_due(struct agent *agent)
     return due;
 }
 
-static enum err_code back_up(struct agent *agent, enum backup_type type, const char *reason,
-                             struct err *err)
+static enum err_code run_backup(struct agent *agent, enum backup_type type, const char *reason,
+                                struct err *err)
 {
     const char *name = backup_type_name(type);
     log_info("backup: starting a backup of type %s because %s", name, reason);
@@ -131,7 +133,7 @@ static enum err_code back_up(struct agent *agent, enum backup_type type, const c
         json_object_del(agent->status, "failure");
         json_object_del(agent->status, "next");
         json_object_set_new(agent->status, "interrupted", json_string("none"));
-        code = refresh(agent, err);
+        code = refresh_catalog(agent, err);
     } else if (code == ERR_CANCELLED) {
         log_warn("backup: interrupted; the primary will take it again");
         json_object_del(agent->status, "interrupted");
@@ -163,15 +165,16 @@ static json_t *find_backup(const struct agent *agent, enum backup_type type, int
     return found;
 }
 
-/* A request that is repeated after a failover may have been served by the retry of the interrupted backup. */
+/* A request that is repeated after a failover may have been served by the retry of the interrupted
+ * backup. */
 static enum err_code serve_request(struct agent *agent, json_t *request, struct err *err)
 {
     enum backup_type type = backup_type_parse(agent_text(request, "type"));
     int64_t since_s = agent_number(request, "since");
-    enum err_code code = refresh(agent, err);
+    enum err_code code = refresh_catalog(agent, err);
     if (code == ERR_OK && find_backup(agent, type, since_s) == NULL) {
         since_s = 0;
-        code = back_up(agent, type, "it was requested", err);
+        code = run_backup(agent, type, "it was requested", err);
     }
     if (code == ERR_CANCELLED)
         return code;
@@ -193,19 +196,19 @@ static bool may_start(const struct agent *agent, struct due due)
             is_older(agent_number(agent->status, "failure.time"), due_retry_s(attempts)));
 }
 
-static enum err_code work(struct agent *agent, struct err *err)
+static enum err_code do_due_work(struct agent *agent, struct err *err)
 {
     json_t *request = agent_value(agent->orders, "request");
     if (is_primary(agent) && request != NULL &&
         !json_equal(agent_value(request, "id"), agent_value(agent->status, "request.id")))
         return serve_request(agent, request, err);
-    enum err_code code = refresh_is_due(agent) ? refresh(agent, err) : ERR_OK;
+    enum err_code code = refresh_is_due(agent) ? refresh_catalog(agent, err) : ERR_OK;
     if (!is_primary(agent))
         return ERR_OK;
     if (code == ERR_CANCELLED)
         return code;
-    struct due due = find_due(agent);
-    return may_start(agent, due) ? back_up(agent, due.type, due.reason, err) : code;
+    struct due due = update_next_backup(agent);
+    return may_start(agent, due) ? run_backup(agent, due.type, due.reason, err) : code;
 }
 
 enum err_code agent_pass(struct agent *agent, struct err *err)
@@ -224,13 +227,14 @@ enum err_code agent_pass(struct agent *agent, struct err *err)
         json_decref(agent->status);
         agent->status = on_disk != NULL ? on_disk : json_object();
     }
-    follow_role(agent);
+    apply_role_change(agent);
     auto_json json_t *before = json_incref(agent_value(agent->status, "catalog"));
-    enum err_code code = work(agent, err);
+    enum err_code code = do_due_work(agent, err);
     if (is_primary(agent))
-        (void)find_due(agent);
+        (void)update_next_backup(agent);
     agent_publish(agent);
-    /* After each read of the repository, but last, so that a request does not wait for it. */
+    /* Read the verification result after each read of the repository. Do it last, so that a request
+     * does not wait for it. */
     if (code != ERR_CANCELLED && agent_value(agent->status, "repository_error") == NULL &&
         agent_value(agent->status, "catalog") != before) {
         agent_read_verification(agent);

@@ -13,38 +13,40 @@
 #include "cluster/timeline.h"
 #include "json/json.h"
 
-enum { READ_MS = 120000, VERDICT_MS = 2000, INFO_MAX = 1 << 26 };
+enum { READ_MS = 120000, ROLE_CHANGE_WAIT_MS = 2000, INFO_MAX = 1 << 26 };
 /* pgBackRest retries an unreachable server for about nine times as long. */
 #define IO_TIMEOUT "--io-timeout=5"
 
-/* The repository has no lock, so a former primary must stop before its successor begins. */
-static bool proceed(void *arg)
+/* Returns false if the program is stopping or the member's role has changed. The repository has no
+ * lock, so a former primary must stop before its successor begins. */
+static bool may_continue(void *arg)
 {
     struct agent *agent = arg;
-    auto_json json_t *orders = agent_read(agent, BACKUP_ORDERS_FILE);
+    auto_json json_t *instructions = agent_read(agent, BACKUP_ORDERS_FILE);
     agent_publish(agent);
-    return !agent->stopping && (orders == NULL || json_equal(agent_value(orders, "role"),
-                                                             agent_value(agent->orders, "role")));
+    return !agent->stopping &&
+           (instructions == NULL ||
+            json_equal(agent_value(instructions, "role"), agent_value(agent->orders, "role")));
 }
 
-static enum err_code ask_text(struct agent *agent, const char *const *args, struct text *result,
-                              struct err *err)
+static enum err_code query_text(struct agent *agent, const char *const *args, struct text *result,
+                                struct err *err)
 {
     return pgbackrest_run(&(struct pgbackrest_call){ .loop = agent->loop,
                                                      .config = &agent->config->backup,
                                                      .args = args,
                                                      .timeout_ms = READ_MS,
                                                      .result = result,
-                                                     .proceed = proceed,
+                                                     .proceed = may_continue,
                                                      .arg = agent },
                           err);
 }
 
-static enum err_code ask(struct agent *agent, const char *const *args, json_t **ret_json,
-                         struct err *err)
+static enum err_code query_json(struct agent *agent, const char *const *args, json_t **ret_json,
+                                struct err *err)
 {
     auto_text struct text result = text_new(INFO_MAX);
-    enum err_code code = ask_text(agent, args, &result, err);
+    enum err_code code = query_text(agent, args, &result, err);
     return code == ERR_OK ? json_parse(text_str(&result), result.len, args[0], ret_json, err)
                           : code;
 }
@@ -69,9 +71,9 @@ static void set_variable(const char *name, const char *value)
         (void)setenv(name, value, 1);
 }
 
-/* PGHOST, because pg1-socket-path cannot be a TCP address. `another` option may be NULL. */
+/* Sets PGHOST because pg1-socket-path cannot be a TCP address. `extra_option` may be NULL. */
 static enum err_code run_on_server(struct agent *agent, const char *command, const char *option,
-                                   const char *another, int64_t timeout_ms, struct err *err)
+                                   const char *extra_option, int64_t timeout_ms, struct err *err)
 {
     const struct config_login *login = &agent->config->postgresql.superuser;
     char path[2 * LIMIT_PATH], port[LIMIT_NAME], user[2 * LIMIT_NAME];
@@ -82,13 +84,13 @@ static enum err_code run_on_server(struct agent *agent, const char *command, con
     set_variable("PGPASSFILE", agent_text(agent->orders, "pgpass"));
     set_variable("PGSSLCERT", login->sslcert);
     set_variable("PGSSLKEY", login->sslkey);
-    const char *const args[] = { command, option, path, port, user, another, NULL };
+    const char *const args[] = { command, option, path, port, user, extra_option, NULL };
     return pgbackrest_run(&(struct pgbackrest_call){ .loop = agent->loop,
                                                      .config = &agent->config->backup,
                                                      .args = args,
                                                      .timeout_ms = timeout_ms,
                                                      .line = on_line,
-                                                     .proceed = proceed,
+                                                     .proceed = may_continue,
                                                      .arg = agent },
                           err);
 }
@@ -98,7 +100,8 @@ static void on_waited(void *arg)
     loop_stop(arg);
 }
 
-/* pgBackRest can notice a lost server before the sidecar has reported it. That is no failure of the backup. */
+/* pgBackRest can notice a lost server before the sidecar has reported it. After an error, wait
+ * briefly for a role change, which makes it an interruption instead of a failure. */
 enum err_code agent_take_backup(struct agent *agent, const char *type, struct err *err)
 {
     char option[LIMIT_NAME];
@@ -114,17 +117,17 @@ enum err_code agent_take_backup(struct agent *agent, const char *type, struct er
     if (code == ERR_OK || code == ERR_CANCELLED)
         return code;
     auto_source struct source *timer = loop_timer(agent->loop, on_waited, agent->loop);
-    source_arm_in(timer, VERDICT_MS);
-    if (proceed(agent))
+    source_arm_in(timer, ROLE_CHANGE_WAIT_MS);
+    if (may_continue(agent))
         loop_run(agent->loop);
-    return proceed(agent) ? code : ERR_CANCELLED;
+    return may_continue(agent) ? code : ERR_CANCELLED;
 }
 
 static enum err_code read_catalog(struct agent *agent, json_t **ret_catalog, struct err *err)
 {
     static const char *const args[] = { "info", "--output=json", IO_TIMEOUT, NULL };
     auto_json json_t *info = NULL;
-    enum err_code code = ask(agent, args, &info, err);
+    enum err_code code = query_json(agent, args, &info, err);
     if (code != ERR_OK)
         return code;
     return output_catalog(info, strtoull(agent_text(agent->orders, "role.system_id"), NULL, 10),
@@ -142,7 +145,7 @@ static enum err_code find_interrupted(struct agent *agent, json_t *catalog, stru
     const char *newest = agent_text(json_array_get(backups, json_array_size(backups) - 1), "label");
     enum backup_type found = BACKUP_NONE;
     auto_json json_t *listing = NULL;
-    enum err_code code = ask(agent, args, &listing, err);
+    enum err_code code = query_json(agent, args, &listing, err);
     if (code != ERR_OK)
         return code;
     const char *name;
@@ -155,7 +158,8 @@ static enum err_code find_interrupted(struct agent *agent, json_t *catalog, stru
     return ERR_OK;
 }
 
-/* 0.2.0 stored the result in a file. The later of the two counts. */
+/* Release 0.2.0 stored the result in a file instead of an annotation. The newer of the two is
+ * used. */
 void agent_read_verification(struct agent *agent)
 {
     char name[2 * LIMIT_NAME];
@@ -163,19 +167,19 @@ void agent_read_verification(struct agent *agent)
     (void)snprintf(name, sizeof(name), "%s.verify.json", agent->config->backup.stanza);
     const char *const args[] = { "repo-get", "--raw", "--ignore-missing", IO_TIMEOUT, name, NULL };
     auto_json json_t *file = NULL;
-    enum err_code code = ask(agent, args, &file, &err);
-    auto_json json_t *filed = output_verification(file);
+    enum err_code code = query_json(agent, args, &file, &err);
+    auto_json json_t *from_file = output_verification(file);
     json_t *result = agent_value(agent->status, "catalog.verification");
-    if (filed != NULL && agent_number(filed, "time") >= agent_number(result, "time"))
-        result = filed;
+    if (from_file != NULL && agent_number(from_file, "time") >= agent_number(result, "time"))
+        result = from_file;
     if (result != NULL)
         json_object_set(agent->status, "verification", result);
     else if (code == ERR_NOT_FOUND)
         json_object_del(agent->status, "verification");
 }
 
-/* A restored copy that archives adds a timeline above the primary's. If the cluster is then promoted to
- * that number, the archive has another history file under the same name. */
+/* A restored copy that archives adds a timeline above the primary's. If the cluster is then
+ * promoted to that number, the archive has another history file under the same name. */
 static enum err_code find_foreign_timeline(struct agent *agent, json_t *catalog, struct err *err)
 {
     char directory[4 * LIMIT_NAME], file[5 * LIMIT_NAME];
@@ -187,9 +191,9 @@ static enum err_code find_foreign_timeline(struct agent *agent, json_t *catalog,
     const char *const get[] = { "repo-get", IO_TIMEOUT, file, NULL };
     auto_json json_t *listing = NULL;
     auto_text struct text history = text_new(TIMELINE_FILE_MAX);
-    enum err_code code = ask(agent, list, &listing, err);
+    enum err_code code = query_json(agent, list, &listing, err);
     if (code == ERR_OK && json_object_get(listing, file + strlen(directory) + 1) != NULL)
-        code = ask_text(agent, get, &history, err);
+        code = query_text(agent, get, &history, err);
     if (code != ERR_OK)
         return code;
     uint32_t newest = output_newest_timeline(listing);
@@ -221,12 +225,13 @@ enum err_code agent_read_repository(struct agent *agent, struct err *err)
     }
     if (code == ERR_OK && primary && agent_value(agent->status, "interrupted") == NULL)
         code = find_interrupted(agent, catalog, err);
-    /* A failure of this check alone does not stop backups; the last finding stays. */
+    /* A failure of this check alone does not stop backups; its previous result is kept. */
     if (code == ERR_OK && primary && find_foreign_timeline(agent, catalog, err) == ERR_CANCELLED)
         code = ERR_CANCELLED;
     if (code != ERR_OK)
         return code;
-    /* The configuration has returned to an earlier repository, which lacks the WAL since then. */
+    /* The configuration has returned to an earlier repository, which lacks the WAL written since
+     * then. Make a new backup due. */
     if (primary && last_stop(catalog) < last_stop(agent_value(agent->status, "catalog")) &&
         backup_type_parse(agent_text(agent->status, "interrupted")) == BACKUP_NONE)
         json_object_set_new(agent->status, "interrupted", json_string("incr"));

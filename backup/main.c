@@ -36,7 +36,8 @@ static void on_timer(void *arg)
     loop_stop(arg);
 }
 
-/* Without inotify (fd -1), new orders are found after the pause. */
+/* Watches for new instructions from the sidecar. Without inotify (fd -1), they are found after
+ * PAUSE_MS. */
 struct watch {
     struct loop *loop;
     int fd;
@@ -56,7 +57,7 @@ static void on_renamed(void *arg, int events)
     }
 }
 
-static void await_orders(struct watch *watch)
+static void wait_for_instructions(struct watch *watch)
 {
     auto_source struct source *timer = loop_timer(watch->loop, on_timer, watch->loop);
     auto_source struct source *renamed =
@@ -65,8 +66,8 @@ static void await_orders(struct watch *watch)
     loop_run(watch->loop);
 }
 
-/* The file is read for each pass, so a change needs no signal. */
-static enum err_code pass(struct agent *agent, const char *path, int inotify, struct err *err)
+/* The configuration file is read for each pass, so a change needs no signal. */
+static enum err_code run_pass(struct agent *agent, const char *path, int inotify, struct err *err)
 {
     static char name[LIMIT_NAME];
     struct config *config;
@@ -99,14 +100,14 @@ static int serve(const char *path, bool once)
     struct err err, logged = { .code = ERR_OK };
     enum err_code code;
     do {
-        code = pass(&agent, path, inotify, &err);
+        code = run_pass(&agent, path, inotify, &err);
         if ((code == ERR_INVALID || code == ERR_NOT_FOUND) && strcmp(err.text, logged.text) != 0) {
             log_with(code == ERR_INVALID ? LOG_LEVEL_ERROR : LOG_LEVEL_INFO,
                      (struct log_fields){ .rule = NULL }, "backup: %s", err.text);
             logged = err;
         }
         if (!once && !agent.stopping)
-            await_orders(&watch);
+            wait_for_instructions(&watch);
     } while (!once && !agent.stopping);
     source_free(term);
     source_free(interrupt);
@@ -117,17 +118,17 @@ static int serve(const char *path, bool once)
 
 int main(int argc, char **argv)
 {
-    const char *verb = argc > 1 ? argv[1] : "";
+    const char *subcommand = argc > 1 ? argv[1] : "";
     json_setup();
     log_open("backup", LOG_LEVEL_INFO, false);
     (void)signal(SIGPIPE, SIG_IGN);
-    if (argc == 3 && (strcmp(verb, "run") == 0 || strcmp(verb, "once") == 0))
-        return serve(argv[2], strcmp(verb, "once") == 0);
-    if (strcmp(verb, "--version") == 0) {
+    if (argc == 3 && (strcmp(subcommand, "run") == 0 || strcmp(subcommand, "once") == 0))
+        return serve(argv[2], strcmp(subcommand, "once") == 0);
+    if (strcmp(subcommand, "--version") == 0) {
         puts("pgvigil-backup " PGVIGIL_VERSION);
         return EXIT_SUCCESS;
     }
-    bool help = strcmp(verb, "--help") == 0;
+    bool help = strcmp(subcommand, "--help") == 0;
     fputs(usage, help ? stdout : stderr);
     return help ? EXIT_SUCCESS : EXIT_USAGE;
 }

@@ -27,7 +27,7 @@ int output_percent(const char *line)
     return begin < end && percent <= 100 ? (int)percent : -1;
 }
 
-static bool ends_cause(const char *line)
+static bool is_end_of_message(const char *line)
 {
     return line[0] == '\0' || text_starts_with(line, "***") || text_starts_with(line, "HINT:") ||
            text_starts_with(line, "P0") || line[0] == '[' || text_starts_with(line, "---");
@@ -36,10 +36,10 @@ static bool ends_cause(const char *line)
 /* pgBackRest quotes a configuration line that it cannot parse, and that may hold a credential. */
 static void cut_quoted_line(struct text *cause)
 {
-    const char *place = strstr(text_str(cause), " at line ");
-    if (place == NULL)
+    const char *location = strstr(text_str(cause), " at line ");
+    if (location == NULL)
         return;
-    cause->len = (size_t)(place - cause->data) + strcspn(place, ":");
+    cause->len = (size_t)(location - cause->data) + strcspn(location, ":");
     cause->data[cause->len] = '\0';
 }
 
@@ -53,7 +53,7 @@ enum err_code output_error(const char *output, struct err *err)
         size_t len = strcspn(line, "\n");
         text_addf(&cause, "%s%.*s", cause.len > 0 ? " " : "", (int)len, line);
         line += len + strspn(line + len, "\n ");
-    } while (!ends_cause(line) && cause.len < CAUSE_MAX);
+    } while (!is_end_of_message(line) && cause.len < CAUSE_MAX);
     cut_quoted_line(&cause);
     while (cause.len > 0 && strchr(":. ", cause.data[cause.len - 1]) != NULL)
         cause.data[--cause.len] = '\0';
@@ -65,7 +65,7 @@ enum err_code output_error(const char *output, struct err *err)
     return ERR_REFUSED;
 }
 
-static const json_t *at(const json_t *object, const char *outer, const char *inner)
+static const json_t *get_nested(const json_t *object, const char *outer, const char *inner)
 {
     return json_object_get(json_object_get(object, outer), inner);
 }
@@ -75,7 +75,7 @@ static const char *text_of(const json_t *value)
     return json_is_string(value) ? json_string_value(value) : "";
 }
 
-static json_t *bounded(const json_t *value, size_t max)
+static json_t *truncated_string(const json_t *value, size_t max)
 {
     char text[ERR_TEXT_MAX];
     (void)text_copy(text, max, text_of(value));
@@ -83,56 +83,59 @@ static json_t *bounded(const json_t *value, size_t max)
     return json_string(text);
 }
 
-static json_t *entry_of(const json_t *backup)
+static json_t *catalog_entry(const json_t *backup)
 {
     const json_t *info = json_object_get(backup, "info");
     return json_pack("{s:o,s:s,s:I,s:I,s:I,s:I,s:o}", "label",
-                     bounded(json_object_get(backup, "label"), LIMIT_NAME), "type",
+                     truncated_string(json_object_get(backup, "label"), LIMIT_NAME), "type",
                      backup_type_name(backup_type_parse(text_of(json_object_get(backup, "type")))),
-                     "start", json_integer_value(at(backup, "timestamp", "start")), "stop",
-                     json_integer_value(at(backup, "timestamp", "stop")), "size",
+                     "start", json_integer_value(get_nested(backup, "timestamp", "start")), "stop",
+                     json_integer_value(get_nested(backup, "timestamp", "stop")), "size",
                      json_integer_value(json_object_get(info, "size")), "repository_size",
-                     json_integer_value(at(info, "repository", "delta")), "lsn",
-                     bounded(at(backup, "lsn", "stop"), LSN_TEXT_MAX));
+                     json_integer_value(get_nested(info, "repository", "delta")), "lsn",
+                     truncated_string(get_nested(backup, "lsn", "stop"), LSN_TEXT_MAX));
 }
 
-/* After a failover to a standby that lagged, a backup can end on a branch that the cluster has left. */
+/* After a failover to a standby that lagged, a backup can end past the point where the cluster left
+ * that timeline. */
 static bool is_abandoned(const json_t *backup, lsn_t stop, json_t *history)
 {
     char timeline[sizeof("00000001")];
     const char *oldest = json_object_iter_key(json_object_iter(history));
-    (void)text_copy(timeline, sizeof(timeline), text_of(at(backup, "archive", "stop")));
+    (void)text_copy(timeline, sizeof(timeline), text_of(get_nested(backup, "archive", "stop")));
     if (oldest == NULL || strcmp(timeline, oldest) < 0)
         return false;
     return stop > (lsn_t)json_integer_value(json_object_get(history, timeline));
 }
 
-/* Retention may have removed the WAL that follows an old backup, and archiving may have been off. */
-static bool starts_window(const json_t *backup, const json_t *archive, lsn_t archived_since,
-                          json_t *history)
+/* True if point-in-time recovery can start from this backup. Retention may have removed the WAL
+ * that follows an old backup, and archiving may have been off. */
+static bool starts_recovery_window(const json_t *backup, const json_t *archive,
+                                   lsn_t archived_since, json_t *history)
 {
     lsn_t stop;
     const char *oldest = text_of(json_object_get(archive, "min"));
-    return lsn_parse(text_of(at(backup, "lsn", "stop")), &stop) && stop >= archived_since &&
+    return lsn_parse(text_of(get_nested(backup, "lsn", "stop")), &stop) && stop >= archived_since &&
            !is_abandoned(backup, stop, history) && oldest[0] != '\0' &&
-           strcmp(oldest, text_of(at(backup, "archive", "start"))) <= 0;
+           strcmp(oldest, text_of(get_nested(backup, "archive", "start"))) <= 0;
 }
 
-/* Backups come oldest first, and a later one may carry a copy of an earlier result. */
-static void note_verification(json_t *catalog, const json_t *backup)
+/* Keeps the newest verification result. Backups are listed oldest first, and a later one may carry
+ * a copy of an earlier result. */
+static void record_verification(json_t *catalog, const json_t *backup)
 {
-    const char *text = text_of(at(backup, "annotation", BACKUP_VERIFY_ANNOTATION));
+    const char *text = text_of(get_nested(backup, "annotation", BACKUP_VERIFY_ANNOTATION));
     auto_json json_t *stored = json_loads(text, 0, NULL);
     auto_json json_t *result = output_verification(stored);
     if (strcmp(text, "off") == 0)
         json_object_del(catalog, "verification");
     else if (result != NULL && json_integer_value(json_object_get(result, "time")) >=
-                                   json_integer_value(at(catalog, "verification", "time")))
+                                   json_integer_value(get_nested(catalog, "verification", "time")))
         json_object_set(catalog, "verification", result);
 }
 
-static json_t *summarize(const json_t *stanza, const json_t *database, lsn_t archived_since,
-                         json_t *history)
+static json_t *build_catalog(const json_t *stanza, const json_t *database, lsn_t archived_since,
+                             json_t *history)
 {
     const json_t *id = json_object_get(database, "id"), *archive = NULL;
     json_t *list = json_array(), *newest = json_object(), *item;
@@ -140,22 +143,23 @@ static json_t *summarize(const json_t *stanza, const json_t *database, lsn_t arc
     json_int_t count = 0;
     size_t i;
     json_array_foreach (json_object_get(stanza, "archive"), i, item)
-        if (archive == NULL && json_equal(at(item, "database", "id"), id))
+        if (archive == NULL && json_equal(get_nested(item, "database", "id"), id))
             archive = item;
     json_array_foreach (json_object_get(stanza, "backup"), i, item) {
-        if (!json_equal(at(item, "database", "id"), id))
+        if (!json_equal(get_nested(item, "database", "id"), id))
             continue; /* from before a major upgrade */
-        note_verification(catalog, item);
-        json_t *entry = entry_of(item);
+        record_verification(catalog, item);
+        json_t *entry = catalog_entry(item);
         json_object_set(newest, text_of(json_object_get(entry, "type")), entry);
         if (json_object_get(catalog, "recoverable_from") == NULL &&
-            starts_window(item, archive, archived_since, history))
+            starts_recovery_window(item, archive, archived_since, history))
             json_object_set(catalog, "recoverable_from", json_object_get(entry, "stop"));
         json_array_append_new(list, entry);
         if (++count > BACKUP_LISTED_MAX)
             json_array_remove(list, 0);
     }
-    json_object_set_new(catalog, "archive_id", bounded(json_object_get(archive, "id"), LIMIT_NAME));
+    json_object_set_new(catalog, "archive_id",
+                        truncated_string(json_object_get(archive, "id"), LIMIT_NAME));
     json_object_set_new(catalog, "count", json_integer(count));
     return catalog;
 }
@@ -168,12 +172,12 @@ enum err_code output_catalog(const json_t *info, uint64_t system_id, lsn_t archi
     if (stanza == NULL)
         return err_set(err, ERR_NOT_FOUND, "the stanza does not exist");
     json_array_foreach (json_object_get(stanza, "repo"), i, repo) {
-        json_int_t code = json_integer_value(at(repo, "status", "code"));
+        json_int_t code = json_integer_value(get_nested(repo, "status", "code"));
         if (code == INFO_NO_STANZA || code == INFO_NO_STANZA_DATA)
             return err_set(err, ERR_NOT_FOUND, "the stanza does not exist");
         if (code != INFO_OK && code != INFO_NO_BACKUP &&
             json_array_size(json_object_get(stanza, "db")) == 0)
-            return output_error(text_of(at(repo, "status", "message")), err);
+            return output_error(text_of(get_nested(repo, "status", "message")), err);
     }
     const json_t *databases = json_object_get(stanza, "db");
     const json_t *database = json_array_get(databases, json_array_size(databases) - 1);
@@ -184,7 +188,7 @@ enum err_code output_catalog(const json_t *info, uint64_t system_id, lsn_t archi
                        ") and is left unchanged. Choose another path (the chart's backup.path, or "
                        "repo1-path), or restore from it",
                        theirs, system_id);
-    *ret_catalog = summarize(stanza, database, archived_since, history);
+    *ret_catalog = build_catalog(stanza, database, archived_since, history);
     return ERR_OK;
 }
 
@@ -219,6 +223,6 @@ json_t *output_verification(const json_t *result)
     return json_pack("{s:b,s:I,s:I,s:o,s:o}", "ok", json_is_true(ok), "time",
                      json_integer_value(json_object_get(result, "time")), "duration_seconds",
                      (json_int_t)json_number_value(json_object_get(result, "duration_seconds")),
-                     "backup", bounded(json_object_get(result, "backup"), LIMIT_NAME), "message",
-                     bounded(json_object_get(result, "message"), ERR_TEXT_MAX));
+                     "backup", truncated_string(json_object_get(result, "backup"), LIMIT_NAME),
+                     "message", truncated_string(json_object_get(result, "message"), ERR_TEXT_MAX));
 }

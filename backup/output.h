@@ -1,5 +1,5 @@
 #pragma once
-/* Reading what pgBackRest prints. */
+/* Parses the output of pgBackRest. */
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -9,19 +9,21 @@
 
 /* The percentage in a line of a backup's log, or -1. */
 int output_percent(const char *line);
-/* Sets `err` to the cause in a log or an error message. HTTP headers and bodies are left out, because they
- * can name the credentials and the text appears in anonymous replies. */
+/* Sets `err` to the cause given in a log or an error message. HTTP headers and bodies are omitted,
+ * because they can contain credentials and the text appears in unauthenticated REST replies. */
 enum err_code output_error(const char *output, struct err *err);
 
-/* Summarizes the JSON of `pgbackrest info` as the key "catalog" of the status. `archived_since` is where
- * uninterrupted archiving began. `history` maps the primary's timelines, oldest first and named as in WAL
- * files, to the LSN where each ends; it may be NULL. Errors: ERR_NOT_FOUND (no stanza), ERR_CONFLICT (the
- * repository is another cluster's), ERR_REFUSED. */
+/* Summarizes the JSON of `pgbackrest info` as the key "catalog" of the status. `archived_since` is
+ * where uninterrupted archiving began. `history` maps the primary's timelines, oldest first and
+ * named as in WAL files, to the LSN where each ends; it may be NULL. Errors: ERR_NOT_FOUND (no
+ * stanza), ERR_CONFLICT (the repository is another cluster's), ERR_REFUSED. */
 enum err_code output_catalog(const json_t *info, uint64_t system_id, lsn_t archived_since,
                              json_t *history, json_t **ret_catalog, struct err *err);
 /* The highest timeline that has a history file in the JSON of `pgbackrest repo-ls`; 0: none. */
 uint32_t output_newest_timeline(json_t *listing);
-/* Whether the history file `text` of timeline `tli` begins elsewhere than the primary's `history`. */
+/* True if the history file `text` of timeline `tli` has another fork point than the primary's
+ * `history`. */
 bool output_history_differs(uint32_t tli, const char *text, json_t *history);
-/* The known keys of a verification's result, with bounded texts. New reference; NULL if it is not one. */
+/* Copies the known keys of a verification result, with truncated strings. New reference; NULL if
+ * `result` is not valid. */
 json_t *output_verification(const json_t *result);

@@ -80,7 +80,7 @@ static enum err_code run(const struct pgbackrest_call *call, const char *const *
 enum err_code pgbackrest_run(const struct pgbackrest_call *call, struct err *err)
 {
     char stanza[2 * LIMIT_NAME], config_path[2 * LIMIT_PATH], file[] = "/tmp/pgvigil-backup-XXXXXX";
-    /* A child's output is cut to its end, so a result goes through a file. */
+    /* Only the tail of a child's output is captured, so a result is redirected to a file. */
     const char *argv[LIMIT_ARGV] = { "/bin/sh", "-c", "exec \"$@\" >\"$0\"", file };
     size_t n = call->result != NULL ? 4 : 0;
     (void)snprintf(stanza, sizeof(stanza), "--stanza=%s", call->config->stanza);

@@ -4,7 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
-enum { DAY_MINUTES = 24 * 60, SEARCH_DAYS = 41 * 366 }; /* 29 February on a given weekday */
+/* Long enough for 29 February on a given weekday. */
+enum { DAY_MINUTES = 24 * 60, SEARCH_DAYS = 41 * 366 };
 
 struct field {
     long min, max;
@@ -25,7 +26,7 @@ static bool read_value(const char **at, struct field field, long *ret_value)
     return digits > 0 && *ret_value >= field.min && *ret_value <= field.max;
 }
 
-static bool skip(const char **at, char c)
+static bool skip_char(const char **at, char c)
 {
     bool found = **at == c;
     *at += found;
@@ -36,15 +37,15 @@ static bool skip(const char **at, char c)
 static bool read_item(const char **at, struct field field, uint64_t *bits)
 {
     long from = field.min, to = field.max, step = 1;
-    if (!skip(at, '*')) {
+    if (!skip_char(at, '*')) {
         if (!read_value(at, field, &from))
             return false;
         if (**at != '/')
             to = from;
-        if (skip(at, '-') && !read_value(at, field, &to))
+        if (skip_char(at, '-') && !read_value(at, field, &to))
             return false;
     }
-    if (skip(at, '/') && !read_value(at, (struct field){ 1, 99, "" }, &step))
+    if (skip_char(at, '/') && !read_value(at, (struct field){ 1, 99, "" }, &step))
         return false;
     for (long value = from; value <= to; value += step)
         *bits |= UINT64_C(1) << value;
@@ -57,13 +58,13 @@ static bool read_field(const char **at, struct field field, uint64_t *bits, bool
     do {
         if (!read_item(at, field, bits))
             return false;
-    } while (skip(at, ','));
+    } while (skip_char(at, ','));
     size_t blanks = strspn(*at, " \t");
     *at += blanks;
     return blanks > 0 || **at == '\0';
 }
 
-static const char *expand(const char *text)
+static const char *expand_alias(const char *text)
 {
     static const char *const names[][2] = {
         { "@hourly", "0 * * * *" },   { "@daily", "0 0 * * *" },   { "@midnight", "0 0 * * *" },
@@ -90,7 +91,7 @@ bool cron_parse(const char *text, struct cron *ret_cron)
         *ret_cron = cron;
         return true;
     }
-    const char *at = expand(text);
+    const char *at = expand_alias(text);
     for (size_t i = 0; i < 5; i++)
         if (!read_field(&at, fields[i], bits[i], &star[i]))
             return false;
@@ -102,21 +103,22 @@ bool cron_parse(const char *text, struct cron *ret_cron)
     return true;
 }
 
-static bool has(uint64_t bits, int64_t value)
+static bool has_bit(uint64_t bits, int64_t value)
 {
     return (bits >> value & 1) != 0;
 }
 
-/* `day` counts from 1970. Years begin in March here, which puts the leap day last. */
+/* `day` is the number of days since 1970. Years begin in March here, which puts the leap day
+ * last. */
 static bool fires_on(const struct cron *cron, int64_t day)
 {
     int64_t of_era = (day + 719468) % 146097;
     int64_t year = (of_era - of_era / 1460 + of_era / 36524 - of_era / 146096) / 365;
     int64_t of_year = of_era - (365 * year + year / 4 - year / 100);
     int64_t month = (5 * of_year + 2) / 153;
-    bool date = has(cron->days, of_year - (153 * month + 2) / 5 + 1);
-    bool weekday = has(cron->weekdays, (day + 4) % 7);
-    return has(cron->months, (month + 2) % 12 + 1) &&
+    bool date = has_bit(cron->days, of_year - (153 * month + 2) / 5 + 1);
+    bool weekday = has_bit(cron->weekdays, (day + 4) % 7);
+    return has_bit(cron->months, (month + 2) % 12 + 1) &&
            (cron->either_day ? date || weekday : date && weekday);
 }
 
@@ -127,7 +129,7 @@ int64_t cron_next(const struct cron *cron, int64_t after_s)
         return CRON_NEVER;
     for (int64_t day = first / DAY_MINUTES; day < first / DAY_MINUTES + SEARCH_DAYS; day++) {
         for (bool fires = fires_on(cron, day); fires && minute < DAY_MINUTES; minute++)
-            if (has(cron->hours, minute / 60) && has(cron->minutes, minute % 60))
+            if (has_bit(cron->hours, minute / 60) && has_bit(cron->minutes, minute % 60))
                 return (day * DAY_MINUTES + minute) * 60;
         minute = 0;
     }

@@ -5,13 +5,14 @@
 
 #define CRON_NEVER INT64_MAX
 
-/* One bit for each value. A zeroed one never fires. */
+/* One bit for each allowed value. A zero-initialized schedule never fires. */
 struct cron {
     uint64_t minutes, hours, days, months, weekdays;
     bool either_day; /* both day fields are restricted, so one match is enough */
 };
 
-/* NULL and "" give a schedule that never fires. False for bad syntax and for a date that does not exist. */
+/* NULL and "" give a schedule that never fires. False for bad syntax and for a date that does not
+ * exist. */
 bool cron_parse(const char *text, struct cron *ret_cron);
 /* The first time later than `after_s`, or CRON_NEVER. */
 int64_t cron_next(const struct cron *cron, int64_t after_s);

@@ -45,7 +45,8 @@ int64_t due_retry_s(int64_t failures)
     return wait_s < RETRY_MAX_S ? wait_s : RETRY_MAX_S;
 }
 
-/* A label ends in its own start time and a letter: 20300105-030000F, 20300105-030000F_20300106-030000I. */
+/* A label ends in its own start time and a letter: 20300105-030000F,
+ * 20300105-030000F_20300106-030000I. */
 static const char *stamp_of(const char *label)
 {
     const char *last = strrchr(label, '_');

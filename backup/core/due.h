@@ -1,6 +1,7 @@
 #pragma once
-/* Which backup is due. The answer depends on the repository's content and not on what this member did, so
- * a new primary continues the schedule, and any number of missed times leads to one backup. */
+/* Decides which backup is due. The answer depends on the repository's content and not on what this
+ * member did, so a new primary continues the schedule, and any number of missed runs leads to one
+ * backup. */
 #include "backup/core/cron.h"
 #include "cluster/backup.h"
 
@@ -8,20 +9,22 @@ struct due_input {
     int64_t now_s;
     int64_t started_s[BACKUP_TYPES]; /* of the newest backup of each type; 0: none */
     bool continuous;                 /* WAL has been archived without a break since a backup */
-    enum backup_type interrupted;    /* begun after the newest backup, and not finished */
+    /* Type of a backup that began after the newest and did not finish. */
+    enum backup_type interrupted;
     struct cron schedule[BACKUP_TYPES];
 };
 
 struct due {
     enum backup_type type; /* BACKUP_NONE: nothing is scheduled */
-    int64_t at_s;          /* it is due if this is not later than now */
-    const char *reason;    /* static */
+    int64_t at_s;          /* the backup is due once this time is reached */
+    const char *reason;    /* for the log; a static string */
 };
 
 struct due due_next(const struct due_input *input);
-/* The start of the newest backup that serves as one of this type; 0: none. */
+/* The start time of the newest backup of this type or a more complete one; 0: none. */
 int64_t due_last_start(const struct due_input *input, enum backup_type type);
 /* How long to wait after this many consecutive failures. */
 int64_t due_retry_s(int64_t failures);
-/* The type of the directory `name` if it is a backup that began after the one labelled `newest`. */
+/* If the repository directory `name` is a backup that began after the one labelled `newest`,
+ * returns its type; otherwise BACKUP_NONE. */
 enum backup_type due_unfinished(const char *name, const char *newest);

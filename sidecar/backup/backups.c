@@ -23,15 +23,15 @@ struct backups {
     const struct view *view;
     struct mailbox *mailbox; /* NULL: not enabled */
 
-    json_t *role; /* as in the orders; NULL: not known yet */
+    json_t *role; /* as sent to pgvigil-backup; NULL: not known yet */
     int64_t role_since_s;
     lsn_t archived_since;
-    json_t *request;           /* NULL: none is waiting */
+    json_t *request;           /* the pending backup request; NULL: none */
     const char *misconfigured; /* why the primary does not archive with pgBackRest; static */
     struct archive_clock clock;
 
     json_t *report;
-    char announced[LIMIT_NAME]; /* label of the last backup that had its event */
+    char announced[LIMIT_NAME]; /* label of the last backup for which an event was published */
 };
 
 static int64_t now_s(void)
@@ -56,38 +56,38 @@ static bool is_primary(const struct backups *backups)
 
 /* ---- the report ---- */
 
-/* Why no backup can be taken on this primary; NULL: one can. */
-static const char *obstacle(const struct backups *backups)
+/* Returns why this primary cannot take a backup, or NULL if it can. */
+static const char *backup_blocker(const struct backups *backups)
 {
-    int64_t heard_s = number_at(mailbox_status(backups->mailbox), "updated");
+    int64_t updated_s = number_at(mailbox_status(backups->mailbox), "updated");
     if (backups->misconfigured != NULL || !is_primary(backups))
         return backups->misconfigured;
     if (mailbox_error(backups->mailbox) != NULL)
         return mailbox_error(backups->mailbox);
-    if (now_s() - (heard_s > backups->role_since_s ? heard_s : backups->role_since_s) >
+    if (now_s() - (updated_s > backups->role_since_s ? updated_s : backups->role_since_s) >
         BACKUP_SILENT_S)
         return "pgvigil-backup is not running on this member; check the container \"backup\", or "
                "run \"systemctl enable --now pgvigil-backup.timer\"";
     return NULL;
 }
 
-static const char *problem(const struct backups *backups, json_t *current)
+static const char *failure_message(const struct backups *backups, json_t *current)
 {
     static const char *const paths[] = { "repository_error", "failure.message", "schedule_error" };
-    const char *message = obstacle(backups);
+    const char *message = backup_blocker(backups);
     for (size_t i = 0; message == NULL && is_primary(backups) && i < 3; i++)
         message = text_at(current, paths[i]);
     return message;
 }
 
-static void copy(json_t *to, const char *key, json_t *from, const char *path)
+static void copy_field(json_t *to, const char *key, json_t *from, const char *path)
 {
     json_t *value = option_get(from, path);
     if (value != NULL)
         json_object_set(to, key, value);
 }
 
-static void add_window(const struct backups *backups, json_t *report)
+static void add_recovery_window(const struct backups *backups, json_t *report)
 {
     json_t *list = json_object_get(report, "backups");
     json_t *last = json_array_get(list, json_array_size(list) - 1);
@@ -103,26 +103,26 @@ static void add_window(const struct backups *backups, json_t *report)
 static void make_report(struct backups *backups)
 {
     json_t *status = mailbox_status(backups->mailbox);
-    /* What the program found in another role says nothing about now. */
+    /* Ignore a status that pgvigil-backup wrote while this member had another role. */
     json_t *current = json_equal(json_object_get(status, "role"), backups->role) ? status : NULL;
     json_t *report = json_pack("{s:b,s:I,s:[]}", "primary", is_primary(backups), "time",
                                (json_int_t)now_s(), "backups");
-    const char *message = problem(backups, current);
-    copy(report, "repository_read", status, "catalog.time");
-    copy(report, "backups", status, "catalog.backups");
-    copy(report, "count", status, "catalog.count");
-    copy(report, "last_full", status, "catalog.newest.full");
-    copy(report, "recoverable_from", status, "catalog.recoverable_from");
-    copy(report, "verification", status, "verification");
-    copy(report, "request", status, "request");
-    copy(report, "next", current, "next");
-    copy(report, "foreign_timeline", current, "foreign_timeline");
-    copy(report, "timeline_clash", current, "timeline_clash");
-    copy(report, "running", obstacle(backups) == NULL ? current : NULL, "running");
-    copy(report, "queued", backups->request, "id");
+    const char *message = failure_message(backups, current);
+    copy_field(report, "repository_read", status, "catalog.time");
+    copy_field(report, "backups", status, "catalog.backups");
+    copy_field(report, "count", status, "catalog.count");
+    copy_field(report, "last_full", status, "catalog.newest.full");
+    copy_field(report, "recoverable_from", status, "catalog.recoverable_from");
+    copy_field(report, "verification", status, "verification");
+    copy_field(report, "request", status, "request");
+    copy_field(report, "next", current, "next");
+    copy_field(report, "foreign_timeline", current, "foreign_timeline");
+    copy_field(report, "timeline_clash", current, "timeline_clash");
+    copy_field(report, "running", backup_blocker(backups) == NULL ? current : NULL, "running");
+    copy_field(report, "queued", backups->request, "id");
     if (message != NULL)
         json_object_set_new(report, "failure", json_pack("{s:s}", "message", message));
-    add_window(backups, report);
+    add_recovery_window(backups, report);
     json_decref(backups->report);
     backups->report = report;
 }
@@ -181,7 +181,7 @@ void backups_add_alarms(const struct backups *backups, struct alarms *alarms)
                     label != NULL ? label : "", why != NULL ? why : "");
 }
 
-static void announce(struct backups *backups)
+static void publish_completion(struct backups *backups)
 {
     json_t *last = json_object_get(backups->report, "last");
     const char *label = text_at(last, "label");
@@ -197,9 +197,9 @@ static void announce(struct backups *backups)
     publish_event(backups->publish, "backup-completed", text_str(&text));
 }
 
-/* ---- the orders ---- */
+/* ---- instructions for pgvigil-backup ---- */
 
-/* As output_catalog takes it. NULL: not known. */
+/* The timeline history in the format of output_catalog(); NULL if it is not known. */
 static json_t *history_of(const struct backups *backups)
 {
     const struct timeline *timeline = &backups->view->pg.timeline;
@@ -218,17 +218,17 @@ static json_t *history_of(const struct backups *backups)
     return history;
 }
 
-static void send_orders(struct backups *backups)
+static void send_instructions(struct backups *backups)
 {
-    const struct place *place = &backups->pg->place;
+    const struct place *paths = &backups->pg->place;
     if (backups->role == NULL)
         return;
     mailbox_set_orders(
         backups->mailbox,
         json_pack("{s:b,s:O,s:I,s:s,s:s,s:i,s:s,s:s,s:O*,s:o*}", "archive_stuck",
                   archiver_lag_s(backups->pg->archiver) >= STUCK_S, "role", backups->role,
-                  "archived_since", (json_int_t)backups->archived_since, "data_dir", place->data,
-                  "host", place->local_host, "port", place->port, "pgpass", place->pgpass, "user",
+                  "archived_since", (json_int_t)backups->archived_since, "data_dir", paths->data,
+                  "host", paths->local_host, "port", paths->port, "pgpass", paths->pgpass, "user",
                   backups->pg->parts.config->postgresql.superuser.username, "request",
                   backups->request, "history", history_of(backups)));
 }
@@ -238,14 +238,14 @@ static void on_polled(void *arg)
     struct backups *backups = arg;
     json_t *answered = option_get(mailbox_status(backups->mailbox), "request.id");
     if (json_equal(answered, json_object_get(backups->request, "id")) || !is_primary(backups) ||
-        obstacle(backups) != NULL)
+        backup_blocker(backups) != NULL)
         json_decref(take(backups->request));
-    send_orders(backups);
+    send_instructions(backups);
     make_report(backups);
     json_t *foreign = json_object_get(backups->report, "foreign_timeline");
     if (foreign != NULL)
         archiver_note_foreign(backups->pg->archiver, (uint32_t)json_integer_value(foreign));
-    announce(backups);
+    publish_completion(backups);
 }
 
 static const char *find_misconfiguration(const struct backups *backups)
@@ -276,11 +276,12 @@ static void set_role(struct backups *backups, bool primary)
     backups->role = take(role);
     backups->role_since_s = now_s();
     backups->clock = (struct archive_clock){ .archived_until_s = 0 };
-    send_orders(backups);
+    send_instructions(backups);
     make_report(backups);
 }
 
-/* archive_ignore_before accepts that earlier WAL is lost, so no earlier backup leads to the present. */
+/* With archive_ignore_before, the administrator accepts that earlier WAL is lost. A backup from
+ * before that point cannot be recovered to the present. */
 static lsn_t accepted_gap_end(const struct backups *backups, uint64_t segment_size)
 {
     const struct pg_view *pg = &backups->view->pg;
@@ -296,7 +297,7 @@ static lsn_t accepted_gap_end(const struct backups *backups, uint64_t segment_si
     return end;
 }
 
-static void follow_archive(struct backups *backups, const struct archive_ledger *ledger)
+static void update_archive_progress(struct backups *backups, const struct archive_ledger *ledger)
 {
     const struct view *view = backups->view;
     uint64_t size = backups->pg->look.found.control.segment_size;
@@ -310,9 +311,9 @@ static void follow_archive(struct backups *backups, const struct archive_ledger 
     archive_clock_update(&backups->clock, now, ledger_oldest_needed(ledger));
 }
 
-/* The role stays as it is while it is not certain, as after a restart of the sidecar or while etcd is
- * unreachable, so that a backup that can succeed is not stopped. A stanza is created only once the
- * bootstrap is final: a second initdb would find the repository taken. */
+/* The role is left unchanged while it is uncertain, as after a restart of the sidecar or while etcd
+ * is unreachable, so that a backup that can succeed is not stopped. A stanza is created only once
+ * the bootstrap is final: after a second initdb, the repository would belong to another cluster. */
 void backups_update(struct backups *backups)
 {
     const struct view *view = backups->view;
@@ -344,7 +345,7 @@ void backups_update(struct backups *backups)
     /* pgBackRest fails while pg_control has the timeline from before the promotion. */
     bool ready = leads && (view->pg.checkpointed || is_primary(backups));
     if (ready && backups->misconfigured == NULL && ledger != NULL && ledger->tli != 0) {
-        follow_archive(backups, ledger);
+        update_archive_progress(backups, ledger);
         set_role(backups, true);
     } else if (follows || backups->misconfigured != NULL) {
         set_role(backups, false);
@@ -360,23 +361,23 @@ static void accept_request(struct backups *backups, json_t *body, struct api_pen
     backups->request = json_pack("{s:o,s:s,s:I}", "id", json_sprintf("%" PRId64, clock_wall().ms),
                                  "type", backup_type_name(type != BACKUP_NONE ? type : BACKUP_INCR),
                                  "since", (json_int_t)(since_s > 0 ? since_s : now_s() + 1));
-    send_orders(backups);
+    send_instructions(backups);
     make_report(backups);
     auto_text struct text reply = text_new(LIMIT_LOG_LINE);
     json_write_python(&reply, backups->request);
     api_pending_reply(pending, 202, text_str(&reply));
 }
 
-static void on_request(void *arg, const struct api_order *order, struct api_pending *pending)
+static void on_request(void *arg, const struct api_order *request, struct api_pending *pending)
 {
     struct backups *backups = arg;
-    auto_json json_t *body = json_deep_copy(order->body);
+    auto_json json_t *body = json_deep_copy(request->body);
     if (backups->mailbox == NULL)
         api_pending_reply(pending, 404, BACKUP_DISABLED);
     else if (backups->pg->parts.settings->isolated)
         api_pending_reply(pending, 412, "no backups are taken while the setting isolated is on");
-    else if (obstacle(backups) != NULL)
-        api_pending_reply(pending, 412, obstacle(backups));
+    else if (backup_blocker(backups) != NULL)
+        api_pending_reply(pending, 412, backup_blocker(backups));
     else if (!is_primary(backups))
         api_pending_reply(pending, 503, "this member is not the primary; ask the leader");
     else if (backups->request != NULL)

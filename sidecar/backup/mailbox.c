@@ -9,7 +9,7 @@
 #include "sidecar/postgres/datadir/files.h"
 #include "json/json.h"
 
-enum { POLL_MS = 500, SLACK_MS = 700, AWAITED_MS = 50 };
+enum { POLL_MS = 500, SLACK_MS = 700, REQUEST_POLL_MS = 50 };
 
 struct mailbox {
     struct loop *loop;
@@ -17,17 +17,17 @@ struct mailbox {
     loop_fn *polled;
     void *arg;
     struct source *timer, *work;
-    char *orders; /* NULL: not known yet, and the file is left as it is */
-    bool awaited; /* the orders have a request, so a client waits for the status */
+    char *instructions; /* for pgvigil-backup, as JSON; NULL: not known yet, leave the file alone */
+    bool request_pending; /* a backup request is pending, so the status is polled more often */
     json_t *status;
-    struct timespec modified; /* of the status that was read */
+    struct timespec modified; /* mtime of the status file that was last read */
     struct err err;
 };
 
 struct job {
     struct mailbox *mailbox;
     char directory[LIMIT_PATH];
-    char *orders;
+    char *instructions;
     struct timespec modified;
     json_t *status; /* NULL: unchanged */
     struct err err;
@@ -37,18 +37,18 @@ static void job_free(void *arg)
 {
     struct job *job = arg;
     json_decref(job->status);
-    free(job->orders);
+    free(job->instructions);
     free(job);
 }
 
-static void use_files(void *arg)
+static void exchange_files(void *arg)
 {
     struct job *job = arg;
     char path[LIMIT_PATH];
     struct stat info;
-    if (job->orders != NULL && dir_make(job->directory, 0700, &job->err) == ERR_OK)
-        (void)file_replace_soon(path_join(path, job->directory, BACKUP_ORDERS_FILE), job->orders,
-                                strlen(job->orders), 0600, &job->err);
+    if (job->instructions != NULL && dir_make(job->directory, 0700, &job->err) == ERR_OK)
+        (void)file_replace_soon(path_join(path, job->directory, BACKUP_ORDERS_FILE),
+                                job->instructions, strlen(job->instructions), 0600, &job->err);
     if (stat(path_join(path, job->directory, BACKUP_STATUS_FILE), &info) != 0 ||
         (info.st_mtim.tv_sec == job->modified.tv_sec &&
          info.st_mtim.tv_nsec == job->modified.tv_nsec && info.st_mtim.tv_nsec != 0))
@@ -59,7 +59,7 @@ static void use_files(void *arg)
         job->modified = info.st_mtim;
 }
 
-static void on_used(void *arg)
+static void on_exchanged(void *arg)
 {
     struct job *job = arg;
     struct mailbox *mailbox = job->mailbox;
@@ -70,10 +70,10 @@ static void on_used(void *arg)
         mailbox->status = take(job->status);
         mailbox->modified = job->modified;
     }
-    if (!text_equal(job->orders, mailbox->orders))
+    if (!text_equal(job->instructions, mailbox->instructions))
         source_arm_in(mailbox->timer, 0);
-    else if (mailbox->awaited)
-        source_arm_in(mailbox->timer, AWAITED_MS);
+    else if (mailbox->request_pending)
+        source_arm_in(mailbox->timer, REQUEST_POLL_MS);
     else
         source_arm_loosely(mailbox->timer, POLL_MS, SLACK_MS);
     job_free(job);
@@ -88,9 +88,9 @@ static void on_timer(void *arg)
     struct job *job = mem_struct(struct job);
     job->mailbox = mailbox;
     memcpy(job->directory, mailbox->directory, sizeof(job->directory));
-    job->orders = mem_strdup(mailbox->orders);
+    job->instructions = mem_strdup(mailbox->instructions);
     job->modified = mailbox->modified;
-    mailbox->work = loop_work(mailbox->loop, use_files, on_used, job_free, job);
+    mailbox->work = loop_work(mailbox->loop, exchange_files, on_exchanged, job_free, job);
 }
 
 struct mailbox *mailbox_new(struct loop *loop, const char *directory, loop_fn *polled, void *arg)
@@ -110,21 +110,21 @@ struct mailbox *mailbox_free(struct mailbox *mailbox)
     source_free(mailbox->timer);
     source_free(mailbox->work);
     json_decref(mailbox->status);
-    free(mailbox->orders);
+    free(mailbox->instructions);
     free(mailbox);
     return NULL;
 }
 
-void mailbox_set_orders(struct mailbox *mailbox, json_t *orders)
+void mailbox_set_orders(struct mailbox *mailbox, json_t *instructions)
 {
     auto_text struct text text = text_new(BACKUP_STATUS_MAX);
-    json_write(&text, orders);
-    mailbox->awaited = json_object_get(orders, "request") != NULL;
-    json_decref(orders);
-    if (text_equal(text_str(&text), mailbox->orders))
+    json_write(&text, instructions);
+    mailbox->request_pending = json_object_get(instructions, "request") != NULL;
+    json_decref(instructions);
+    if (text_equal(text_str(&text), mailbox->instructions))
         return;
-    free(mailbox->orders);
-    mailbox->orders = text_take(&text);
+    free(mailbox->instructions);
+    mailbox->instructions = text_take(&text);
     source_arm_in(mailbox->timer, 0);
 }
 

@@ -1,6 +1,6 @@
 #pragma once
-/* The sidecar's end of the files that it shares with pgvigil-backup (cluster/backup.h). The disk is used
- * only from the thread pool, by one job at a time. */
+/* Exchanges files with pgvigil-backup (cluster/backup.h): writes its instructions (orders.json)
+ * and reads its status. The disk is accessed only from the thread pool, by one job at a time. */
 #include <jansson.h>
 
 #include "loop/loop.h"
@@ -11,9 +11,10 @@ struct mailbox;
 struct mailbox *mailbox_new(struct loop *loop, const char *directory, loop_fn *polled, void *arg);
 struct mailbox *mailbox_free(struct mailbox *mailbox);
 
-/* Takes the reference. The file is written soon, and again if it disappears. */
-void mailbox_set_orders(struct mailbox *mailbox, json_t *orders);
-/* Borrowed until the next poll; NULL: there is none. */
+/* Steals the reference to `instructions`. The file is written asynchronously, and again if it
+ * disappears. */
+void mailbox_set_orders(struct mailbox *mailbox, json_t *instructions);
+/* The last status of pgvigil-backup, borrowed until the next poll; NULL if there is none. */
 json_t *mailbox_status(const struct mailbox *mailbox);
-/* Why the orders could not be written; NULL: they were. */
+/* The error of the last attempt to write the instructions; NULL if it succeeded. */
 const char *mailbox_error(const struct mailbox *mailbox);
