@@ -1,5 +1,7 @@
-/* What a recorded view consists of. A field that is added to the view and forgotten here fails the
- * test that compares a filled view with its copy. */
+/*
+ * The fields of a recorded view. If a field is added to the view but not here, the test that
+ * compares a filled view with its copy fails.
+ */
 #include "sidecar/replay/view_fields.h"
 
 #include <stddef.h>
@@ -11,7 +13,7 @@
       .type = FIELD_TEXT,                                                                          \
       .offset = offsetof(parent, member),                                                          \
       .size = sizeof(((parent *)NULL)->member) }
-#define WORD_AT(parent, member, list)                                                              \
+#define ENUM_AT(parent, member, list)                                                              \
     { .name = #member,                                                                             \
       .type = FIELD_WORD,                                                                          \
       .offset = offsetof(parent, member),                                                          \
@@ -41,7 +43,7 @@ static const char *const data_dirs[] = { [DATA_DIR_UNKNOWN] = "unknown",
 static const char *const pg_states[] = {
     [PG_DOWN] = "down", [PG_STARTING] = "starting", [PG_UP] = "up", [PG_STOPPING] = "stopping"
 };
-static const char *const ssn_kinds[] = {
+static const char *const sync_names_kinds[] = {
     [SSN_EMPTY] = "empty", [SSN_NOBODY] = "nobody", [SSN_NAMES] = "names", [SSN_FOREIGN] = "foreign"
 };
 static const char *const replay_waits[] = {
@@ -58,8 +60,8 @@ static const char *const replay_stalls[] = { [REPLAY_STALL_NONE] = "none",
                                              [REPLAY_STALL_HUNG] = "hung",
                                              [REPLAY_STALL_NO_WAL] = "no_wal",
                                              [REPLAY_STALL_DIVERGED] = "diverged" };
-#define STATE_WORD(name, text) [MEMBER_##name] = (text),
-static const char *const member_states[] = { MEMBER_STATES(STATE_WORD)[MEMBER_STATE_UNKNOWN] =
+#define STATE_NAME(name, text) [MEMBER_##name] = (text),
+static const char *const member_states[] = { MEMBER_STATES(STATE_NAME)[MEMBER_STATE_UNKNOWN] =
                                                  "unknown" };
 static const char *const member_roles[] = { [MEMBER_ROLE_UNINITIALIZED] = "uninitialized",
                                             [MEMBER_ROLE_REPLICA] = "replica",
@@ -109,8 +111,8 @@ static const struct field stall_fields[] = {
 };
 
 static const struct field pg_fields[] = {
-    WORD_AT(struct pg_view, state, pg_states),
-    WORD_AT(struct pg_view, dir, data_dirs),
+    ENUM_AT(struct pg_view, state, pg_states),
+    ENUM_AT(struct pg_view, dir, data_dirs),
     AT(struct pg_view, FIELD_BOOL, wrong_version),
     AT(struct pg_view, FIELD_ID, system_id),
     AT(struct pg_view, FIELD_BOOL, in_recovery),
@@ -118,8 +120,8 @@ static const struct field pg_fields[] = {
     AT(struct pg_view, FIELD_LSN, position),
     AT(struct pg_view, FIELD_BOOL, clean_stop),
     AT(struct pg_view, FIELD_BOOL, was_primary),
-    WORD_AT(struct pg_view, unmanaged, facts),
-    WORD_AT(struct pg_view, unmanaged_primary, facts),
+    ENUM_AT(struct pg_view, unmanaged, facts),
+    ENUM_AT(struct pg_view, unmanaged_primary, facts),
     AT(struct pg_view, FIELD_BOOL, wal_read),
     AT(struct pg_view, FIELD_LSN, wal_whole),
     AT(struct pg_view, FIELD_BOOL, end_sought),
@@ -137,10 +139,10 @@ static const struct field pg_fields[] = {
     AT(struct pg_view, FIELD_BOOL, replay_held),
     AT(struct pg_view, FIELD_BOOL, follow_stuck),
     AT(struct pg_view, FIELD_LSN, replayed),
-    WORD_AT(struct pg_view, replay_wait, replay_waits),
+    ENUM_AT(struct pg_view, replay_wait, replay_waits),
     AT(struct pg_view, FIELD_BOOL, wal_exhausted),
     AT(struct pg_view, FIELD_BOOL, starved),
-    WORD_AT(struct pg_view, upstream_check, upstream_checks),
+    ENUM_AT(struct pg_view, upstream_check, upstream_checks),
     TEXT_AT(struct pg_view, upstream_fault),
     AT(struct pg_view, FIELD_BOOL, wal_missing),
     AT(struct pg_view, FIELD_BOOL, archive),
@@ -148,9 +150,9 @@ static const struct field pg_fields[] = {
     AT(struct pg_view, FIELD_I64, restore_stalled_ms),
     AT(struct pg_view, FIELD_BOOL, crashed),
     AT(struct pg_view, FIELD_BOOL, no_room),
-    WORD_AT(struct pg_view, ssn, ssn_kinds),
+    ENUM_AT(struct pg_view, ssn, sync_names_kinds),
     AT(struct pg_view, FIELD_NAMES, ssn_names),
-    WORD_AT(struct pg_view, ssn_disk, ssn_kinds),
+    ENUM_AT(struct pg_view, ssn_disk, sync_names_kinds),
     AT(struct pg_view, FIELD_NAMES, ssn_disk_names),
     AT(struct pg_view, FIELD_INT, ssn_any),
     AT(struct pg_view, FIELD_INT, ssn_disk_any),
@@ -202,8 +204,8 @@ static const struct field member_fields[] = {
     TEXT_AT(struct member, name),
     TEXT_AT(struct member, conn_url),
     TEXT_AT(struct member, api_url),
-    WORD_AT(struct member, state, member_states),
-    WORD_AT(struct member, role, member_roles),
+    ENUM_AT(struct member, state, member_states),
+    ENUM_AT(struct member, role, member_roles),
     TEXT_AT(struct member, version),
     AT(struct member, FIELD_BOOL, checkpoint_pending),
     AT(struct member, FIELD_BOOL, pending_restart),
@@ -273,7 +275,7 @@ static const struct field sync_fields[] = {
     AT(struct sync_state, FIELD_I64, mod_revision), END,
 };
 
-static const struct field store_fields[] = {
+static const struct field dcs_fields[] = {
     AT(struct store_view, FIELD_BOOL, reachable),
     AT(struct store_view, FIELD_BOOL, loaded),
     AT(struct store_view, FIELD_BOOL, same_cluster),
@@ -381,9 +383,9 @@ static const char *const archive_verdicts[] = {
 };
 
 static const struct field drain_fields[] = {
-    WORD_AT(struct drain_view, remote, remote_answers),
+    ENUM_AT(struct drain_view, remote, remote_answers),
     AT(struct drain_view, FIELD_LSN, remote_end),
-    WORD_AT(struct drain_view, archive, archive_verdicts),
+    ENUM_AT(struct drain_view, archive, archive_verdicts),
     AT(struct drain_view, FIELD_I64, idle_ms),
     AT(struct drain_view, FIELD_I64, stalled_ms),
     END,
@@ -396,14 +398,14 @@ static const struct field promotion_fields[] = {
     END,
 };
 
-static const struct field orders_fields[] = {
+static const struct field requests_fields[] = {
     AT(struct orders, FIELD_BOOL, restart),     AT(struct orders, FIELD_I64, start_timeout_ms),
     AT(struct orders, FIELD_BOOL, reload),      AT(struct orders, FIELD_BOOL, reinit),
     AT(struct orders, FIELD_BOOL, from_leader), AT(struct orders, FIELD_BOOL, accept_loss),
     AT(struct orders, FIELD_BOOL, claim),       END,
 };
 
-static const struct field late_fields[] = {
+static const struct field backoff_fields[] = {
     TEXT_AT(struct late, name),
     AT(struct late, FIELD_UNSIGNED, times),
     AT(struct late, FIELD_LSN, goal),
@@ -428,7 +430,7 @@ static const struct field pause_fields[] = {
 };
 
 static const struct field replay_fields[] = {
-    WORD_AT(struct replay_memory, stall, replay_stalls),
+    ENUM_AT(struct replay_memory, stall, replay_stalls),
     AT(struct replay_memory, FIELD_LSN, stalled_at),
     AT(struct replay_memory, FIELD_BOOL, left_behind),
     AT(struct replay_memory, FIELD_LSN, seen),
@@ -457,8 +459,8 @@ static const struct field memory_fields[] = {
     AT(struct memory, FIELD_MONO, wal_searched_at),
     AT(struct memory, FIELD_MONO, pre_promote_failed_at),
     AT(struct memory, FIELD_MONO, grow_failed_at),
-    LIST_AT(struct memory, late, n_late, late_fields),
-    LIST_AT(struct memory, failed, n_failed, late_fields),
+    LIST_AT(struct memory, late, n_late, backoff_fields),
+    LIST_AT(struct memory, failed, n_failed, backoff_fields),
     END,
 };
 
@@ -471,12 +473,12 @@ const struct field view_fields[] = {
     STRUCT_AT(struct view, pg, pg_fields),
     STRUCT_AT(struct view, guard, guard_fields),
     STRUCT_AT(struct view, lease, lease_fields),
-    STRUCT_AT(struct view, store, store_fields),
+    STRUCT_AT(struct view, store, dcs_fields),
     STRUCT_AT(struct view, poolers, poolers_fields),
     STRUCT_AT(struct view, remote, remote_fields),
     STRUCT_AT(struct view, drain, drain_fields),
     STRUCT_AT(struct view, policy, policy_fields),
-    STRUCT_AT(struct view, orders, orders_fields),
+    STRUCT_AT(struct view, orders, requests_fields),
     STRUCT_AT(struct view, memory, memory_fields),
     END,
 };

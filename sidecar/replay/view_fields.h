@@ -12,21 +12,21 @@ enum field_type {
     FIELD_LSN,  /* "0/3000060" */
     FIELD_MONO, /* milliseconds, or "never" */
     FIELD_TEXT, /* char[size] */
-    FIELD_WORD, /* enum, by its word */
+    FIELD_WORD, /* enum, written by name */
     FIELD_NAMES,
     FIELD_STRUCT,
-    FIELD_LIST, /* array of structs; its length lies elsewhere in the same struct */
+    FIELD_LIST, /* array of structs; its length is another field of the same struct */
 };
 
 struct field {
     const char *name;
     enum field_type type;
     size_t offset;
-    size_t size;                /* FIELD_TEXT: bytes; FIELD_LIST: of an element */
+    size_t size;                /* FIELD_TEXT: buffer size; FIELD_LIST: element size */
     const struct field *fields; /* FIELD_STRUCT, FIELD_LIST; ends with a NULL name */
     size_t count_offset;        /* FIELD_LIST */
     size_t count_size;          /* sizeof(size_t) or sizeof(uint32_t) */
-    size_t max;                 /* FIELD_LIST: elements; FIELD_WORD: words */
+    size_t max;                 /* FIELD_LIST: capacity; FIELD_WORD: number of names */
     const char *const *words;
 };
 

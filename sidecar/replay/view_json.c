@@ -1,4 +1,4 @@
-/* A view as JSON and back, by the tables of view_fields.c. */
+/* Converts a view to and from JSON, using the tables in view_fields.c. */
 #include "sidecar/replay/view_json.h"
 
 #include <inttypes.h>
@@ -11,7 +11,7 @@
 #include "sidecar/replay/view_fields.h"
 #include "json/json.h"
 
-/* ---- writing ---------------------------------------------------------------------------------- */
+/* ---- writing ---- */
 
 static json_t *write_fields(const struct field *fields, const void *base);
 
@@ -74,7 +74,7 @@ static json_t *write_list(const struct field *field, const char *base)
     return list;
 }
 
-static json_t *write_word(const struct field *field, const void *at)
+static json_t *write_enum(const struct field *field, const void *at)
 {
     int value = *(const int *)at;
     if (value <= 0 || (size_t)value >= field->max)
@@ -91,7 +91,7 @@ static json_t *write_struct(const struct field *field, const void *at)
     return NULL;
 }
 
-/* NULL: zero, false or empty; left out. */
+/* Returns NULL for a zero, false or empty value, which is omitted. */
 static json_t *write_field(const struct field *field, const char *base)
 {
     const void *at = base + field->offset;
@@ -115,7 +115,7 @@ static json_t *write_field(const struct field *field, const char *base)
     case FIELD_TEXT:
         return *(const char *)at != '\0' ? json_string(at) : NULL;
     case FIELD_WORD:
-        return write_word(field, at);
+        return write_enum(field, at);
     case FIELD_NAMES:
         return write_names(at);
     case FIELD_STRUCT:
@@ -142,20 +142,20 @@ json_t *view_to_json(const struct view *view, const struct decision *decision)
     json_t *object = write_fields(view_fields, view);
     if (decision == NULL)
         return object;
-    json_t *said = json_object();
-    json_object_set_new(said, "rule", json_string(decision->rule));
-    json_object_set_new(said, "action", json_string(action_name(decision->action)));
-    json_object_set_new(said, "reason", json_string(decision->reason));
-    json_object_set_new(object, "decision", said);
+    json_t *summary = json_object();
+    json_object_set_new(summary, "rule", json_string(decision->rule));
+    json_object_set_new(summary, "action", json_string(action_name(decision->action)));
+    json_object_set_new(summary, "reason", json_string(decision->reason));
+    json_object_set_new(object, "decision", summary);
     return object;
 }
 
-/* ---- reading ---------------------------------------------------------------------------------- */
+/* ---- reading ---- */
 
 static enum err_code read_fields(const struct field *fields, void *base, const json_t *object,
                                  struct err *err);
 
-static enum err_code wrong(const struct field *field, struct err *err, const char *expected)
+static enum err_code type_error(const struct field *field, struct err *err, const char *expected)
 {
     return err_set(err, ERR_PROTOCOL, "%s: not %s", field->name, expected);
 }
@@ -164,7 +164,7 @@ static enum err_code read_integer(const struct field *field, const json_t *value
                                   struct err *err)
 {
     if (!json_is_integer(value))
-        return wrong(field, err, "an integer");
+        return type_error(field, err, "an integer");
     *ret = json_integer_value(value);
     return ERR_OK;
 }
@@ -175,7 +175,7 @@ static enum err_code read_id(const struct field *field, void *at, const json_t *
     uint64_t id;
     char end;
     if (!json_is_string(value) || sscanf(json_string_value(value), "%" SCNu64 "%c", &id, &end) != 1)
-        return wrong(field, err, "a number in quotes");
+        return type_error(field, err, "a number in quotes");
     *(uint64_t *)at = id;
     return ERR_OK;
 }
@@ -191,23 +191,23 @@ static enum err_code read_mono(const struct field *field, void *at, const json_t
     return read_integer(field, value, &mono->ms, err);
 }
 
-static enum err_code read_word(const struct field *field, void *at, const json_t *value,
+static enum err_code read_enum(const struct field *field, void *at, const json_t *value,
                                struct err *err)
 {
-    const char *word = json_string_value(value);
-    for (size_t i = 0; word != NULL && i < field->max; i++)
-        if (strcmp(field->words[i], word) == 0) {
+    const char *name = json_string_value(value);
+    for (size_t i = 0; name != NULL && i < field->max; i++)
+        if (strcmp(field->words[i], name) == 0) {
             *(int *)at = (int)i;
             return ERR_OK;
         }
-    return wrong(field, err, "a valid value");
+    return type_error(field, err, "a valid value");
 }
 
 static enum err_code read_text(const struct field *field, void *at, const json_t *value,
                                struct err *err)
 {
     if (!json_is_string(value))
-        return wrong(field, err, "a string");
+        return type_error(field, err, "a string");
     if (!text_copy(at, field->size, json_string_value(value)))
         return err_set(err, ERR_LIMIT, "%s: longer than %zu bytes", field->name, field->size - 1);
     return ERR_OK;
@@ -217,11 +217,11 @@ static enum err_code read_names(const struct field *field, void *at, const json_
                                 struct err *err)
 {
     if (!json_is_array(value))
-        return wrong(field, err, "a list");
+        return type_error(field, err, "a list");
     for (size_t i = 0; i < json_array_size(value); i++) {
         const char *name = json_string_value(json_array_get(value, i));
         if (name == NULL || strlen(name) >= LIMIT_NAME || names_full(at))
-            return wrong(field, err, "a list of names");
+            return type_error(field, err, "a list of names");
         names_add(at, name);
     }
     return ERR_OK;
@@ -232,7 +232,7 @@ static enum err_code read_list(const struct field *field, char *base, const json
 {
     size_t n = json_array_size(value);
     if (!json_is_array(value))
-        return wrong(field, err, "a list");
+        return type_error(field, err, "a list");
     if (n > field->max)
         return err_set(err, ERR_LIMIT, "%s: more than %zu elements", field->name, field->max);
     for (size_t i = 0; i < n; i++) {
@@ -274,7 +274,7 @@ static enum err_code read_field(const struct field *field, char *base, const jso
     switch (field->type) {
     case FIELD_BOOL:
         if (!json_is_boolean(value))
-            return wrong(field, err, "true or false");
+            return type_error(field, err, "true or false");
         *(bool *)at = json_is_true(value);
         return ERR_OK;
     case FIELD_INT:
@@ -286,14 +286,14 @@ static enum err_code read_field(const struct field *field, char *base, const jso
         return read_id(field, at, value, err);
     case FIELD_LSN:
         if (!json_is_string(value) || !lsn_parse(json_string_value(value), at))
-            return wrong(field, err, "an LSN");
+            return type_error(field, err, "an LSN");
         return ERR_OK;
     case FIELD_MONO:
         return read_mono(field, at, value, err);
     case FIELD_TEXT:
         return read_text(field, at, value, err);
     case FIELD_WORD:
-        return read_word(field, at, value, err);
+        return read_enum(field, at, value, err);
     case FIELD_NAMES:
         return read_names(field, at, value, err);
     case FIELD_STRUCT:

@@ -1,9 +1,10 @@
 #pragma once
-/* A recorded view as JSON and back, and the ring of the last ones (style A26): "send us this file"
- * becomes a test, `pgvigil-sidecar --replay VIEW.json` prints rule and reason again.
- *
- * Numbers, booleans and names are written as they are in struct view; what is zero, false or empty is
- * left out, and reads as that. */
+/*
+ * Converts a view to and from JSON, and keeps a ring of the latest views. A recorded view from a
+ * bug report can be used as a test: `pgvigil-sidecar --replay VIEW.json` prints its rule and reason
+ * again. Values are written as they are in struct view. Fields that are zero, false or empty are
+ * omitted, and are read back as zero.
+ */
 #include <jansson.h>
 #include <stddef.h>
 
@@ -14,8 +15,10 @@
 
 /* New reference. `decision` (may be NULL) is added as "decision": {rule, action, reason}. */
 json_t *view_to_json(const struct view *view, const struct decision *decision);
-/* Unknown keys are errors: a view of another version must not be judged by half.
- * Errors: ERR_PROTOCOL, ERR_LIMIT. A field that is absent is zero, MONO_NEVER where that is written. */
+/*
+ * An unknown key is an error, so that a view from another version is not evaluated in part. An
+ * absent field is zero, and "never" is MONO_NEVER. Errors: ERR_PROTOCOL, ERR_LIMIT.
+ */
 enum err_code view_from_json(const json_t *json, struct view *ret_view, struct err *err);
 
 /* The last LIMIT_EVENTS views; each is kept as compact text. */
@@ -23,7 +26,7 @@ struct view_ring;
 
 struct view_ring *view_ring_new(void);
 struct view_ring *view_ring_free(struct view_ring *ring);
-/* Records it when rule or action differ from the last one's. */
+/* Records the view if the rule or action differs from that of the last recorded one. */
 void view_ring_add(struct view_ring *ring, const struct view *view,
                    const struct decision *decision);
 /* A JSON array, oldest first; "[]" for NULL. */

@@ -1,4 +1,4 @@
-/* The ring of recorded views (style A26): a bug report is a test case. */
+/* The ring of recorded views, which can be replayed to reproduce a decision. */
 #include <string.h>
 
 #include "base/limits.h"
