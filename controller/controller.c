@@ -16,11 +16,11 @@ enum {
     KUBE_DEAD_PEER_MS = 5000,
     ETCD_DEAD_PEER_MS = 2000,
     TICK_MS = 1000,
-    CERTIFICATES_MS = 60000, /* between looks at the files of an external etcd */
+    CERTIFICATES_MS = 60000, /* reload interval for an external etcd's certificates */
     STOP_MS = 1000,
 };
 
-/* Something is new: reconcile in this turn of the loop. */
+/* Schedules a reconciliation in this iteration of the event loop. */
 static void controller_wake(void *arg)
 {
     struct controller *controller = arg;
@@ -29,8 +29,9 @@ static void controller_wake(void *arg)
 
 /* ---- the cycle -------------------------------------------------------------------------------- */
 
-/* The Lease should not be lost together with the primary. */
-static void place_lease(struct controller *controller, const struct pod *primary)
+/* Updates the election's view of pod placement, so that one node failure does not take both the
+ * Lease holder and the primary. */
+static void update_lease_placement(struct controller *controller, const struct pod *primary)
 {
     const struct pod *self = pods_named(&controller->pods.pods, controller->options->name);
     const char *node = self != NULL ? self->node : controller->options->node;
@@ -43,8 +44,8 @@ static void place_lease(struct controller *controller, const struct pod *primary
     kube_lease_set_holder_ends(controller->lease, holder != NULL && holder->deleting);
 }
 
-static void note_primary(struct controller *controller, const struct cluster_view *cluster,
-                         const struct pod *primary)
+static void track_primary(struct controller *controller, const struct cluster_view *cluster,
+                          const struct pod *primary)
 {
     const char *name = primary != NULL ? primary->name : "";
     if (!cluster->known || strcmp(controller->primary, name) == 0)
@@ -55,7 +56,7 @@ static void note_primary(struct controller *controller, const struct cluster_vie
         log_info("primary: %s is no longer primary; no primary is available for client connections",
                  controller->primary);
     if (controller->had_primary)
-        kube_lease_doubt_others(controller->lease); /* one may be lost with the former primary */
+        kube_lease_doubt_others(controller->lease); /* its node may host a controller */
     controller->had_primary = true;
     (void)text_copy(controller->primary, sizeof(controller->primary), name);
 }
@@ -73,8 +74,9 @@ static void write_labels(struct controller *controller, const struct cluster_vie
     }
 }
 
-static void manage(struct controller *controller, const struct cluster_view *cluster,
-                   const struct tls_gate *tls)
+static void step_settings_and_rollout(struct controller *controller,
+                                      const struct cluster_view *cluster,
+                                      const struct tls_gate *tls)
 {
     if (controller->values != NULL && cluster->known && !tls->holds_settings)
         values_step(controller->values, cluster);
@@ -82,7 +84,7 @@ static void manage(struct controller *controller, const struct cluster_view *clu
         fleet_step(controller->fleet, cluster, tls);
 }
 
-/* Of those with a certificate of their own; 0: none is there, or one does not say. */
+/* Returns the creation time of the oldest data or witness pod, or 0 if it is unknown. */
 static struct wall oldest_pod(const struct controller *controller)
 {
     struct wall oldest = { 0 };
@@ -115,35 +117,35 @@ static void on_cycle(void *arg)
         store_fill(controller->store, now, cluster);
     controller->store_known = cluster->known;
     const struct pod *primary = labels_primary(cluster, &controller->pods.pods);
-    note_primary(controller, cluster, primary);
+    track_primary(controller, cluster, primary);
     kube_lease_set_ttl(controller->lease, cluster->ttl_ms);
-    place_lease(controller, primary);
-    bool writes = kube_lease_held(controller->lease, now);
-    if (writes != controller->writes)
+    update_lease_placement(controller, primary);
+    bool holds_lease = kube_lease_held(controller->lease, now);
+    if (holds_lease != controller->writes)
         slices_forget(controller->slices);
-    controller->writes = writes;
-    const struct tls_gate tls = controller_tls_step(controller, writes);
+    controller->writes = holds_lease;
+    const struct tls_gate tls = controller_tls_step(controller, holds_lease);
     secrets_set_oldest_pod(controller->secrets, oldest_pod(controller));
     if (kube_watch_current(controller->pods_watch))
         secrets_see_pods(controller->secrets);
-    secrets_set_active(controller->secrets, writes);
-    roles_set_active(controller->roles, writes);
+    secrets_set_active(controller->secrets, holds_lease);
+    roles_set_active(controller->roles, holds_lease);
     if (controller->fleet != NULL)
-        fleet_set_active(controller->fleet, writes);
-    if (writes && kube_watch_current(controller->pods_watch)) {
+        fleet_set_active(controller->fleet, holds_lease);
+    if (holds_lease && kube_watch_current(controller->pods_watch)) {
         if (!controller->options->slice)
             slices_remove(controller->slices);
         else if (cluster->known)
             slices_set(controller->slices, primary);
         write_labels(controller, cluster);
-        manage(controller, cluster, &tls);
+        step_settings_and_rollout(controller, cluster, &tls);
     }
-    controller_tell(controller, cluster, writes);
+    controller_tell(controller, cluster, holds_lease);
     free(cluster);
 }
 
-/* Those of the external etcd, which somebody else renews. */
-static void read_certificates(struct controller *controller)
+/* Periodically reloads the certificate files for an external etcd, which are renewed externally. */
+static void reload_etcd_certificates(struct controller *controller)
 {
     struct mono now = loop_now(controller->loop);
     struct err err;
@@ -160,20 +162,21 @@ static void on_tick(void *arg)
 {
     struct controller *controller = arg;
     source_arm_in(controller->tick, TICK_MS);
-    read_certificates(controller);
+    reload_etcd_certificates(controller);
     controller_wake(controller);
 }
 
 /* ---- pods ------------------------------------------------------------------------------------- */
 
-static void say_pending(const struct controller *controller, const struct pod *pod)
+static void log_unschedulable(const struct controller *controller, const struct pod *pod)
 {
     const struct pod *known = pods_named(&controller->pods.pods, pod->name);
     if (pod->pending[0] != '\0' && (known == NULL || strcmp(known->pending, pod->pending) != 0))
         log_warn("kubernetes: pod %s cannot be scheduled: %s", pod->name, pod->pending);
 }
 
-static bool take_pod(struct controller *controller, enum kube_news news, const json_t *object)
+static bool apply_pod_change(struct controller *controller, enum kube_news change,
+                             const json_t *object)
 {
     struct pod pod;
     struct err err;
@@ -182,23 +185,23 @@ static bool take_pod(struct controller *controller, enum kube_news news, const j
         log_warn("kubernetes: ignoring a pod that cannot be parsed: %s", err.text);
         return false;
     }
-    say_pending(controller, &pod);
-    if (news == KUBE_NEWS_GONE)
+    log_unschedulable(controller, &pod);
+    if (change == KUBE_NEWS_GONE)
         return pod_table_remove(&controller->pods, pod.name, pod.uid);
     return pod_table_put(&controller->pods, &pod);
 }
 
-static void on_pods(void *arg, enum kube_news news, const json_t *object)
+static void on_pods(void *arg, enum kube_news change, const json_t *object)
 {
     struct controller *controller = arg;
     bool changed = true;
-    switch (news) {
+    switch (change) {
     case KUBE_NEWS_LIST:
         pod_table_begin(&controller->pods);
         return;
     case KUBE_NEWS_PUT:
     case KUBE_NEWS_GONE:
-        changed = take_pod(controller, news, object);
+        changed = apply_pod_change(controller, change, object);
         break;
     case KUBE_NEWS_LISTED:
         (void)pod_table_end(&controller->pods);
@@ -208,7 +211,7 @@ static void on_pods(void *arg, enum kube_news news, const json_t *object)
         controller_wake(controller);
 }
 
-/* ---- building --------------------------------------------------------------------------------- */
+/* ---- setup ----------------------------------------------------------------------------------- */
 
 static enum err_code build_kube(struct controller *controller, struct err *err)
 {
@@ -224,19 +227,20 @@ static enum err_code build_kube(struct controller *controller, struct err *err)
     return ERR_OK;
 }
 
-static void lend_store(struct controller *controller, const struct store *store)
+static void share_dcs(struct controller *controller, const struct store *dcs)
 {
     if (controller->values != NULL)
-        values_set_store(controller->values, store);
+        values_set_store(controller->values, dcs);
     if (controller->fleet != NULL)
-        fleet_set_store(controller->fleet, store);
+        fleet_set_store(controller->fleet, dcs);
 }
 
-/* Takes `tls`. Also when the client certificate is another one. */
-static void build_store(struct controller *controller, struct http_tls *tls)
+/* Creates or recreates the etcd client and its watches, also after the client certificate has
+ * changed. Takes ownership of `tls`. */
+static void build_dcs(struct controller *controller, struct http_tls *tls)
 {
     const struct options *options = controller->options;
-    lend_store(controller, NULL);
+    share_dcs(controller, NULL);
     store_free(controller->store);
     etcd_free(controller->etcd);
     http_tls_free(controller->etcd_tls);
@@ -250,13 +254,13 @@ static void build_store(struct controller *controller, struct http_tls *tls)
         .managed = options->etcd_negotiates,
     };
     controller->etcd = etcd_new(controller->loop, controller->etcd_http, &config);
-    const struct store_spec store = { .loop = controller->loop,
-                                      .etcd = controller->etcd,
-                                      .prefix = options->prefix,
-                                      .changed = controller_wake,
-                                      .arg = controller };
-    controller->store = store_new(&store);
-    lend_store(controller, controller->store);
+    const struct store_spec dcs = { .loop = controller->loop,
+                                    .etcd = controller->etcd,
+                                    .prefix = options->prefix,
+                                    .changed = controller_wake,
+                                    .arg = controller };
+    controller->store = store_new(&dcs);
+    share_dcs(controller, controller->store);
 }
 
 static const char *member_address(void *arg, const char *host)
@@ -271,7 +275,8 @@ static const char *member_address(void *arg, const char *host)
     return text_str(&controller->address);
 }
 
-/* Own files of external etcd come before the release's client certificate. */
+/* Certificate files configured for an external etcd take precedence over the release's client
+ * certificate. If that certificate is needed, the client is created once it has been read. */
 static enum err_code build_etcd(struct controller *controller, struct err *err)
 {
     const struct options *options = controller->options;
@@ -290,7 +295,7 @@ static enum err_code build_etcd(struct controller *controller, struct err *err)
     struct http_tls *tls;
     enum err_code code = http_tls_load(&files, &tls, err);
     if (code == ERR_OK)
-        build_store(controller, tls);
+        build_dcs(controller, tls);
     return code;
 }
 
@@ -304,7 +309,7 @@ static void on_own_secrets(void *arg, const struct secrets_own *own)
     const struct http_tls_pem pem = { .ca = own->ca, .cert = own->cert, .key = own->key };
     rest_set_tls(controller->rest, http_tls_new(&pem));
     if (controller->options->etcd_ca == NULL)
-        build_store(controller, http_tls_new(&pem));
+        build_dcs(controller, http_tls_new(&pem));
 }
 
 static void build_secrets(struct controller *controller)
@@ -387,7 +392,7 @@ static void build_values(struct controller *controller)
     controller->values = values_new(&spec);
 }
 
-static void build_fleet(struct controller *controller)
+static void build_rollout_runner(struct controller *controller)
 {
     const struct fleet_spec spec = { .loop = controller->loop,
                                      .kube = controller->kube,
@@ -422,8 +427,8 @@ static void build_management(struct controller *controller)
                                                             .options = options,
                                                             .pods = &controller->pods.pods });
     if (options->manages_roll || options->manages_scale || options->watch_nodes)
-        build_fleet(controller);
-    lend_store(controller, controller->store);
+        build_rollout_runner(controller);
+    share_dcs(controller, controller->store);
 }
 
 static enum err_code build_status(struct controller *controller, struct err *err)
@@ -438,7 +443,7 @@ static enum err_code build_status(struct controller *controller, struct err *err
     return ERR_OK;
 }
 
-static void on_end(void *arg)
+static void on_stop_timeout(void *arg)
 {
     struct controller *controller = arg;
     loop_stop(controller->loop);
@@ -455,7 +460,7 @@ enum err_code controller_new(struct loop *loop, const struct options *options,
     controller->address = text_new(LIMIT_URL);
     controller->cycle = loop_defer(loop, on_cycle, controller);
     controller->tick = loop_timer(loop, on_tick, controller);
-    controller->end = loop_timer(loop, on_end, controller);
+    controller->end = loop_timer(loop, on_stop_timeout, controller);
     enum err_code code = build_kube(controller, err);
     if (code == ERR_OK)
         code = build_etcd(controller, err);

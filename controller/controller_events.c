@@ -1,4 +1,5 @@
-/* Kubernetes Events: what the controller sees change, and copies of what the sidecars tell. */
+/* Writes Kubernetes Events for changes that the controller detects, and copies the sidecars'
+ * events. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,10 +13,10 @@
 #include "controller/controller_internal.h"
 #include "etcd/table.h"
 
-enum { FRESH_MS = 600000 }; /* older ones were copied by somebody, or Kubernetes has dropped them */
+enum { MAX_AGE_MS = 600000 }; /* older events were already copied, or their copies have expired */
 
-/* "one-copy" -> "OneCopy"; kinds are lower case. */
-static void reason_of(const char *kind, char *to, size_t size)
+/* Converts a lower-case event kind such as "one-copy" to an Event reason such as "OneCopy". */
+static void to_camel_case(const char *kind, char *to, size_t size)
 {
     size_t len = 0;
     for (const char *c = kind; *c != '\0' && len + 1 < size; c++) {
@@ -45,10 +46,10 @@ static void event_reason(const char *kind, const char *text, char ret_reason[LIM
     bool coded = strcmp(kind, "alarm") == 0 && len > 0 && len < sizeof(code) && text[len] == ':';
     if (coded)
         (void)text_copy(code, len + 1, text);
-    reason_of(coded ? code : kind, ret_reason, LIMIT_NAME);
+    to_camel_case(coded ? code : kind, ret_reason, LIMIT_NAME);
 }
 
-static void copy_one(struct controller *controller, const struct etcd_entry *entry)
+static void copy_sidecar_event(struct controller *controller, const struct etcd_entry *entry)
 {
     auto_json json_t *json = NULL;
     const char *at, *member, *kind, *text;
@@ -61,7 +62,7 @@ static void copy_one(struct controller *controller, const struct etcd_entry *ent
         json_get_string(reader, "kind", &kind, NULL) != ERR_OK ||
         json_get_string(reader, "text", &text, NULL) != ERR_OK || iso_parse(at, &wall) != ISO_OK)
         return;
-    if (clock_wall().ms - wall.ms > FRESH_MS)
+    if (clock_wall().ms - wall.ms > MAX_AGE_MS)
         return;
     char reason[LIMIT_NAME];
     event_reason(kind, text, reason);
@@ -76,14 +77,14 @@ static void copy_one(struct controller *controller, const struct etcd_entry *ent
     kube_events_add(controller->events, &event);
 }
 
-/* The ring's entries that are newer than what this process has copied. */
-static void copy_ring(struct controller *controller)
+/* Copies the entries of pgvigil/events/ that this process has not copied yet. */
+static void copy_sidecar_events(struct controller *controller)
 {
     int64_t highest = controller->copied_revision;
     const struct etcd_entry *entry = NULL;
     while ((entry = store_next(controller->store, KEY_EVENTS, entry ? entry->name : "")) != NULL) {
         if (entry->mod_revision > controller->copied_revision)
-            copy_one(controller, entry);
+            copy_sidecar_event(controller, entry);
         if (entry->mod_revision > highest)
             highest = entry->mod_revision;
     }
@@ -98,7 +99,7 @@ void controller_say(void *arg, const char *reason, bool warning, const char *tex
         kube_events_add(controller->events, &event);
 }
 
-static void note_overstayers(struct controller *controller)
+static void update_overdue_terminations(struct controller *controller)
 {
     int64_t wall_ms = clock_wall().ms;
     struct pods *pods = &controller->pods.pods;
@@ -109,19 +110,21 @@ static void note_overstayers(struct controller *controller)
     }
 }
 
-void controller_tell(struct controller *controller, const struct cluster_view *cluster, bool writes)
+void controller_tell(struct controller *controller, const struct cluster_view *cluster,
+                     bool holds_lease)
 {
     if (controller->events == NULL || controller->store == NULL)
         return;
-    note_overstayers(controller);
-    /* The other controller looks as well, so that what happened before is no news to it. */
+    update_overdue_terminations(controller);
+    /* The standby controller tracks changes too, so that it does not report old ones after a
+     * takeover. */
     const struct pods *pods = &controller->pods.pods;
     const struct changes_view view = { .now = loop_now(controller->loop),
                                        .cluster = cluster,
                                        .pods = pods };
     struct change_list *list = mem_struct(struct change_list);
     *list = changes_look(&controller->changes, &view);
-    for (size_t i = 0; writes && i < list->n; i++) {
+    for (size_t i = 0; holds_lease && i < list->n; i++) {
         const struct change *change = &list->change[i];
         log_with(LOG_LEVEL_INFO, (struct log_fields){ .event = change->reason }, "event: %s: %s",
                  change->reason, change->text);
@@ -133,6 +136,6 @@ void controller_tell(struct controller *controller, const struct cluster_view *c
         kube_events_add(controller->events, &event);
     }
     free(list);
-    if (writes && cluster->known)
-        copy_ring(controller);
+    if (holds_lease && cluster->known)
+        copy_sidecar_events(controller);
 }

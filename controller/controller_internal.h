@@ -1,5 +1,5 @@
 #pragma once
-/* What the files of the top folder share. */
+/* The controller's state, shared by the controller*.c files. */
 #include "controller/controller.h"
 #include "controller/core/changes.h"
 #include "controller/core/tls_gate.h"
@@ -19,9 +19,9 @@ struct fleet;
 struct values;
 
 struct controller_tls {
-    char problem[LIMIT_REASON]; /* with the given certificates; "": none */
-    struct tls_survey seen;     /* at any time */
-    char said[LIMIT_REASON];    /* in the last Event */
+    char problem[LIMIT_REASON]; /* what is wrong with the user-provided certificates, or "" */
+    struct tls_survey seen;     /* TLS states that any member has ever reported */
+    char said[LIMIT_REASON];    /* text of the last Event */
     struct mono said_at;
 };
 
@@ -29,52 +29,52 @@ struct controller {
     struct controller_tls tls;
     struct loop *loop;
     const struct options *options;
-    const char *ns; /* Kubernetes' */
+    const char *ns; /* Kubernetes namespace */
     struct http *kube_http;
     struct http *etcd_http;
-    struct text domain;  /* of the members' host names */
-    struct text address; /* the last one handed to etcd_http */
+    struct text domain;  /* DNS suffix of the members' host names */
+    struct text address; /* buffer for the address last returned to etcd_http */
     struct kube *kube;
     struct secrets *secrets;
     struct http_tls *etcd_tls;
     struct rest *rest;
     struct etcd *etcd;
-    struct store *store; /* NULL until there is a certificate, where one is needed */
+    struct store *store; /* NULL until the client certificate is loaded, if etcd needs one */
     struct kube_watch *pods_watch;
     struct pod_table pods;
     struct labeller *labeller;
     struct slices *slices;
-    struct text service; /* the name that they belong to */
+    struct text service; /* name of the Service that `slices` belong to */
     struct kube_lease *lease;
     struct status_server *status;
-    struct kube_events *events; /* NULL: not managed */
+    struct kube_events *events; /* NULL if Events are not managed */
     struct changes changes;
-    int64_t copied_revision; /* of the newest event that was copied */
+    int64_t copied_revision; /* etcd revision of the newest sidecar event that was copied */
 
-    struct source *cycle; /* deferred: many wake-ups, one reconciliation */
-    struct source *tick;  /* what only time changes: freshness, lag */
+    struct source *cycle; /* deferred, so that many wake-ups cause one reconciliation */
+    struct source *tick;  /* periodic reconciliation, for staleness and lag */
     struct source *end;
-    struct values *values; /* NULL: not managed, like the next one */
+    struct values *values; /* this and the next two are NULL if the task is not managed */
     struct fleet *fleet;
     struct roles *roles;
     bool stopping;
     bool store_known;              /* as of the last cycle */
-    bool writes;                   /* the Lease was ours in the last cycle */
+    bool writes;                   /* this controller held the Lease in the last cycle */
     char primary[LIMIT_KUBE_NAME]; /* as last seen, for the log */
-    bool had_primary;              /* so that another one, or none, is a change */
-    struct mono certificates_at;   /* those of an external etcd were read again */
+    bool had_primary;              /* a primary has been seen since startup */
+    struct mono certificates_at;   /* when an external etcd's certificates were last reloaded */
 };
 
-/* controller_status.c: a status_fn. */
+/* The status_fn for /healthz, /readyz and /metrics (controller_status.c). */
 int controller_status(void *arg, const char *path, struct text *to);
 
-/* controller_events.c: an Event about the release; a secrets_say_fn. */
+/* Writes an Event about the release (controller_events.c). Usable as a secrets_say_fn. */
 void controller_say(void *arg, const char *reason, bool warning, const char *text);
-/* controller_events.c: Events of what has changed; `writes`: this controller may. */
+/* Detects changes, and writes Events for them if `holds_lease` is set (controller_events.c). */
 void controller_tell(struct controller *controller, const struct cluster_view *cluster,
-                     bool writes);
+                     bool holds_lease);
 
-/* controller_tls.c */
+/* Validates the user-provided certificates (controller_tls.c). */
 void controller_tls_check(struct controller *controller, const struct secrets_own *own);
-/* In each cycle; `writes`: this controller may write Events. */
-struct tls_gate controller_tls_step(struct controller *controller, bool writes);
+/* Evaluates tls.mode; call in each cycle. Writes Events only if `holds_lease` is set. */
+struct tls_gate controller_tls_step(struct controller *controller, bool holds_lease);

@@ -1,4 +1,4 @@
-/* What the controller tells of itself: /healthz, /readyz, /metrics. */
+/* The controller's own HTTP endpoints: /healthz, /readyz and /metrics. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -6,8 +6,8 @@
 #include "base/log.h"
 #include "controller/controller_internal.h"
 
-static void metric(struct text *to, const char *name, const char *kind, const char *help,
-                   int64_t value)
+static void add_metric(struct text *to, const char *name, const char *kind, const char *help,
+                       int64_t value)
 {
     text_addf(to, "# HELP %s %s\n# TYPE %s %s\n%s %" PRId64 "\n", name, help, name, kind, name,
               value);
@@ -25,32 +25,32 @@ static void write_metrics(const struct controller *controller, struct text *to)
 {
     const struct label_names *names = &controller->options->labels;
     const struct labeller_counts *counts = labeller_counts(controller->labeller);
-    metric(to, "pgvigil_controller_active", "gauge", "1 if this controller holds the Lease.",
-           kube_lease_held(controller->lease, clock_mono()));
-    metric(to, "pgvigil_controller_pods_current", "gauge", "1 if the pods are listed and watched.",
-           kube_watch_current(controller->pods_watch));
-    metric(to, "pgvigil_controller_store_current", "gauge",
-           "1 if the controller has heard from etcd within the last second.",
-           controller->store_known);
-    metric(to, "pgvigil_controller_primaries", "gauge", "Pods labelled as primary.",
-           count_pods(controller, names->primary));
-    metric(to, "pgvigil_controller_replicas", "gauge", "Pods labelled as replica.",
-           count_pods(controller, names->replica));
-    metric(to, "pgvigil_controller_label_patches_total", "counter", "Label patches sent.",
-           (int64_t)counts->sent);
-    metric(to, "pgvigil_controller_label_failures_total", "counter", "Label patches that failed.",
-           (int64_t)counts->failed);
-    metric(to, "pgvigil_controller_label_last_milliseconds", "gauge",
-           "Duration of the last label patch.", counts->last_ms);
-    metric(to, "pgvigil_log_lines_dropped_total", "counter",
-           "Log lines dropped because the log pipe was full.", (int64_t)log_dropped());
+    add_metric(to, "pgvigil_controller_active", "gauge", "1 if this controller holds the Lease.",
+               kube_lease_held(controller->lease, clock_mono()));
+    add_metric(to, "pgvigil_controller_pods_current", "gauge",
+               "1 if the pods are listed and watched.", kube_watch_current(controller->pods_watch));
+    add_metric(to, "pgvigil_controller_store_current", "gauge",
+               "1 if the controller has heard from etcd within the last second.",
+               controller->store_known);
+    add_metric(to, "pgvigil_controller_primaries", "gauge", "Pods labelled as primary.",
+               count_pods(controller, names->primary));
+    add_metric(to, "pgvigil_controller_replicas", "gauge", "Pods labelled as replica.",
+               count_pods(controller, names->replica));
+    add_metric(to, "pgvigil_controller_label_patches_total", "counter", "Label patches sent.",
+               (int64_t)counts->sent);
+    add_metric(to, "pgvigil_controller_label_failures_total", "counter",
+               "Label patches that failed.", (int64_t)counts->failed);
+    add_metric(to, "pgvigil_controller_label_last_milliseconds", "gauge",
+               "Duration of the last label patch.", counts->last_ms);
+    add_metric(to, "pgvigil_log_lines_dropped_total", "counter",
+               "Log lines dropped because the log pipe was full.", (int64_t)log_dropped());
 }
 
 int controller_status(void *arg, const char *path, struct text *to)
 {
     const struct controller *controller = arg;
     if (strcmp(path, "/healthz") == 0 || strcmp(path, "/livez") == 0) {
-        text_add(to, "ok\n"); /* the loop runs: that is all that a restart could mend */
+        text_add(to, "ok\n"); /* a restart could only fix a stuck event loop */
         return 200;
     }
     if (strcmp(path, "/readyz") == 0) {

@@ -1,4 +1,4 @@
-/* The controller's part in turning TLS on: checks given certificates, and applies core/tls_gate.h. */
+/* Validates user-provided certificates and applies the decisions of core/tls_gate.h. */
 #include <stdio.h>
 #include <string.h>
 
@@ -26,7 +26,7 @@ static enum err_code check_secret(const struct controller *controller, const cha
                : err_wrap(err, "Secret %s-%s", release, suffix);
 }
 
-/* Each certificate must pass its own ca.crt and the other's. */
+/* Each certificate must verify against both its own ca.crt and the other Secret's. */
 static enum err_code check_given(const struct controller *controller, const struct secrets_own *own,
                                  struct err *err)
 {
@@ -65,19 +65,19 @@ void controller_tls_check(struct controller *controller, const struct secrets_ow
                        "cannot use TLS: %.200s; correct the Secret or run helm rollback", err.text);
 }
 
-static struct tls_survey survey_members(const struct store *store)
+static struct tls_survey survey_members(const struct store *dcs)
 {
     struct tls_survey survey = { 0 };
     const struct etcd_entry *entry = NULL;
-    while (store != NULL &&
-           (entry = store_next(store, KEY_MEMBERS, entry ? entry->name : "")) != NULL) {
+    while (dcs != NULL &&
+           (entry = store_next(dcs, KEY_MEMBERS, entry ? entry->name : "")) != NULL) {
         const struct tls_report report = tls_report_from_json(entry->value);
         tls_survey_add(&survey, &report);
     }
     return survey;
 }
 
-static void warn(struct controller *controller, const char *reason, const char *text)
+static void warn_with_event(struct controller *controller, const char *reason, const char *text)
 {
     struct controller_tls *tls = &controller->tls;
     struct mono now = loop_now(controller->loop);
@@ -89,7 +89,7 @@ static void warn(struct controller *controller, const char *reason, const char *
     controller_say(controller, reason, true, text);
 }
 
-struct tls_gate controller_tls_step(struct controller *controller, bool writes)
+struct tls_gate controller_tls_step(struct controller *controller, bool holds_lease)
 {
     struct controller_tls *tls = &controller->tls;
     struct tls_survey survey = survey_members(controller->store);
@@ -102,12 +102,13 @@ struct tls_gate controller_tls_step(struct controller *controller, bool writes)
     enum tls_mode mode =
         controller->values != NULL ? values_tls_mode(controller->values) : TLS_MODE_UNKNOWN;
     struct tls_gate gate = tls_gate_decide(mode, &survey, tls->problem);
-    if (writes && gate.refusal != NULL)
-        warn(controller, "TlsRefused", gate.refusal);
-    else if (writes && mode == TLS_MODE_INHERITED)
-        warn(controller, "Plaintext",
-             "this cluster does not use TLS, because --reuse-values kept the former default "
-             "tls.mode=off. Turn TLS on online with helm upgrade --set tls.mode=require");
+    if (holds_lease && gate.refusal != NULL)
+        warn_with_event(controller, "TlsRefused", gate.refusal);
+    else if (holds_lease && mode == TLS_MODE_INHERITED)
+        warn_with_event(
+            controller, "Plaintext",
+            "this cluster does not use TLS, because --reuse-values kept the former default "
+            "tls.mode=off. Turn TLS on online with helm upgrade --set tls.mode=require");
     else
         tls->said[0] = '\0';
     return gate;

@@ -30,19 +30,20 @@ char *credentials_password(const json_t *secret, const char *key)
 
 json_t *credentials_news(const struct credentials_input *input)
 {
-    json_t *news = json_object();
+    json_t *updates = json_object();
     for (size_t i = 0; i < OWN_KEYS; i++) {
         auto_free char *own = credentials_password(input->own, keys[i]);
         auto_free char *wanted = credentials_password(input->existing, keys[i]);
         if (own != NULL && (wanted == NULL || input->keep || text_equal(own, wanted)))
             continue;
-        /* A key that was removed asks for a new password; one that is not usable is a mistake. */
+        /* Removing a key requests a new password. An unusable value is a mistake and is
+         * reverted. */
         if (wanted == NULL && json_object_get(input->own, keys[i]) != NULL)
             wanted = credentials_password(input->before, keys[i]);
-        json_object_set_new(news, keys[i],
+        json_object_set_new(updates, keys[i],
                             wanted != NULL ? json_string(wanted) : login_secret_password());
     }
-    return news;
+    return updates;
 }
 
 void credentials_check_values(const json_t *secret, struct text *problem)

@@ -1,18 +1,19 @@
 #pragma once
-/* The content of <release>-credentials, given the user's existingSecret (docs/kubernetes-secrets.md).
- * Secrets are objects of texts by key; NULL: there is no such Secret. */
+/* Computes the content of <release>-credentials from the user's existingSecret
+ * (docs/kubernetes-secrets.md). A Secret is passed as a JSON object of strings, or as NULL if it
+ * does not exist. */
 #include "base/text.h"
 #include "json/json.h"
 
 #define CREDENTIALS_REST_KEY "restapi-password"
 #define CREDENTIALS_APP_KEY "app-password"
 
-/* The password under `key`, on the heap; NULL if it is absent or not usable. */
+/* Returns an allocated copy of the password under `key`, or NULL if it is absent or unusable. */
 char *credentials_password(const json_t *secret, const char *key);
 
 struct credentials_input {
-    const json_t *own;    /* <release>-credentials */
-    const json_t *before; /* the same as it was last read: it replaces a value that is not usable */
+    const json_t *own;      /* <release>-credentials */
+    const json_t *before;   /* the previous content of `own`, used to restore an unusable value */
     const json_t *existing; /* the user's Secret */
     bool keep;              /* values of `own` must not be replaced by those of `existing` yet */
 };
@@ -21,5 +22,6 @@ json_t *credentials_news(const struct credentials_input *input);
 
 /* Appends why a password in the Secret cannot be used, or nothing. */
 void credentials_check_values(const json_t *secret, struct text *problem);
-/* The same for the user's Secret, with the remedy. `only`: there is no other Secret for the keys it lacks. */
+/* Like credentials_check_values, for the user's Secret, and appends the remedy. `only` means that
+ * no other Secret supplies the keys that it lacks. */
 void credentials_check_existing(const json_t *existing, bool only, struct text *problem);

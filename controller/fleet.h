@@ -1,7 +1,7 @@
 #pragma once
-/* The pods as a whole: the roll (core/roll.h), the switchover away from a cordoned node, and what is
- * left of members that were scaled in. Reads StatefulSet, Deployment and the primary's node at its
- * own pace; does one thing at a time. */
+/* Carries out rollouts, switches over from a cordoned node, and removes members after a scale-in,
+ * one action at a time. Polls the StatefulSet, the witness's Deployment and the data pods'
+ * nodes. */
 #include "controller/core/tls_gate.h"
 #include "controller/core/view.h"
 #include "controller/kube/events.h"
@@ -19,21 +19,22 @@ struct fleet_spec {
     struct kube *kube;
     const char *ns;
     const struct options *options;
-    struct pods *pods;           /* the fleet sets `cordoned` */
+    struct pods *pods;           /* this module sets `cordoned` */
     const struct values *values; /* NULL: settings are not managed */
-    struct roles *roles;         /* NULL: not managed */
+    struct roles *roles;         /* NULL if roles are not managed */
     const struct rest *rest;
-    struct kube_events *events; /* NULL: none are written */
-    loop_fn *changed;           /* a step may be due */
+    struct kube_events *events; /* NULL if no Events are written */
+    loop_fn *changed;           /* called when a step may be due */
     void *arg;
 };
 
 struct fleet *fleet_new(const struct fleet_spec *spec);
-struct fleet *fleet_free(struct fleet *fleet);
-/* Borrowed until the next call; NULL: there is none. Abandons a write to the previous one. */
-void fleet_set_store(struct fleet *fleet, const struct store *store);
-/* Whether this controller holds the Lease; only then does the fleet read anything. */
-void fleet_set_active(struct fleet *fleet, bool active);
+struct fleet *fleet_free(struct fleet *runner);
+/* Sets the etcd view, which may be NULL and is borrowed until the next call. Cancels any write
+ * through the previous one. */
+void fleet_set_store(struct fleet *runner, const struct store *dcs);
+/* Sets whether this controller holds the Lease. Objects are polled only while it does. */
+void fleet_set_active(struct fleet *runner, bool active);
 /* Called by the active controller in each cycle. */
-void fleet_step(struct fleet *fleet, const struct cluster_view *cluster,
+void fleet_step(struct fleet *runner, const struct cluster_view *cluster,
                 const struct tls_gate *tls);

@@ -1,11 +1,11 @@
-/* StatefulSet, witness's Deployment and the data pods' nodes, read one after the other. */
+/* Polls the StatefulSet, the witness's Deployment and the data pods' nodes, one at a time. */
 #include <string.h>
 
 #include "base/clean.h"
 #include "base/log.h"
 #include "controller/fleet_internal.h"
 
-enum { LOOK_MS = 3000, ANSWER_MS = 5000 };
+enum { POLL_MS = 3000, ANSWER_MS = 5000 };
 
 static const char *text_at(const json_t *object, const char *key)
 {
@@ -18,7 +18,7 @@ static int number_at(const json_t *object, const char *key)
     return (int)json_integer_value(json_object_get(object, key));
 }
 
-/* The controller of this kind has seen the object as it is now. */
+/* Returns true if the object's status reflects its latest generation. */
 static bool is_observed(const json_t *object)
 {
     const json_t *metadata = json_object_get(object, "metadata");
@@ -26,46 +26,47 @@ static bool is_observed(const json_t *object)
     return number_at(status, "observedGeneration") >= number_at(metadata, "generation");
 }
 
-static const char *stamp_of(const json_t *object)
+static const char *revision_annotation(const json_t *object)
 {
     const json_t *metadata = json_object_get(object, "metadata");
     return text_at(json_object_get(metadata, "annotations"), "pgvigil/revision");
 }
 
-static void take_set(struct fleet *fleet, const json_t *object)
+static void apply_stateful_set(struct fleet *runner, const json_t *object)
 {
-    if (object != NULL && fleet->spec.events != NULL)
-        kube_events_set_uid(fleet->spec.events,
+    if (object != NULL && runner->spec.events != NULL)
+        kube_events_set_uid(runner->spec.events,
                             text_at(json_object_get(object, "metadata"), "uid"));
-    fleet->set_known = object != NULL && is_observed(object);
-    if (!fleet->set_known)
+    runner->set_known = object != NULL && is_observed(object);
+    if (!runner->set_known)
         return;
-    fleet->replicas = number_at(json_object_get(object, "spec"), "replicas");
-    (void)text_copy(fleet->revision, sizeof(fleet->revision),
+    runner->replicas = number_at(json_object_get(object, "spec"), "replicas");
+    (void)text_copy(runner->revision, sizeof(runner->revision),
                     text_at(json_object_get(object, "status"), "updateRevision"));
-    (void)text_copy(fleet->stamp, sizeof(fleet->stamp), stamp_of(object));
-    /* The pods' label is the revision itself. */
-    fleet->set_known = fleet->revision[0] != '\0';
+    (void)text_copy(runner->stamp, sizeof(runner->stamp), revision_annotation(object));
+    /* Pods are compared with updateRevision, so nothing can be decided without it. */
+    runner->set_known = runner->revision[0] != '\0';
 }
 
-static void take_witness(struct fleet *fleet, const json_t *object)
+static void apply_witness(struct fleet *runner, const json_t *object)
 {
-    fleet->witness_known = true;
-    fleet->witness_exists = object != NULL;
+    runner->witness_known = true;
+    runner->witness_exists = object != NULL;
     if (object == NULL)
         return;
     const json_t *status = json_object_get(object, "status");
     int replicas = number_at(json_object_get(object, "spec"), "replicas");
-    fleet->witness_complete = is_observed(object) &&
-                              number_at(status, "updatedReplicas") == replicas &&
-                              number_at(status, "replicas") == replicas &&
-                              number_at(status, "availableReplicas") == replicas;
-    (void)text_copy(fleet->witness_stamp, sizeof(fleet->witness_stamp), stamp_of(object));
+    runner->witness_complete = is_observed(object) &&
+                               number_at(status, "updatedReplicas") == replicas &&
+                               number_at(status, "replicas") == replicas &&
+                               number_at(status, "availableReplicas") == replicas;
+    (void)text_copy(runner->witness_stamp, sizeof(runner->witness_stamp),
+                    revision_annotation(object));
 }
 
-static void take_node(struct fleet *fleet, const json_t *object)
+static void apply_node(struct fleet *runner, const json_t *object)
 {
-    struct pods *pods = fleet->spec.pods;
+    struct pods *pods = runner->spec.pods;
     const char *name = text_at(json_object_get(object, "metadata"), "name");
     for (size_t i = 0; i < pods->n; i++)
         if (strcmp(pods->pod[i].node, name) == 0)
@@ -73,75 +74,75 @@ static void take_node(struct fleet *fleet, const json_t *object)
                 json_is_true(json_object_get(json_object_get(object, "spec"), "unschedulable"));
 }
 
-static void take_object(struct fleet *fleet, const json_t *object)
+static void apply_object(struct fleet *runner, const json_t *object)
 {
-    switch (fleet->object) {
+    switch (runner->object) {
     case FLEET_SET:
-        take_set(fleet, object);
+        apply_stateful_set(runner, object);
         break;
     case FLEET_WITNESS:
-        take_witness(fleet, object);
+        apply_witness(runner, object);
         break;
     case FLEET_NODES:
-        take_node(fleet, object);
+        apply_node(runner, object);
         break;
     case FLEET_OBJECTS:
         break;
     }
 }
 
-static void look_next(struct fleet *fleet);
+static void poll_next_object(struct fleet *runner);
 
 static void on_object(void *arg, const struct http_result *result)
 {
-    struct fleet *fleet = arg;
+    struct fleet *runner = arg;
     struct err err;
     auto_json json_t *object = NULL;
-    fleet->look = http_call_free(fleet->look);
-    enum err_code code = kube_answer(fleet->spec.kube, result, "object", &object, &err);
+    runner->look = http_call_free(runner->look);
+    enum err_code code = kube_answer(runner->spec.kube, result, "object", &object, &err);
     if (code == ERR_OK || code == ERR_NOT_FOUND)
-        take_object(fleet, object);
+        apply_object(runner, object);
     else
         log_debug("fleet: %s", err.text);
-    fleet->throttled = kube_retry_ms(result, 0) > 0;
-    if (fleet->throttled) {
-        fleet->set_known = false; /* a rollback during the wait would go unnoticed */
-        source_arm_in(fleet->timer, kube_retry_ms(result, 0));
+    runner->throttled = kube_retry_ms(result, 0) > 0;
+    if (runner->throttled) {
+        runner->set_known = false; /* a rollback during the wait would go unnoticed */
+        source_arm_in(runner->timer, kube_retry_ms(result, 0));
         return;
     }
-    if (fleet->object == FLEET_NODES)
-        fleet->pod++;
+    if (runner->object == FLEET_NODES)
+        runner->pod++;
     else
-        fleet->object++;
-    look_next(fleet);
+        runner->object++;
+    poll_next_object(runner);
 }
 
-/* The data pods' nodes, one after the other. NULL: that was the last one. */
-static const char *next_node(struct fleet *fleet)
+/* Returns the next data pod's node to read, or NULL after the last. */
+static const char *next_node(struct fleet *runner)
 {
-    const struct pods *pods = fleet->spec.pods;
-    for (; fleet->spec.options->watch_nodes && fleet->pod < pods->n; fleet->pod++)
-        if (pods->pod[fleet->pod].component == COMPONENT_DATA &&
-            pods->pod[fleet->pod].node[0] != '\0')
-            return pods->pod[fleet->pod].node;
+    const struct pods *pods = runner->spec.pods;
+    for (; runner->spec.options->watch_nodes && runner->pod < pods->n; runner->pod++)
+        if (pods->pod[runner->pod].component == COMPONENT_DATA &&
+            pods->pod[runner->pod].node[0] != '\0')
+            return pods->pod[runner->pod].node;
     return NULL;
 }
 
-/* False: there is nothing more to read. */
-static bool path_of(struct fleet *fleet, struct text *path)
+/* Builds the API path of the next object. Returns false if there is nothing more to read. */
+static bool next_object_path(struct fleet *runner, struct text *path)
 {
-    const char *release = fleet->spec.options->release;
+    const char *release = runner->spec.options->release;
     const char *node;
-    switch (fleet->object) {
+    switch (runner->object) {
     case FLEET_SET:
-        text_addf(path, "/apis/apps/v1/namespaces/%s/statefulsets/%s", fleet->spec.ns, release);
+        text_addf(path, "/apis/apps/v1/namespaces/%s/statefulsets/%s", runner->spec.ns, release);
         return true;
     case FLEET_WITNESS:
-        text_addf(path, "/apis/apps/v1/namespaces/%s/deployments/%s-witness", fleet->spec.ns,
+        text_addf(path, "/apis/apps/v1/namespaces/%s/deployments/%s-witness", runner->spec.ns,
                   release);
         return true;
     case FLEET_NODES:
-        node = next_node(fleet);
+        node = next_node(runner);
         if (node != NULL)
             text_addf(path, "/api/v1/nodes/%s", node);
         return node != NULL;
@@ -151,30 +152,30 @@ static bool path_of(struct fleet *fleet, struct text *path)
     return false;
 }
 
-static void look_next(struct fleet *fleet)
+static void poll_next_object(struct fleet *runner)
 {
     auto_text struct text path = text_new(LIMIT_PATH);
-    if (fleet->object == FLEET_OBJECTS || !path_of(fleet, &path)) {
-        source_arm_in(fleet->timer, LOOK_MS);
-        fleet->spec.changed(fleet->spec.arg);
+    if (runner->object == FLEET_OBJECTS || !next_object_path(runner, &path)) {
+        source_arm_in(runner->timer, POLL_MS);
+        runner->spec.changed(runner->spec.arg);
         return;
     }
     const struct kube_request request = { .path = text_str(&path), .timeout_ms = ANSWER_MS };
-    fleet->look = kube_send(fleet->spec.kube, &request, on_object, fleet);
+    runner->look = kube_send(runner->spec.kube, &request, on_object, runner);
 }
 
-void fleet_look_begin(struct fleet *fleet)
+void fleet_look_begin(struct fleet *runner)
 {
-    if (fleet->look != NULL)
+    if (runner->look != NULL)
         return;
-    if (!fleet->active) { /* what is known grows old */
-        fleet->set_known = false;
-        fleet->witness_known = false;
-        fleet->stuck_since = (struct mono){ 0 };
-        source_arm_in(fleet->timer, LOOK_MS);
+    if (!runner->active) { /* the cached state would become stale */
+        runner->set_known = false;
+        runner->witness_known = false;
+        runner->stuck_since = (struct mono){ 0 };
+        source_arm_in(runner->timer, POLL_MS);
         return;
     }
-    fleet->object = FLEET_SET;
-    fleet->pod = 0;
-    look_next(fleet);
+    runner->object = FLEET_SET;
+    runner->pod = 0;
+    poll_next_object(runner);
 }

@@ -17,7 +17,7 @@ json_t *login_secret_password(void)
     size_t len = 0;
     while (len < PASSWORD_LEN) {
         unsigned char byte;
-        if (getrandom(&byte, 1, 0) == 1 && byte < 248) /* 4 * 62: no letter is more likely */
+        if (getrandom(&byte, 1, 0) == 1 && byte < 248) /* 4 * 62 avoids modulo bias */
             password[len++] = letters[byte % 62];
     }
     json_t *json = json_string(password);
@@ -25,23 +25,26 @@ json_t *login_secret_password(void)
     return json;
 }
 
-static const char *value(const json_t *data, const char *key)
+static const char *string_at(const json_t *data, const char *key)
 {
     return json_string_value(json_object_get(data, key));
 }
 
-/* Takes `fallback`, and returns the value that the Secret will have. */
-static const char *settle(json_t *news, const json_t *data, const char *key, json_t *fallback)
+/* Returns the Secret's value for `key`, adding `fallback` to the updates if there is none. Steals
+ * the reference to `fallback`. */
+static const char *value_or_default(json_t *updates, const json_t *data, const char *key,
+                                    json_t *fallback)
 {
-    if (value(data, key) != NULL) {
+    if (string_at(data, key) != NULL) {
         json_decref(fallback);
-        return value(data, key);
+        return string_at(data, key);
     }
-    json_object_set_new(news, key, fallback);
-    return value(news, key);
+    json_object_set_new(updates, key, fallback);
+    return string_at(updates, key);
 }
 
-/* Of "scheme://user:password@..." or "...?user=user&password=..."; NULL: none, or another user's. */
+/* Finds the password in "scheme://user:password@..." or "...?user=user&password=...". Returns NULL
+ * if the URI has none for this user. */
 static const char *find_password(const char *uri, const char *user, size_t *ret_len)
 {
     auto_text struct text prefix = text_new(LIMIT_PATH);
@@ -61,61 +64,63 @@ static const char *find_password(const char *uri, const char *user, size_t *ret_
 }
 
 /* Only the password changes, so that options that an administrator added to the URI stay. */
-static void follow_password(json_t *news, const char *key, const char *uri, const char *user,
-                            const char *password)
+static void update_uri_password(json_t *updates, const char *key, const char *uri, const char *user,
+                                const char *password)
 {
     size_t len;
     const char *at = find_password(uri, user, &len);
     if (at != NULL && (len != strlen(password) || strncmp(at, password, len) != 0))
-        json_object_set_new(news, key,
+        json_object_set_new(updates, key,
                             json_sprintf("%.*s%s%s", (int)(at - uri), uri, password, at + len));
 }
 
-/* Percent-encoded. */
+/* The parts of a connection URI, percent-encoded. */
 struct login {
     const char *port, *user, *password, *database;
 };
 
-static void settle_uris(json_t *news, const json_t *data, const char *uri_key, const char *jdbc_key,
-                        const char *host, const struct login *login)
+static void update_uris(json_t *updates, const json_t *data, const char *uri_key,
+                        const char *jdbc_key, const char *host, const struct login *login)
 {
-    const char *uri = settle(news, data, uri_key,
-                             json_sprintf("postgresql://%s:%s@%s:%s/%s", login->user,
-                                          login->password, host, login->port, login->database));
+    const char *uri =
+        value_or_default(updates, data, uri_key,
+                         json_sprintf("postgresql://%s:%s@%s:%s/%s", login->user, login->password,
+                                      host, login->port, login->database));
     const char *jdbc =
-        settle(news, data, jdbc_key,
-               json_sprintf("jdbc:postgresql://%s:%s/%s?user=%s&password=%s", host, login->port,
-                            login->database, login->user, login->password));
-    follow_password(news, uri_key, uri, login->user, login->password);
-    follow_password(news, jdbc_key, jdbc, login->user, login->password);
+        value_or_default(updates, data, jdbc_key,
+                         json_sprintf("jdbc:postgresql://%s:%s/%s?user=%s&password=%s", host,
+                                      login->port, login->database, login->user, login->password));
+    update_uri_password(updates, uri_key, uri, login->user, login->password);
+    update_uri_password(updates, jdbc_key, jdbc, login->user, login->password);
 }
 
 json_t *login_secret_news(const json_t *data, const struct login_defaults *defaults)
 {
-    json_t *news = json_object();
-    const char *host = settle(news, data, "host",
-                              json_sprintf("%s-primary.%s.svc", defaults->release, defaults->ns));
-    const char *port = settle(news, data, "port", json_sprintf("%d", defaults->port));
+    json_t *updates = json_object();
+    const char *host = value_or_default(
+        updates, data, "host", json_sprintf("%s-primary.%s.svc", defaults->release, defaults->ns));
+    const char *port = value_or_default(updates, data, "port", json_sprintf("%d", defaults->port));
     auto_text struct text user = text_new(LIMIT_PATH);
     auto_text struct text database = text_new(LIMIT_PATH);
-    kube_add_query(&user, settle(news, data, "user", json_string(defaults->user)));
-    kube_add_query(&database, settle(news, data, "dbname", json_string(defaults->dbname)));
+    kube_add_query(&user, value_or_default(updates, data, "user", json_string(defaults->user)));
+    kube_add_query(&database,
+                   value_or_default(updates, data, "dbname", json_string(defaults->dbname)));
     const char *given = defaults->password;
     if (given == NULL)
-        given = settle(news, data, "password", login_secret_password());
-    else if (!text_equal(given, value(data, "password")))
-        json_object_set_new(news, "password", json_string(given));
+        given = value_or_default(updates, data, "password", login_secret_password());
+    else if (!text_equal(given, string_at(data, "password")))
+        json_object_set_new(updates, "password", json_string(given));
     auto_free char *clean = NULL;
     if (password_clean(given, &clean, NULL) != ERR_OK)
-        return news; /* the role keeps its password, so the URIs do too */
+        return updates; /* the role keeps its password, so the URIs do too */
     auto_text struct text password = text_new(ENCODED_MAX);
     kube_add_query(&password, clean);
     const struct login login = { port, text_str(&user), text_str(&password), text_str(&database) };
-    settle_uris(news, data, "uri", "jdbc-uri", host, &login);
+    update_uris(updates, data, "uri", "jdbc-uri", host, &login);
     if (!defaults->pooler)
-        return news;
-    host = settle(news, data, "pooler-host",
-                  json_sprintf("%s-pooler.%s.svc", defaults->release, defaults->ns));
-    settle_uris(news, data, "pooler-uri", "pooler-jdbc-uri", host, &login);
-    return news;
+        return updates;
+    host = value_or_default(updates, data, "pooler-host",
+                            json_sprintf("%s-pooler.%s.svc", defaults->release, defaults->ns));
+    update_uris(updates, data, "pooler-uri", "pooler-jdbc-uri", host, &login);
+    return updates;
 }

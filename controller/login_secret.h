@@ -11,7 +11,7 @@ struct login_defaults {
     bool pooler;          /* adds pooler-host, pooler-uri and pooler-jdbc-uri */
 };
 
-/* New reference: 32 random letters and digits. */
+/* Generates a password of 32 random letters and digits. Returns a new reference. */
 json_t *login_secret_password(void);
 /* The keys to write, given those in `data` (NULL: no Secret); new reference, possibly empty. Existing
  * values stay, except that the password in the URIs follows the key `password`. */

@@ -1,4 +1,4 @@
-/* pgvigil-controller: parse, build, run, free. */
+/* Entry point and command line of pgvigil-controller. */
 #include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
@@ -22,8 +22,8 @@ static void on_stop(void *arg, int signum)
     controller_stop(arg);
 }
 
-/* A list of pods is large for a moment and rare: its memory goes back, and the pool's threads, which
- * read small files, need no arenas of their own. */
+/* Listing pods briefly needs much memory, which should be returned to the system afterwards. The
+ * pool's threads only read small files and need no malloc arenas of their own. */
 static void keep_memory_small(void)
 {
     enum { SMALL = 1 << 16 };

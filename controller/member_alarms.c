@@ -40,7 +40,7 @@ static bool reports_failure(const json_t *status)
     return false;
 }
 
-/* The body counts whatever the status code is. */
+/* The body is parsed whatever the HTTP status is. */
 static void on_status(void *arg, const struct http_result *result)
 {
     struct reading *reading = arg;
@@ -56,7 +56,7 @@ static void on_status(void *arg, const struct http_result *result)
     reading->valid_until = mono_add(reading->sent, VALID_MS);
 }
 
-static void reset(struct reading *reading, const char *member)
+static void reset_reading(struct reading *reading, const char *member)
 {
     http_call_free(reading->call);
     *reading = (struct reading){ 0 };
@@ -70,22 +70,22 @@ void member_alarms_poll(struct member_alarms *alarms, const struct cluster_view 
         const struct member *member = &cluster->members[i];
         struct reading *reading = &alarms->readings[i];
         if (strcmp(reading->member, member->name) != 0)
-            reset(reading, member->name);
+            reset_reading(reading, member->name);
         if (reading->call != NULL || mono_diff(now, reading->sent) < POLL_MS)
             continue;
-        const struct rest_order order = { .api_url = member->api_url,
-                                          .method = "GET",
-                                          .path = REST_PATRONI,
-                                          .timeout_ms = ANSWER_MS };
+        const struct rest_order request = { .api_url = member->api_url,
+                                            .method = "GET",
+                                            .path = REST_PATRONI,
+                                            .timeout_ms = ANSWER_MS };
         reading->sent = now;
-        reading->call = rest_send(alarms->rest, &order, on_status, reading);
+        reading->call = rest_send(alarms->rest, &request, on_status, reading);
     }
 }
 
 void member_alarms_forget(struct member_alarms *alarms)
 {
     for (size_t i = 0; i < LIMIT_MEMBERS; i++)
-        reset(&alarms->readings[i], "");
+        reset_reading(&alarms->readings[i], "");
 }
 
 void member_alarms_fill(const struct member_alarms *alarms, struct roll_view *view)

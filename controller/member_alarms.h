@@ -12,7 +12,7 @@ struct member_alarms *member_alarms_free(struct member_alarms *alarms);
 /* Sends the requests that are due. */
 void member_alarms_poll(struct member_alarms *alarms, const struct cluster_view *cluster,
                         struct mono now);
-/* Discards what was read, after an action that may have changed it. */
+/* Discards the alarms read so far. Call after an action that may have changed them. */
 void member_alarms_forget(struct member_alarms *alarms);
 /* Sets view->failed and view->unchecked. */
 void member_alarms_fill(const struct member_alarms *alarms, struct roll_view *view);

@@ -8,15 +8,15 @@
 #include "base/mem.h"
 #include "base/url.h"
 
-static const char *variable(const char *name, const char *fallback)
+static const char *env_or_default(const char *name, const char *fallback)
 {
     const char *value = getenv(name);
     return value != NULL && value[0] != '\0' ? value : fallback;
 }
 
-static enum err_code required(const char *name, char **ret_value, struct err *err)
+static enum err_code read_required(const char *name, char **ret_value, struct err *err)
 {
-    const char *value = variable(name, NULL);
+    const char *value = env_or_default(name, NULL);
     if (value == NULL)
         return err_set(err, ERR_INVALID, "%s is not set; see docs/controller.md", name);
     *ret_value = mem_strdup(value);
@@ -25,7 +25,7 @@ static enum err_code required(const char *name, char **ret_value, struct err *er
 
 static enum err_code read_bool(const char *name, bool *ret_value, struct err *err)
 {
-    const char *value = variable(name, "false");
+    const char *value = env_or_default(name, "false");
     *ret_value = strcmp(value, "true") == 0;
     return *ret_value || strcmp(value, "false") == 0
                ? ERR_OK
@@ -43,37 +43,38 @@ static enum err_code read_port(const char *name, const char *text, int *ret_port
     return ERR_OK;
 }
 
-/* One word of a list; its index, or an error that names them all. */
-static enum err_code read_word(const char *name, const char *fallback, const char *const *words,
-                               int *ret_index, struct err *err)
+/* Reads a variable that must be one of `choices`. Returns its index, or an error that lists
+ * them. */
+static enum err_code read_choice(const char *name, const char *fallback, const char *const *choices,
+                                 int *ret_index, struct err *err)
 {
-    const char *value = variable(name, fallback);
+    const char *value = env_or_default(name, fallback);
     auto_text struct text all = text_new(LIMIT_REASON);
-    for (int i = 0; words[i] != NULL; i++) {
-        if (strcmp(words[i], value) == 0) {
+    for (int i = 0; choices[i] != NULL; i++) {
+        if (strcmp(choices[i], value) == 0) {
             *ret_index = i;
             return ERR_OK;
         }
-        text_addf(&all, "%s%s", i > 0 ? ", " : "", words[i]);
+        text_addf(&all, "%s%s", i > 0 ? ", " : "", choices[i]);
     }
     return err_set(err, ERR_INVALID, "%s: expected one of %s, not \"%.60s\"", name, text_str(&all),
                    value);
 }
 
-/* ---- parts ------------------------------------------------------------------------------------ */
+/* ---- option groups --------------------------------------------------------------------------- */
 
-static char *or_format(const char *name, const char *format, const char *release)
+static char *env_or_template(const char *name, const char *format, const char *release)
 {
-    const char *value = variable(name, NULL);
+    const char *value = env_or_default(name, NULL);
     if (value != NULL)
         return mem_strdup(value);
     struct text text = text_new(LIMIT_PATH);
     const char *rest = format;
-    const char *mark;
-    while ((mark = strchr(rest, '@')) != NULL) {
-        text_add_bytes(&text, rest, (size_t)(mark - rest));
+    const char *placeholder;
+    while ((placeholder = strchr(rest, '@')) != NULL) {
+        text_add_bytes(&text, rest, (size_t)(placeholder - rest));
         text_add(&text, release);
-        rest = mark + 1;
+        rest = placeholder + 1;
     }
     text_add(&text, rest);
     return text_take(&text);
@@ -81,11 +82,11 @@ static char *or_format(const char *name, const char *format, const char *release
 
 static enum err_code read_names(struct options *options, struct err *err)
 {
-    enum err_code code = required("PGVIGIL_RELEASE", &options->release, err);
+    enum err_code code = read_required("PGVIGIL_RELEASE", &options->release, err);
     if (code != ERR_OK)
         return code;
-    options->scope = or_format("PGVIGIL_SCOPE", "@", options->release);
-    const char *folder = variable("PGVIGIL_NAMESPACE", "service");
+    options->scope = env_or_template("PGVIGIL_SCOPE", "@", options->release);
+    const char *folder = env_or_default("PGVIGIL_NAMESPACE", "service");
     folder += strspn(folder, "/");
     struct text prefix = text_new(LIMIT_PATH);
     int len = (int)strlen(folder);
@@ -93,20 +94,20 @@ static enum err_code read_names(struct options *options, struct err *err)
         len--;
     text_addf(&prefix, "/%.*s/%s/", len, folder, options->scope);
     options->prefix = text_take(&prefix);
-    options->namespace = mem_strdup(variable("PGVIGIL_POD_NAMESPACE", NULL));
+    options->namespace = mem_strdup(env_or_default("PGVIGIL_POD_NAMESPACE", NULL));
     char host[LIMIT_KUBE_NAME] = "";
     (void)gethostname(host, sizeof(host) - 1);
-    options->name = mem_strdup(variable("PGVIGIL_NAME", host));
-    options->node = mem_strdup(variable("PGVIGIL_NODE_NAME", ""));
-    options->selector =
-        or_format("PGVIGIL_POD_SELECTOR",
-                  "app.kubernetes.io/name=pgvigil,app.kubernetes.io/instance=@", options->release);
-    return options->name[0] != '\0' ? ERR_OK : required("PGVIGIL_NAME", &options->name, err);
+    options->name = mem_strdup(env_or_default("PGVIGIL_NAME", host));
+    options->node = mem_strdup(env_or_default("PGVIGIL_NODE_NAME", ""));
+    options->selector = env_or_template(
+        "PGVIGIL_POD_SELECTOR", "app.kubernetes.io/name=pgvigil,app.kubernetes.io/instance=@",
+        options->release);
+    return options->name[0] != '\0' ? ERR_OK : read_required("PGVIGIL_NAME", &options->name, err);
 }
 
 static enum err_code read_label(const char *name, char *to, size_t size, struct err *err)
 {
-    const char *value = variable(name, NULL);
+    const char *value = env_or_default(name, NULL);
     return value == NULL || text_copy(to, size, value)
                ? ERR_OK
                : err_set(err, ERR_INVALID, "%s: longer than %zu bytes", name, size - 1);
@@ -114,7 +115,7 @@ static enum err_code read_label(const char *name, char *to, size_t size, struct 
 
 static enum err_code read_labels(struct options *options, struct err *err)
 {
-    const char *preset = variable("PGVIGIL_LABELS", "patroni");
+    const char *preset = env_or_default("PGVIGIL_LABELS", "patroni");
     struct label_names *names = &options->labels;
     if (!label_preset(preset, names))
         return err_set(
@@ -134,16 +135,16 @@ static enum err_code read_labels(struct options *options, struct err *err)
 static enum err_code read_etcd(struct options *options, struct err *err)
 {
     auto_free char *hosts = NULL;
-    enum err_code code = required("PGVIGIL_ETCD3_HOSTS", &hosts, err);
+    enum err_code code = read_required("PGVIGIL_ETCD3_HOSTS", &hosts, err);
     if (code != ERR_OK)
         return code;
-    options->etcd_user = mem_strdup(variable("PGVIGIL_ETCD3_USERNAME", NULL));
-    options->etcd_password = mem_strdup(variable("PGVIGIL_ETCD3_PASSWORD", NULL));
-    options->etcd_ca = mem_strdup(variable("PGVIGIL_ETCD3_CACERT", NULL));
-    options->etcd_cert = mem_strdup(variable("PGVIGIL_ETCD3_CERT", NULL));
-    options->etcd_key = mem_strdup(variable("PGVIGIL_ETCD3_KEY", NULL));
+    options->etcd_user = mem_strdup(env_or_default("PGVIGIL_ETCD3_USERNAME", NULL));
+    options->etcd_password = mem_strdup(env_or_default("PGVIGIL_ETCD3_PASSWORD", NULL));
+    options->etcd_ca = mem_strdup(env_or_default("PGVIGIL_ETCD3_CACERT", NULL));
+    options->etcd_cert = mem_strdup(env_or_default("PGVIGIL_ETCD3_CERT", NULL));
+    options->etcd_key = mem_strdup(env_or_default("PGVIGIL_ETCD3_KEY", NULL));
     bool tls = options->etcd_ca != NULL || options->certificates != CERTIFICATES_OFF;
-    const char *protocol = variable("PGVIGIL_ETCD3_PROTOCOL", tls ? "https" : "http");
+    const char *protocol = env_or_default("PGVIGIL_ETCD3_PROTOCOL", tls ? "https" : "http");
     options->etcd_negotiates = strcmp(protocol, "auto") == 0;
     if (options->etcd_negotiates)
         protocol = "https";
@@ -169,7 +170,7 @@ static enum err_code read_etcd(struct options *options, struct err *err)
 
 static enum err_code read_listen(struct options *options, struct err *err)
 {
-    const char *listen = variable("PGVIGIL_RESTAPI_LISTEN", "*:8008");
+    const char *listen = env_or_default("PGVIGIL_RESTAPI_LISTEN", "*:8008");
     const char *colon = strrchr(listen, ':');
     if (colon == NULL)
         return err_set(err, ERR_INVALID,
@@ -183,7 +184,7 @@ static enum err_code read_listen(struct options *options, struct err *err)
 static enum err_code read_manage(struct options *options, struct err *err)
 {
     const struct {
-        const char *word;
+        const char *task;
         bool *on;
     } parts[] = {
         { "secrets", &options->manages_secrets }, { "settings", &options->manages_settings },
@@ -191,19 +192,19 @@ static enum err_code read_manage(struct options *options, struct err *err)
         { "scale", &options->manages_scale },     { "none", NULL },
     };
     auto_free char *list =
-        mem_strdup(variable("PGVIGIL_MANAGE", "secrets,settings,events,roll,scale"));
+        mem_strdup(env_or_default("PGVIGIL_MANAGE", "secrets,settings,events,roll,scale"));
     char *rest = list;
-    char *word;
-    while ((word = strsep(&rest, ", ")) != NULL) {
+    char *task;
+    while ((task = strsep(&rest, ", ")) != NULL) {
         size_t at = 0;
-        while (at < sizeof(parts) / sizeof(parts[0]) && strcmp(parts[at].word, word) != 0)
+        while (at < sizeof(parts) / sizeof(parts[0]) && strcmp(parts[at].task, task) != 0)
             at++;
-        if (word[0] != '\0' && at == sizeof(parts) / sizeof(parts[0]))
+        if (task[0] != '\0' && at == sizeof(parts) / sizeof(parts[0]))
             return err_set(
                 err, ERR_INVALID,
                 "PGVIGIL_MANAGE: expected secrets, settings, events, roll, scale or none, not \"%.60s\"",
-                word);
-        if (word[0] != '\0' && parts[at].on != NULL)
+                task);
+        if (task[0] != '\0' && parts[at].on != NULL)
             *parts[at].on = true;
     }
     return ERR_OK;
@@ -215,14 +216,14 @@ static enum err_code read_modes(struct options *options, struct err *err)
     static const char *const routings[] = { "label", "slice", NULL };
     static const char *const types[] = { "plain", "json", NULL };
     int index = 0;
-    enum err_code code = read_word("PGVIGIL_CERTIFICATES", "off", certificates, &index, err);
+    enum err_code code = read_choice("PGVIGIL_CERTIFICATES", "off", certificates, &index, err);
     options->keeps_foreign = index > CERTIFICATES_MAKE;
     options->certificates = options->keeps_foreign ? CERTIFICATES_MAKE : (enum certificates)index;
     if (code == ERR_OK)
-        code = read_word("PGVIGIL_ROUTING", "label", routings, &index, err);
+        code = read_choice("PGVIGIL_ROUTING", "label", routings, &index, err);
     options->slice = index == 1;
     if (code == ERR_OK)
-        code = read_word("PGVIGIL_LOG_TYPE", "json", types, &index, err);
+        code = read_choice("PGVIGIL_LOG_TYPE", "json", types, &index, err);
     options->log_json = index == 1;
     if (code == ERR_OK)
         code = read_bool("PGVIGIL_WATCH_NODES", &options->watch_nodes, err);
@@ -231,10 +232,10 @@ static enum err_code read_modes(struct options *options, struct err *err)
     if (code == ERR_OK)
         code = read_bool("PGVIGIL_ROLES", &options->roles, err);
     if (code == ERR_OK)
-        code = read_port("PGVIGIL_POSTGRES_PORT", variable("PGVIGIL_POSTGRES_PORT", "5432"),
+        code = read_port("PGVIGIL_POSTGRES_PORT", env_or_default("PGVIGIL_POSTGRES_PORT", "5432"),
                          &options->postgres_port, err);
     options->log_level = LOG_LEVEL_INFO;
-    const char *level = variable("PGVIGIL_LOG_LEVEL", "info");
+    const char *level = env_or_default("PGVIGIL_LOG_LEVEL", "info");
     if (code == ERR_OK && !log_level_from_name(level, &options->log_level))
         return err_set(err, ERR_INVALID,
                        "PGVIGIL_LOG_LEVEL: expected debug, info, warn or error, not \"%.60s\"",
@@ -255,12 +256,12 @@ static enum err_code read_all(struct options *options, struct err *err)
         code = read_listen(options, err);
     if (code == ERR_OK)
         code = read_manage(options, err);
-    options->certificate_names = mem_strdup(variable("PGVIGIL_CERTIFICATE_NAMES", ""));
-    options->cluster_domain = mem_strdup(variable("PGVIGIL_CLUSTER_DOMAIN", "cluster.local"));
-    options->rest_user = mem_strdup(variable("PGVIGIL_RESTAPI_USERNAME", "pgvigil"));
-    options->existing_secret = mem_strdup(variable("PGVIGIL_EXISTING_SECRET", ""));
-    options->app_database = mem_strdup(variable("PGVIGIL_APP_DATABASE", ""));
-    options->app_user = mem_strdup(variable("PGVIGIL_APP_USER", options->app_database));
+    options->certificate_names = mem_strdup(env_or_default("PGVIGIL_CERTIFICATE_NAMES", ""));
+    options->cluster_domain = mem_strdup(env_or_default("PGVIGIL_CLUSTER_DOMAIN", "cluster.local"));
+    options->rest_user = mem_strdup(env_or_default("PGVIGIL_RESTAPI_USERNAME", "pgvigil"));
+    options->existing_secret = mem_strdup(env_or_default("PGVIGIL_EXISTING_SECRET", ""));
+    options->app_database = mem_strdup(env_or_default("PGVIGIL_APP_DATABASE", ""));
+    options->app_user = mem_strdup(env_or_default("PGVIGIL_APP_USER", options->app_database));
     return code;
 }
 

@@ -12,12 +12,12 @@ struct options {
     char *release;
     char *scope;
     char *prefix;    /* "/service/db/" */
-    char *namespace; /* of Kubernetes; NULL: as the credentials say */
+    char *namespace; /* Kubernetes namespace; NULL to use that of the credentials */
     char *name;
-    char *node; /* "": not said */
+    char *node; /* the node that this controller runs on; "" if unknown */
     char *selector;
     struct label_names labels;
-    bool slice; /* routing */
+    bool slice; /* PGVIGIL_ROUTING=slice */
     int postgres_port;
     char *etcd_urls[LIMIT_MEMBERS]; /* NULL-terminated */
     bool etcd_negotiates; /* PGVIGIL_ETCD3_PROTOCOL=auto: https, or http until TLS is on */
@@ -33,7 +33,7 @@ struct options {
     char *listen_host; /* "*" */
     int listen_port;
     char *rest_user;
-    char *app_database; /* "": no secret for an application */
+    char *app_database; /* "" if no application Secret is wanted */
     char *app_user;
     char *existing_secret; /* "": none */
     bool watch_nodes;
@@ -44,6 +44,6 @@ struct options {
     bool log_json;
 };
 
-/* Errors: ERR_INVALID with the variable's name and what it may be. */
+/* Fails with ERR_INVALID, naming the variable and its valid values. */
 enum err_code options_read(struct options **ret_options, struct err *err);
 struct options *options_free(struct options *options);

@@ -8,14 +8,14 @@
 #include "base/url.h"
 #include "settings/password.h"
 
-enum { REST_MS = 30000, CONNECT_MS = 3000 }; /* a switchover is answered when it is done */
+enum { REST_MS = 30000, CONNECT_MS = 3000 }; /* a switchover responds only when it is done */
 
 struct rest {
     struct http *http;
     const char *user;
     char *password;       /* NULL: not known */
     char *previous;       /* for a member that does not have the new password yet */
-    struct http_tls *tls; /* NULL: plain */
+    struct http_tls *tls; /* NULL for plain HTTP */
 };
 
 struct rest *rest_new(struct http *http, const char *user)
@@ -59,22 +59,22 @@ void rest_set_tls(struct rest *rest, struct http_tls *tls)
     rest->tls = tls;
 }
 
-struct http_call *rest_send(const struct rest *rest, const struct rest_order *order,
+struct http_call *rest_send(const struct rest *rest, const struct rest_order *rest_request,
                             http_done_fn *done, void *arg)
 {
     auto_text struct text url = text_new(LIMIT_PATH);
     auto_text struct text text = text_new(LIMIT_API_BODY);
-    (void)url_with_path(&url, order->api_url, order->path);
-    if (order->body != NULL)
-        json_write(&text, order->body);
+    (void)url_with_path(&url, rest_request->api_url, rest_request->path);
+    if (rest_request->body != NULL)
+        json_write(&text, rest_request->body);
     static const char *const headers[] = { "Content-Type: application/json", NULL };
     const struct http_request request = {
-        .method = order->method,
+        .method = rest_request->method,
         .url = text_str(&url),
         .headers = headers,
-        .body = order->body != NULL ? text_str(&text) : NULL,
+        .body = rest_request->body != NULL ? text_str(&text) : NULL,
         .body_len = text.len,
-        .timeout_ms = order->timeout_ms > 0 ? order->timeout_ms : REST_MS,
+        .timeout_ms = rest_request->timeout_ms > 0 ? rest_request->timeout_ms : REST_MS,
         .connect_timeout_ms = CONNECT_MS,
         .tls = rest->tls,
         .user = rest->password != NULL ? rest->user : NULL,

@@ -1,6 +1,5 @@
 #pragma once
-/* Orders to the members' REST API (design part 8), with the release's client certificate and
- * password. */
+/* Sends requests to the members' REST API, with the release's client certificate and password. */
 #include "http/http.h"
 #include "json/json.h"
 
@@ -9,20 +8,21 @@ struct rest;
 /* `http` and `user` are borrowed. Requests are anonymous and without TLS until the setters are called. */
 struct rest *rest_new(struct http *http, const char *user);
 struct rest *rest_free(struct rest *rest);
-/* Copied; NULL: not known. */
+/* Copies the password. NULL or an unusable password is ignored. */
 void rest_set_password(struct rest *rest, const char *password);
-/* Takes `tls`. */
+/* Takes ownership of `tls`. */
 void rest_set_tls(struct rest *rest, struct http_tls *tls);
 
 struct rest_order {
-    const char *api_url; /* of the member key */
+    const char *api_url; /* api_url from the member key */
     const char *method;
     const char *path;
     const json_t *body; /* borrowed; NULL: none */
-    int64_t timeout_ms; /* 0: long enough for a switchover */
+    int64_t timeout_ms; /* 0 selects a default that is long enough for a switchover */
 };
-/* The owner frees the handle. */
-struct http_call *rest_send(const struct rest *rest, const struct rest_order *order,
+/* The caller frees the returned handle. */
+struct http_call *rest_send(const struct rest *rest, const struct rest_order *rest_request,
                             http_done_fn *done, void *arg);
-/* ERR_OK for 2xx, ERR_UNREACHABLE for 5xx (again later), ERR_REFUSED for the rest, with the text. */
+/* Maps a response to ERR_OK (2xx), ERR_UNREACHABLE (5xx; retry later) or ERR_REFUSED (any other
+ * status). The error text includes the body. */
 enum err_code rest_outcome(const struct http_result *result, struct err *err);

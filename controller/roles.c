@@ -22,7 +22,7 @@ enum {
     RETRY_MS = 1000,
     /* Rounds that wait for an unavailable Secret before it is reported. Helm updates the Role and
      * creates the parent chart's Secrets at about the same time as the ConfigMap. */
-    PATIENCE = 3,
+    INCOMPLETE_ROUNDS_MAX = 3,
 };
 
 struct roles {
@@ -31,13 +31,16 @@ struct roles {
     struct kube_watch *watch;
     struct kube_refresh *refresh;
     struct source *timer;
-    json_t *declared; /* of the ConfigMap; NULL: there is none */
-    json_t *owner; /* the ConfigMap, so that a later installation does not find this one's file */
-    bool told, listed;
-    json_t *member; /* keeps the text of roles_obstacle */
-    char complaint[ERR_TEXT_MAX];
+    json_t *declared; /* roles.json from the ConfigMap, or NULL */
+    /* OwnerReference to the ConfigMap, so that a later installation does not find a stale
+     * Secret. */
+    json_t *owner;
+    bool map_seen, listed;
+    json_t *member; /* owns the string that roles_obstacle returns */
+    char last_error[ERR_TEXT_MAX];
 
-    /* The round: each reference in turn, then the members' Secret. */
+    /* State of the current round, which reads each referenced Secret and then writes the members'
+     * one. */
     struct kube_secret *current;
     json_t *references;
     size_t at;
@@ -46,14 +49,14 @@ struct roles {
     unsigned incomplete_rounds;
 };
 
-static void next(struct roles *roles);
+static void process_next_secret(struct roles *roles);
 
 static const char *text_at(const json_t *object, const char *key)
 {
     return json_string_value(json_object_get(object, key));
 }
 
-static json_t *parse(const char *text)
+static json_t *parse_roles_json(const char *text)
 {
     json_t *json = NULL;
     if (text != NULL)
@@ -85,16 +88,16 @@ static int64_t close_secret(struct roles *roles)
 
 /* ---- the members' Secret ---- */
 
-static json_t *file_news(void *arg, const json_t *data)
+static json_t *file_updates(void *arg, const json_t *data)
 {
     struct roles *roles = arg;
-    auto_json json_t *previous = parse(text_at(data, FILE_KEY));
+    auto_json json_t *previous = parse_roles_json(text_at(data, FILE_KEY));
     auto_json json_t *file = roles_file_make(roles->declared, roles->secrets, previous);
     if (json_equal(file, previous))
         return NULL;
     auto_text struct text text = text_new(LIMIT_HTTP_BODY);
     json_write(&text, file);
-    if (roles->complaint[0] == '\0')
+    if (roles->last_error[0] == '\0')
         log_info("roles: writing the Secret %s-roles", roles->spec.options->release);
     roles->written = true;
     return json_pack("{s:s}", FILE_KEY, text_str(&text));
@@ -104,9 +107,9 @@ static void on_file(void *arg, const json_t *data, const struct err *err)
 {
     struct roles *roles = arg;
     (void)data;
-    if (err != NULL && strcmp(roles->complaint, err->text) != 0)
+    if (err != NULL && strcmp(roles->last_error, err->text) != 0)
         log_warn("roles: Secret %s-roles: %s; will retry", roles->spec.options->release, err->text);
-    (void)text_copy(roles->complaint, sizeof(roles->complaint), err != NULL ? err->text : "");
+    (void)text_copy(roles->last_error, sizeof(roles->last_error), err != NULL ? err->text : "");
     if (err == NULL && roles->written)
         kube_refresh_request(roles->refresh);
     int64_t delay_ms = err != NULL ? RETRY_MS : ROUND_MS + (int64_t)roles->at * PER_SECRET_MS;
@@ -115,7 +118,7 @@ static void on_file(void *arg, const json_t *data, const struct err *err)
 
 /* ---- the referenced Secrets ---- */
 
-static json_t *reference_news(void *arg, const json_t *data)
+static json_t *reference_updates(void *arg, const json_t *data)
 {
     const struct roles *roles = arg;
     const json_t *reference = json_array_get(roles->references, roles->at);
@@ -127,11 +130,11 @@ static json_t *reference_news(void *arg, const json_t *data)
                                              .dbname = text_at(reference, "dbname") };
     if (defaults.user == NULL || defaults.dbname == NULL)
         return NULL;
-    auto_json json_t *news = login_secret_news(data, &defaults);
-    if (json_object_size(news) == 0)
+    auto_json json_t *updates = login_secret_news(data, &defaults);
+    if (json_object_size(updates) == 0)
         return NULL;
     log_info("roles: writing the Secret %s", text_at(reference, "name"));
-    return json_incref(news);
+    return json_incref(updates);
 }
 
 static void on_reference(void *arg, const json_t *data, const struct err *err)
@@ -151,26 +154,26 @@ static void on_reference(void *arg, const json_t *data, const struct err *err)
     if (outage)
         source_arm_in(roles->timer, ROUND_MS + retry_after_ms);
     else
-        next(roles);
+        process_next_secret(roles);
 }
 
-static void next(struct roles *roles)
+static void process_next_secret(struct roles *roles)
 {
     const json_t *reference = json_array_get(roles->references, roles->at);
     if (reference != NULL) {
-        open_secret(roles, text_at(reference, "name"), NULL, reference_news, on_reference);
+        open_secret(roles, text_at(reference, "name"), NULL, reference_updates, on_reference);
         return;
     }
     if (!roles->incomplete) {
         roles->incomplete_rounds = 0;
-    } else if (roles->incomplete_rounds < PATIENCE) {
+    } else if (roles->incomplete_rounds < INCOMPLETE_ROUNDS_MAX) {
         roles->incomplete_rounds++;
         source_arm_in(roles->timer, RETRY_MS);
         return;
     }
     auto_text struct text name = text_new(LIMIT_KUBE_NAME);
     text_addf(&name, "%s-roles", roles->spec.options->release);
-    open_secret(roles, text_str(&name), roles->owner, file_news, on_file);
+    open_secret(roles, text_str(&name), roles->owner, file_updates, on_file);
 }
 
 static void on_timer(void *arg)
@@ -183,10 +186,10 @@ static void on_timer(void *arg)
     roles->at = 0;
     roles->incomplete = false;
     roles->written = false;
-    next(roles);
+    process_next_secret(roles);
 }
 
-static void restart(struct roles *roles)
+static void restart_round(struct roles *roles)
 {
     roles->current = kube_secret_free(roles->current);
     roles->incomplete_rounds = 0;
@@ -198,11 +201,12 @@ static void restart(struct roles *roles)
 
 /* ---- the ConfigMap ---- */
 
-/* NULL: there is none. */
-static void take_map(struct roles *roles, const json_t *object)
+/* Applies the ConfigMap's content. `object` is NULL if it does not exist. */
+static void apply_config_map(struct roles *roles, const json_t *object)
 {
     const json_t *metadata = json_object_get(object, "metadata");
-    auto_json json_t *declared = parse(text_at(json_object_get(object, "data"), FILE_KEY));
+    auto_json json_t *declared =
+        parse_roles_json(text_at(json_object_get(object, "data"), FILE_KEY));
     auto_json json_t *owner =
         json_pack("{s:s,s:s,s:s,s:s}", "apiVersion", "v1", "kind", "ConfigMap", "name",
                   text_at(metadata, "name"), "uid", text_at(metadata, "uid"));
@@ -212,42 +216,42 @@ static void take_map(struct roles *roles, const json_t *object)
     json_decref(roles->owner);
     roles->declared = take(declared);
     roles->owner = take(owner);
-    restart(roles);
+    restart_round(roles);
 }
 
-static void on_map(void *arg, enum kube_news news, const json_t *object)
+static void on_config_map(void *arg, enum kube_news change, const json_t *object)
 {
     struct roles *roles = arg;
-    switch (news) {
+    switch (change) {
     case KUBE_NEWS_LIST:
-        roles->told = false;
+        roles->map_seen = false;
         break;
     case KUBE_NEWS_PUT:
-        roles->told = true;
-        take_map(roles, object);
+        roles->map_seen = true;
+        apply_config_map(roles, object);
         if (roles->declared == NULL)
             log_warn("roles: the ConfigMap %s-roles has no valid " FILE_KEY "; run helm upgrade",
                      roles->spec.options->release);
         break;
     case KUBE_NEWS_GONE:
-        take_map(roles, NULL);
+        apply_config_map(roles, NULL);
         break;
     case KUBE_NEWS_LISTED:
         roles->listed = true;
-        if (!roles->told)
-            take_map(roles, NULL);
+        if (!roles->map_seen)
+            apply_config_map(roles, NULL);
         break;
     }
 }
 
-const char *roles_obstacle(struct roles *roles, const char *revision, const struct store *store,
+const char *roles_obstacle(struct roles *roles, const char *revision, const struct store *dcs,
                            const char *leader)
 {
     if (roles == NULL || (roles->listed && roles->declared == NULL))
         return NULL;
     auto_text struct text key = text_new(LIMIT_PATH);
     text_addf(&key, KEY_MEMBERS "%s", leader);
-    const struct etcd_entry *entry = store_get(store, text_str(&key));
+    const struct etcd_entry *entry = store_get(dcs, text_str(&key));
     json_decref(roles->member);
     roles->member = NULL;
     if (entry != NULL)
@@ -260,7 +264,7 @@ void roles_set_active(struct roles *roles, bool active)
     if (roles == NULL || roles->active == active)
         return;
     roles->active = active;
-    restart(roles);
+    restart_round(roles);
 }
 
 struct roles *roles_new(const struct roles_spec *spec)
@@ -278,7 +282,7 @@ struct roles *roles_new(const struct roles_spec *spec)
                                                              .what = "roles",
                                                              .path = text_str(&path),
                                                              .query = text_str(&query),
-                                                             .fn = on_map,
+                                                             .fn = on_config_map,
                                                              .arg = roles });
     return roles;
 }

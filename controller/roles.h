@@ -20,8 +20,10 @@ struct roles_spec {
 
 struct roles *roles_new(const struct roles_spec *spec);
 struct roles *roles_free(struct roles *roles);
-/* Whether this controller holds the Lease; only then does it read and write Secrets. NULL is fine. */
+/* Sets whether this controller holds the Lease. Secrets are read and written only while it does.
+ * `roles` may be NULL. */
 void roles_set_active(struct roles *roles, bool active);
-/* Why the rollout of `revision` is not complete; NULL: it is. Valid until the next call. NULL is fine. */
-const char *roles_obstacle(struct roles *roles, const char *revision, const struct store *store,
+/* Returns why the rollout of `revision` is not complete, or NULL if it is. The text is valid until
+ * the next call. `roles` may be NULL. */
+const char *roles_obstacle(struct roles *roles, const char *revision, const struct store *dcs,
                            const char *leader);

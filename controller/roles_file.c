@@ -129,7 +129,7 @@ const char *roles_file_obstacle(const json_t *declared, const char *revision, co
         json_array_size(json_object_get(declared, "databases")) == 0)
         return NULL;
     if (text_equal(text_at(member, "role"), "standby_leader"))
-        return NULL; /* they are applied after the promotion */
+        return NULL; /* roles and databases are applied after the promotion */
     if (!text_equal(text_at(report, "revision"), revision))
         return "the primary has not applied the roles and databases yet";
     const char *error = text_at(report, "error");

@@ -7,9 +7,10 @@
  * none. `previous` is the file as last written, or NULL. New reference. */
 json_t *roles_file_make(const json_t *declared, const json_t *secrets, const json_t *previous);
 
-/* The references {name, key, ...} of `declared`; new reference. One that is generated also has `user`. */
+/* Returns the Secret references {name, key, ...} in `declared` as a new array. A reference to a
+ * generated Secret also has `user`. */
 json_t *roles_file_references(const json_t *declared);
 
-/* Why the rollout of `revision` is not complete, given the primary's member key; NULL: it is. The text
- * is static or borrowed from `member`. */
+/* Returns why the rollout of `revision` is not complete, given the primary's member key, or NULL if
+ * it is. The text is static or borrowed from `member`. */
 const char *roles_file_obstacle(const json_t *declared, const char *revision, const json_t *member);

@@ -16,11 +16,11 @@
 
 enum {
     REPEAT_MS = 1800000, /* Events are kept for an hour */
-    AGAIN_MS = 60000,    /* all is there */
-    SOON_MS = 1000,      /* something is missing */
+    IDLE_MS = 60000,     /* interval between rounds when all Secrets exist */
+    RETRY_MS = 1000,     /* interval when one is missing or has changed */
 };
 
-static void next(struct secrets *secrets);
+static void process_next_secret(struct secrets *secrets);
 
 /* ---- passwords -------------------------------------------------------------------------------- */
 
@@ -29,7 +29,8 @@ static const char *existing_name(const struct secrets *secrets)
     return secrets->spec.options->existing_secret;
 }
 
-/* The user's Secret has the name of ours, so ours must not be written. */
+/* If existingSecret names <release>-credentials itself, the controller must not write that
+ * Secret. */
 static bool existing_is_own(const struct secrets *secrets)
 {
     auto_text struct text own = text_new(LIMIT_PATH);
@@ -37,14 +38,15 @@ static bool existing_is_own(const struct secrets *secrets)
     return text_equal(text_str(&own), existing_name(secrets));
 }
 
-/* No password is generated in place of one that the user's Secret may still bring. */
+/* Passwords are not generated while the user's Secret, which may supply them, is still missing. */
 static bool awaits_existing(const struct secrets *secrets, const json_t *data)
 {
     return data == NULL && existing_name(secrets)[0] != '\0' &&
            secrets->data[KIND_EXISTING] == NULL;
 }
 
-/* A pod from before password files has its passwords in its environment, and would be locked out. */
+/* A pod of an older version has its passwords in its environment, and a rotation would lock it
+ * out. */
 static bool pods_can_rotate(const struct secrets *secrets)
 {
     const struct pods *pods = secrets->spec.pods;
@@ -57,7 +59,8 @@ static bool pods_can_rotate(const struct secrets *secrets)
     return true;
 }
 
-/* A sidecar that starts with a new superuser password cannot tell that it is new, so one must run first. */
+/* A sidecar that starts with a new superuser password cannot tell that it has changed, so rotation
+ * waits until the new sidecars are running. */
 static bool data_pods_are_ready(const struct pods *pods)
 {
     size_t n = 0;
@@ -71,7 +74,7 @@ static bool data_pods_are_ready(const struct pods *pods)
     return n > 0;
 }
 
-/* Once for each problem, and again before its Event expires. */
+/* Reports each problem with the user's Secret once, and again before its Event expires. */
 static void check_existing(struct secrets *secrets)
 {
     struct mono now = loop_now(secrets->spec.loop);
@@ -86,27 +89,27 @@ static void check_existing(struct secrets *secrets)
         secrets_say_invalid(secrets, KIND_EXISTING, text_str(&problem));
 }
 
-static json_t *missing_credentials(struct secrets *secrets, const json_t *data)
+static json_t *credentials_secret_updates(struct secrets *secrets, const json_t *data)
 {
     auto_text struct text problem = text_new(LIMIT_LOG_LINE);
     if (existing_is_own(secrets) || awaits_existing(secrets, data))
         return NULL;
-    json_t *news =
+    json_t *updates =
         credentials_news(&(struct credentials_input){ .own = data,
                                                       .before = secrets->data[KIND_CREDENTIALS],
                                                       .existing = secrets->data[KIND_EXISTING],
                                                       .keep = !secrets->can_rotate });
     credentials_check_values(data, &problem);
-    if (problem.len > 0 && json_object_size(news) > 0) {
+    if (problem.len > 0 && json_object_size(updates) > 0) {
         text_add(
             &problem,
             ". The previous or a generated password was put there; set a valid one, or remove the key to get a new one");
         secrets_say_invalid(secrets, KIND_CREDENTIALS, text_str(&problem));
     }
-    return news;
+    return updates;
 }
 
-static json_t *missing_app(const struct secrets *secrets, const json_t *data)
+static json_t *app_secret_updates(const struct secrets *secrets, const json_t *data)
 {
     const struct options *options = secrets->spec.options;
     if (awaits_existing(secrets, data))
@@ -144,48 +147,48 @@ static void announce_rotation(struct secrets *secrets, const json_t *before, con
     secrets->spec.say(secrets->spec.arg, "PasswordChanged", false, text_str(&line));
 }
 
-/* ---- one after the other ---------------------------------------------------------------------- */
+/* ---- processing each Secret in turn ---------------------------------------------------------- */
 
-static json_t *on_missing(void *arg, const json_t *data)
+static json_t *compute_updates(void *arg, const json_t *data)
 {
     struct secrets *secrets = arg;
-    auto_json json_t *news = NULL;
+    auto_json json_t *updates = NULL;
     if (!secrets->active || !secrets->spec.options->manages_secrets)
         return NULL;
     switch (secrets->kind) {
     case KIND_CREDENTIALS:
-        news = missing_credentials(secrets, data);
+        updates = credentials_secret_updates(secrets, data);
         break;
     case KIND_APP:
-        news = missing_app(secrets, data);
+        updates = app_secret_updates(secrets, data);
         break;
     case KIND_CA:
-        news = secrets_missing_ca(secrets, data);
+        updates = secrets_missing_ca(secrets, data);
         break;
     case KIND_POOLER:
         if (value(data, "password") == NULL)
-            news = json_pack("{s:o}", "password", login_secret_password());
+            updates = json_pack("{s:o}", "password", login_secret_password());
         break;
     case KIND_POOLER_TLS:
     case KIND_SERVER:
     case KIND_CLIENT:
         if (secrets->spec.options->certificates == CERTIFICATES_MAKE)
-            news = secrets_missing_leaf(secrets, data);
+            updates = secrets_missing_leaf(secrets, data);
         break;
     case KIND_EXISTING: /* never written */
     case KIND_MAX:
         break;
     }
-    if (json_object_size(news) == 0)
+    if (json_object_size(updates) == 0)
         return NULL;
     log_info("secrets: writing %s-%s because it %s", secrets->spec.options->release,
              secrets_suffix_of(secrets->kind),
              data == NULL ? "does not exist" : "is incomplete, out of date or due for renewal");
     secrets->wrote = true;
-    return json_incref(news);
+    return json_incref(updates);
 }
 
-static void tell_own(const struct secrets *secrets)
+static void publish_own_credentials(const struct secrets *secrets)
 {
     const json_t *client = secrets->data[KIND_CLIENT];
     const json_t *server = secrets->data[KIND_SERVER];
@@ -204,10 +207,10 @@ static void tell_own(const struct secrets *secrets)
     secrets->spec.fn(secrets->spec.arg, &own);
 }
 
-static void take_data(struct secrets *secrets, enum kind kind, const json_t *data)
+static void record_secret(struct secrets *secrets, enum kind kind, const json_t *data)
 {
     auto_json json_t *before = secrets->data[kind];
-    bool news = !json_equal(data, before) && data != before;
+    bool differs = !json_equal(data, before) && data != before;
     secrets->data[kind] = json_incref((json_t *)(uintptr_t)data);
     const struct options *options = secrets->spec.options;
     bool optional =
@@ -217,16 +220,16 @@ static void take_data(struct secrets *secrets, enum kind kind, const json_t *dat
     bool first = !secrets->read[kind];
     secrets->read[kind] = true;
     secrets->missing |= data == NULL && !optional;
-    if (checked ? news || first : news && (kind == KIND_CREDENTIALS || kind == KIND_CLIENT))
-        tell_own(secrets);
+    if (checked ? differs || first : differs && (kind == KIND_CREDENTIALS || kind == KIND_CLIENT))
+        publish_own_credentials(secrets);
     if (!secrets->active || !secrets->spec.options->manages_secrets)
         return;
     if (kind == KIND_EXISTING)
         check_existing(secrets);
-    if (kind == KIND_POOLER_TLS && (news || first) &&
+    if (kind == KIND_POOLER_TLS && (differs || first) &&
         (data != NULL || options->certificates == CERTIFICATES_GIVEN))
         secrets_check_pooler_certificate(secrets, data);
-    if (kind != KIND_CREDENTIALS || data == NULL || !news)
+    if (kind != KIND_CREDENTIALS || data == NULL || !differs)
         return;
     if (before != NULL)
         announce_rotation(secrets, before, data);
@@ -248,7 +251,7 @@ static void on_done(void *arg, const json_t *data, const struct err *err)
         (void)text_copy(secrets->complaint, sizeof(secrets->complaint), err->text);
         secrets->missing = true;
     } else {
-        take_data(secrets, kind, data);
+        record_secret(secrets, kind, data);
     }
     secrets->kind++;
     secrets->wrote = false;
@@ -256,45 +259,45 @@ static void on_done(void *arg, const json_t *data, const struct err *err)
     if (secrets->throttled)
         source_arm_in(secrets->timer, retry_after_ms);
     else
-        next(secrets);
+        process_next_secret(secrets);
 }
 
 static bool is_wanted(const struct secrets *secrets, enum kind kind)
 {
     const struct options *options = secrets->spec.options;
-    bool makes = secrets->active && options->manages_secrets;
+    bool may_write = secrets->active && options->manages_secrets;
     switch (kind) {
     case KIND_EXISTING:
-        return makes && existing_name(secrets)[0] != '\0';
+        return may_write && existing_name(secrets)[0] != '\0';
     case KIND_CREDENTIALS:
         return true;
     case KIND_APP:
-        return makes && options->app_database[0] != '\0';
+        return may_write && options->app_database[0] != '\0';
     case KIND_CA:
-        return makes && options->certificates == CERTIFICATES_MAKE;
+        return may_write && options->certificates == CERTIFICATES_MAKE;
     case KIND_SERVER:
-        return (makes && options->certificates == CERTIFICATES_MAKE) ||
+        return (may_write && options->certificates == CERTIFICATES_MAKE) ||
                options->certificates == CERTIFICATES_GIVEN;
     case KIND_CLIENT: /* with "off" too: routing must go on if the cluster turns out to use TLS */
         return options->certificates != CERTIFICATES_OFF || options->etcd_negotiates;
     case KIND_POOLER:
-        return makes && options->pooler;
+        return may_write && options->pooler;
     case KIND_POOLER_TLS:
-        return makes && options->pooler && options->certificates != CERTIFICATES_OFF;
+        return may_write && options->pooler && options->certificates != CERTIFICATES_OFF;
     case KIND_MAX:
         break;
     }
     return false;
 }
 
-static void next(struct secrets *secrets)
+static void process_next_secret(struct secrets *secrets)
 {
     while (secrets->kind < KIND_MAX && !is_wanted(secrets, secrets->kind))
         secrets->kind++;
     if (secrets->kind == KIND_MAX) {
         if (!secrets->missing)
             secrets->complaint[0] = '\0';
-        source_arm_in(secrets->timer, secrets->missing || secrets->changed ? SOON_MS : AGAIN_MS);
+        source_arm_in(secrets->timer, secrets->missing || secrets->changed ? RETRY_MS : IDLE_MS);
         return;
     }
     auto_text struct text name = text_new(LIMIT_PATH);
@@ -303,7 +306,7 @@ static void next(struct secrets *secrets)
                                            .ns = secrets->spec.ns,
                                            .name = text_str(&name),
                                            .type = secrets_type_of(secrets->kind),
-                                           .fn = on_missing,
+                                           .fn = compute_updates,
                                            .done = on_done,
                                            .arg = secrets };
     secrets->current = kube_secret_new(&spec);
@@ -318,7 +321,7 @@ static void on_timer(void *arg)
     secrets->changed = false;
     secrets->missing = false;
     secrets->throttled = false;
-    next(secrets);
+    process_next_secret(secrets);
 }
 
 static void on_changed(void *arg)
@@ -362,7 +365,7 @@ void secrets_set_oldest_pod(struct secrets *secrets, struct wall made)
 void secrets_set_active(struct secrets *secrets, bool active)
 {
     if (active && !secrets->active) {
-        secrets->missing = true; /* the round that is under way is not the last */
+        secrets->missing = true; /* make sure that another round follows the current one */
         if (!secrets->throttled)
             source_arm_in(secrets->timer, 0);
     }

@@ -1,6 +1,7 @@
 #pragma once
-/* The release's secrets (docs/controller.md): made when they are absent, certificates renewed, by the
- * active controller, CA and all (pki/authority.h); read by both, for the client certificate and the password of the REST API. */
+/* Manages the release's Secrets (docs/controller.md). The active controller creates missing ones
+ * and renews the certificates and the CA (pki/authority.h). Both controllers read the client
+ * certificate and the REST API password. */
 #include "base/err.h"
 #include "base/instant.h"
 #include "controller/core/view.h"
@@ -11,16 +12,17 @@
 struct secrets;
 struct kube;
 
-/* What the controller itself uses; NULL: not known yet, or not there. Borrowed during the call. */
+/* The credentials that the controller itself uses. A field is NULL if it is absent or not read yet.
+ * Borrowed during the callback. */
 struct secrets_own {
-    const char *ca, *cert, *key; /* of <release>-client */
+    const char *ca, *cert, *key; /* from <release>-client */
     struct http_tls_pem server;  /* <release>-server */
-    bool given; /* both were looked for, and one of them is the user's to provide */
+    bool given; /* both Secrets have been checked, and at least one is user-provided */
     const char *rest_password;
 };
-/* Something that a person should hear of; the text is borrowed. */
+/* Called to write an Event for the administrator. `text` is borrowed. */
 typedef void secrets_say_fn(void *arg, const char *reason, bool warning, const char *text);
-/* One of them is new. */
+/* Called when a value in `own` has changed. */
 typedef void secrets_fn(void *arg, const struct secrets_own *own);
 
 struct secrets_spec {
@@ -38,7 +40,7 @@ struct secrets *secrets_new(const struct secrets_spec *spec);
 struct secrets *secrets_free(struct secrets *secrets);
 /* Call it in each cycle in which the pods are known. */
 void secrets_see_pods(struct secrets *secrets);
-/* When the oldest pod with a certificate was made; 0: not known. */
-void secrets_set_oldest_pod(struct secrets *secrets, struct wall made);
-/* Whether this controller may write; becoming active looks at once. */
+/* Sets the creation time of the oldest pod that uses a certificate; 0 if unknown. */
+void secrets_set_oldest_pod(struct secrets *secrets, struct wall created);
+/* Sets whether this controller may write. Becoming active starts a round of checks at once. */
 void secrets_set_active(struct secrets *secrets, bool active);

@@ -1,4 +1,4 @@
-/* What the Secrets with the CA and the certificates lack, and checks of those that the user provides. */
+/* Creates and renews the CA and certificates in their Secrets, and checks user-provided ones. */
 #include <string.h>
 
 #include "base/clean.h"
@@ -9,7 +9,7 @@
 #include "controller/secrets_internal.h"
 #include "http/certificate.h"
 
-static void own_name(const struct secrets *secrets, struct text *to)
+static void generated_ca_name(const struct secrets *secrets, struct text *to)
 {
     text_addf(to, "pgvigil %s", secrets->spec.options->release);
 }
@@ -19,7 +19,7 @@ static json_t *make_ca(const struct secrets *secrets, const char *cert_key, cons
     struct pki_pair pair;
     struct err err;
     auto_text struct text name = text_new(LIMIT_PATH);
-    own_name(secrets, &name);
+    generated_ca_name(secrets, &name);
     if (pki_make_ca(text_str(&name), clock_wall(), &pair, &err) != ERR_OK) {
         log_error("secrets: %s", err.text);
         return json_object();
@@ -29,7 +29,7 @@ static json_t *make_ca(const struct secrets *secrets, const char *cert_key, cons
     return json;
 }
 
-/* `name` lives as long as what is returned. */
+/* The result borrows `name` and the strings in `data`. */
 static struct authority authority_of(const json_t *data, const char *name)
 {
     return (struct authority){ .cert = value(data, "tls.crt"),
@@ -38,8 +38,8 @@ static struct authority authority_of(const json_t *data, const char *name)
                                .own_name = name };
 }
 
-/* Once for each state, and again by the next controller that is active. */
-static void say_ca(struct secrets *secrets, enum authority_move move, const char *text)
+/* Reports each rotation step once per controller process. */
+static void report_ca_step(struct secrets *secrets, enum authority_move move, const char *text)
 {
     if (secrets->ca_said == move)
         return;
@@ -52,39 +52,39 @@ static void say_ca(struct secrets *secrets, enum authority_move move, const char
                       text_str(&line));
 }
 
-/* The one that was prepared signs from now on. */
-static json_t *promoted(const json_t *data)
+/* Returns the updates that make the next CA the signing CA. */
+static json_t *promote_next_ca(const json_t *data)
 {
     return json_pack("{s:O,s:O,s:O}", "previous.crt", json_object_get(data, "tls.crt"), "tls.crt",
                      json_object_get(data, "next.crt"), "tls.key",
                      json_object_get(data, "next.key"));
 }
 
-static json_t *renewed_ca(struct secrets *secrets, const json_t *data)
+static json_t *ca_rotation_updates(struct secrets *secrets, const json_t *data)
 {
     auto_text struct text name = text_new(LIMIT_PATH);
-    own_name(secrets, &name);
+    generated_ca_name(secrets, &name);
     const struct authority authority = authority_of(data, text_str(&name));
     enum authority_move move = authority_move(&authority, clock_wall(), secrets->oldest_pod);
     switch (move) {
     case AUTHORITY_KEEP:
         break;
     case AUTHORITY_PREPARE:
-        say_ca(
+        report_ca_step(
             secrets, move,
             "a third of the CA's lifetime is left. The next CA was added to ca.crt and starts signing when a sixth is left; update ca.crt on clients that verify the server");
         return make_ca(secrets, "next.crt", "next.key");
     case AUTHORITY_PROMOTE:
-        say_ca(secrets, move,
-               "a sixth of the CA's lifetime is left; the next CA now signs certificates");
-        return promoted(data);
+        report_ca_step(secrets, move,
+                       "a sixth of the CA's lifetime is left; the next CA now signs certificates");
+        return promote_next_ca(data);
     case AUTHORITY_WAIT:
-        say_ca(
+        report_ca_step(
             secrets, move,
             "a sixth of the CA's lifetime is left, but etcd in pods older than the next CA does not trust it yet. Delete those pods one at a time, the primary last");
         break;
     case AUTHORITY_ENDS:
-        say_ca(
+        report_ca_step(
             secrets, move,
             "a sixth of the CA's lifetime is left, and the controller did not create it; renew it before it expires");
         break;
@@ -96,11 +96,11 @@ json_t *secrets_missing_ca(struct secrets *secrets, const json_t *data)
 {
     if (value(data, "tls.crt") == NULL || value(data, "tls.key") == NULL)
         return make_ca(secrets, "tls.crt", "tls.key");
-    return renewed_ca(secrets, data);
+    return ca_rotation_updates(secrets, data);
 }
 
-/* "x", "x.ns", "x.ns.svc" and with the cluster's domain, after an optional "*.". */
-static void add_service(const struct secrets *secrets, struct text *to, const char *host)
+/* Appends the DNS names host.ns, host.ns.svc and host.ns.svc.<cluster domain>. */
+static void add_service_names(const struct secrets *secrets, struct text *to, const char *host)
 {
     const char *ns = secrets->spec.ns;
     text_addf(to, ",DNS:%s.%s,DNS:%s.%s.svc,DNS:%s.%s.svc.%s", host, ns, host, ns, host, ns,
@@ -126,11 +126,11 @@ static void server_names(const struct secrets *secrets, struct text *to)
         auto_text struct text host = text_new(LIMIT_PATH);
         text_addf(&host, "%s%s", release, suffixes[i]);
         text_addf(to, ",DNS:%s", text_str(&host));
-        add_service(secrets, to, text_str(&host));
+        add_service_names(secrets, to, text_str(&host));
     }
     auto_text struct text pods = text_new(LIMIT_PATH);
     text_addf(&pods, "*.%s", release);
-    add_service(secrets, to, text_str(&pods));
+    add_service_names(secrets, to, text_str(&pods));
     add_given_names(secrets, to);
 }
 
@@ -139,7 +139,7 @@ static void pooler_names(const struct secrets *secrets, struct text *to)
     auto_text struct text host = text_new(LIMIT_PATH);
     text_addf(&host, "%s-pooler", secrets->spec.options->release);
     text_addf(to, "DNS:%s", text_str(&host));
-    add_service(secrets, to, text_str(&host));
+    add_service_names(secrets, to, text_str(&host));
     add_given_names(secrets, to);
 }
 
@@ -156,19 +156,21 @@ static json_t *make_leaf(const char *ca, const char *ca_key, const struct pki_le
     return json;
 }
 
-/* A release that had no certificates may have a Secret of this name for a purpose of its own. */
+/* Returns true if the certificate was issued by another CA and must be kept. A release that ran
+ * without TLS may already use a Secret of this name for its own purposes. */
 bool secrets_is_foreign(const struct secrets *secrets, const json_t *data)
 {
     struct pki_facts leaf, ca;
     const char *cert = value(data, "tls.crt"), *ca_cert = value(secrets->data[KIND_CA], "tls.crt");
     auto_text struct text name = text_new(LIMIT_PATH);
-    own_name(secrets, &name);
+    generated_ca_name(secrets, &name);
     return secrets->spec.options->keeps_foreign && cert != NULL && ca_cert != NULL &&
            pki_read_facts(cert, &leaf) && pki_read_facts(ca_cert, &ca) &&
            strcmp(leaf.issuer, ca.common_name) != 0 && strcmp(leaf.issuer, text_str(&name)) != 0;
 }
 
-/* The server's Secret is from another CA and fit for the members, as after tls.mode given. */
+/* Returns true if the server Secret is from another CA but valid for the members, as it is after
+ * tls.mode=given. */
 static bool members_may_use_other_ca(const struct secrets *secrets, const json_t *current,
                                      const char *ca)
 {
@@ -236,14 +238,14 @@ json_t *secrets_missing_leaf(struct secrets *secrets, const json_t *data)
     const char *cert = value(data, "tls.crt");
     bool due = cert == NULL || value(data, "tls.key") == NULL ||
                pki_leaf_is_due(cert, ca, &leaf, clock_wall());
-    json_t *news = due ? make_leaf(ca, ca_key, &leaf) : json_object();
+    json_t *updates = due ? make_leaf(ca, ca_key, &leaf) : json_object();
     const struct authority authority = authority_of(secrets->data[KIND_CA], "");
     auto_text struct text bundle = text_new(LIMIT_FILE);
     authority_bundle(&authority, clock_wall(), &bundle);
     const char *trusted = value(data, "ca.crt");
     if (trusted == NULL || strcmp(trusted, text_str(&bundle)) != 0)
-        json_object_set_new(news, "ca.crt", json_string(text_str(&bundle)));
-    return news;
+        json_object_set_new(updates, "ca.crt", json_string(text_str(&bundle)));
+    return updates;
 }
 
 void secrets_check_pooler_certificate(struct secrets *secrets, const json_t *data)

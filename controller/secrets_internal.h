@@ -6,7 +6,8 @@
 #include "controller/pki/authority.h"
 #include "controller/secrets.h"
 
-/* In this order: our passwords follow the user's, and a certificate needs the CA. */
+/* Secrets are processed in this order, because the release's passwords are copied from the user's
+ * Secret and certificates need the CA. */
 enum kind {
     KIND_EXISTING,
     KIND_CREDENTIALS,
@@ -24,8 +25,8 @@ struct secrets {
     bool active;
     struct source *timer;
     struct kube_secret *current;
-    enum kind kind;         /* of the current one */
-    bool missing;           /* in this round */
+    enum kind kind;         /* the Secret that is being processed */
+    bool missing;           /* a Secret was missing or unreadable in this round */
     json_t *data[KIND_MAX]; /* as last read */
     bool read[KIND_MAX];
     bool orphans_said;
@@ -35,11 +36,12 @@ struct secrets {
     enum authority_move ca_said;
     struct kube_secret_watch *watches[KIND_APP + 1];
     struct kube_refresh *refresh;
-    bool changed;               /* since this round began */
-    bool wrote;                 /* the current one is being written */
-    bool can_rotate;            /* every member follows <release>-credentials */
-    bool upgrading;             /* a member did not, and the members have not been ready since */
-    char problem[ERR_TEXT_MAX]; /* of the user's Secret, as last reported */
+    bool changed;    /* a watched Secret has changed since this round began */
+    bool wrote;      /* the current Secret is being written */
+    bool can_rotate; /* every member picks up changes of <release>-credentials */
+    /* A pod without password files was seen, and the data pods have not all been ready since. */
+    bool upgrading;
+    char problem[ERR_TEXT_MAX]; /* the last problem reported for the user's Secret */
     struct mono problem_at;
 };
 

@@ -1,4 +1,4 @@
-/* The name and type of each Secret, and the Event that names one. */
+/* The name and type of each Secret, and the SecretInvalid Event. */
 #include "base/clean.h"
 #include "base/log.h"
 #include "controller/secrets_internal.h"

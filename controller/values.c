@@ -18,24 +18,25 @@
 
 enum {
     RETRY_MS = 3000,
-    REFUSED_MS = 60000, /* settings that a member refuses; new ones are tried at once */
+    REFUSED_MS = 60000, /* retry delay for rejected settings; changed ones are sent at once */
     PATCH_MS = 10000,
-    SETTLED_MS = 5000, /* until members have read new settings and asked their servers */
+    PROPAGATION_MS =
+        5000, /* time for the members to apply new settings and report pending restarts */
 };
 
 struct values {
     struct values_spec spec;
-    const struct store *store;
+    const struct store *dcs;
     struct kube_watch *watch;
     json_t *sent; /* all values patched since pgvigil/values was last current; NULL: none */
-    json_t *now;  /* of the ConfigMap; NULL: there is none, or it cannot be read */
+    json_t *now;  /* the settings in the ConfigMap; NULL if it is absent or was never valid */
     struct source *timer;
     struct http_call *call;
     struct etcd_call *write;
-    bool told;                  /* of a ConfigMap, since the list began */
-    bool listed;                /* whether there is one is known */
-    char revision[LIMIT_LABEL]; /* of the ConfigMap; "": it does not say */
-    struct mono since;          /* when `now` was seen to be in force; 0: it is not */
+    bool map_seen;              /* the ConfigMap has been seen since the current list began */
+    bool listed;                /* a list has completed, so its existence is known */
+    char revision[LIMIT_LABEL]; /* the ConfigMap's annotation pgvigil/revision, or "" */
+    struct mono since;          /* when `now` was first seen in /config; 0 if it is not there */
     struct wall modified;
     enum tls_mode tls_mode;
     unsigned failures; /* consecutive failed patches */
@@ -49,7 +50,8 @@ json_t *values_patch(const json_t *before, const json_t *now)
     json_object_foreach ((json_t *)(uintptr_t)before, key, value) {
         if (json_object_get(now, key) != NULL || json_is_null(value))
             continue;
-        /* Of a mapping only what the values had in it: somebody may have added to it. */
+        /* Remove only the keys that the values had in a mapping; an administrator may have added
+         * more. */
         json_object_set_new(patch, key,
                             json_is_object(value) ? values_patch(value, NULL) : json_null());
     }
@@ -63,8 +65,8 @@ json_t *values_patch(const json_t *before, const json_t *now)
     return patch;
 }
 
-/* A slot without attributes is a physical one, so a slot that left the values goes as a whole. Null for a
- * slot that /config lacks could declare it. */
+/* A slot without attributes is a physical slot, so one that left the values is removed as a whole.
+ * No null is sent for a slot that /config lacks, because that could declare it. */
 void values_remove_slots(json_t *patch, const json_t *now, const json_t *config)
 {
     json_t *slots = json_copy(json_object_get(patch, "slots")); /* `now` may share the original */
@@ -98,8 +100,8 @@ static json_t *parameters_of(const json_t *settings)
 
 json_t *values_note(const json_t *before, const json_t *now, const json_t *config)
 {
-    json_t *noted = json_deep_copy(now);
-    json_t *parameters = parameters_of(noted);
+    json_t *recorded = json_deep_copy(now);
+    json_t *parameters = parameters_of(recorded);
     const char *name;
     json_t *value;
     json_object_foreach (parameters_of(before), name, value) {
@@ -108,14 +110,14 @@ json_t *values_note(const json_t *before, const json_t *now, const json_t *confi
             json_object_get(parameters_of(config), name) == NULL)
             json_object_set_new(parameters, name, json_null());
     }
-    return noted;
+    return recorded;
 }
 
-bool values_asked_for(const json_t *noted, const json_t *reason)
+bool values_asked_for(const json_t *recorded, const json_t *reason)
 {
     const char *name, *waiting;
     json_t *value, *more;
-    json_object_foreach (parameters_of(noted), name, value)
+    json_object_foreach (parameters_of(recorded), name, value)
         json_object_foreach ((json_t *)(uintptr_t)reason, waiting, more)
             if (strcasecmp(name, waiting) == 0)
                 return true;
@@ -130,7 +132,7 @@ static enum tls_mode tls_mode_of(const json_t *object)
     return tls_mode_from_name(json_string_value(json_object_get(annotations, "pgvigil/tls")));
 }
 
-static void take_revision(struct values *values, const json_t *object)
+static void read_annotations(struct values *values, const json_t *object)
 {
     const json_t *metadata = json_object_get(object, "metadata");
     const json_t *annotations = json_object_get(metadata, "annotations");
@@ -164,15 +166,16 @@ struct wall values_modified(const struct values *values)
 }
 
 /* An uninstall removes nothing from /config. */
-static void drop_map(struct values *values)
+static void forget_config_map(struct values *values)
 {
     json_decref(values->now);
     values->now = NULL;
 }
 
-static void take_map(struct values *values, const json_t *object)
+static void apply_config_map(struct values *values, const json_t *object)
 {
-    /* Settings that need TLS have a key that older controllers, which apply them at once, do not read. */
+    /* Settings that need TLS use a separate key, because older controllers would apply them before
+     * TLS is on. */
     const char *key = tls_mode_of(object) == TLS_MODE_HTTPS ? "config-tls.yml" : "config.yml";
     const json_t *text = json_object_get(json_object_get(object, "data"), key);
     const char *yaml = json_string_value(text);
@@ -189,36 +192,36 @@ static void take_map(struct values *values, const json_t *object)
         source_disarm(values->timer);
         values->since = (struct mono){ 0 };
     }
-    take_revision(values, object);
+    read_annotations(values, object);
     values->modified = modification_time(object);
     json_decref(values->now);
     values->now = tree;
     values->spec.changed(values->spec.arg);
 }
 
-static void on_map(void *arg, enum kube_news news, const json_t *object)
+static void on_config_map(void *arg, enum kube_news change, const json_t *object)
 {
     struct values *values = arg;
-    switch (news) {
+    switch (change) {
     case KUBE_NEWS_LIST:
-        values->told = false;
+        values->map_seen = false;
         break;
     case KUBE_NEWS_PUT:
-        values->told = true;
-        take_map(values, object);
+        values->map_seen = true;
+        apply_config_map(values, object);
         break;
     case KUBE_NEWS_GONE:
-        drop_map(values);
+        forget_config_map(values);
         break;
     case KUBE_NEWS_LISTED:
         values->listed = true;
-        if (!values->told)
-            drop_map(values);
+        if (!values->map_seen)
+            forget_config_map(values);
         break;
     }
 }
 
-static void watch_map(struct values *values)
+static void watch_config_map(struct values *values)
 {
     auto_text struct text path = text_new(LIMIT_PATH);
     auto_text struct text query = text_new(LIMIT_PATH);
@@ -229,12 +232,12 @@ static void watch_map(struct values *values)
                                           .what = "settings",
                                           .path = text_str(&path),
                                           .query = text_str(&query),
-                                          .fn = on_map,
+                                          .fn = on_config_map,
                                           .arg = values };
     values->watch = kube_watch_new(&spec);
 }
 
-/* ---- one step --------------------------------------------------------------------------------- */
+/* ---- applying the settings ------------------------------------------------------------------- */
 
 static void on_timer(void *arg)
 {
@@ -242,7 +245,7 @@ static void on_timer(void *arg)
     values->spec.changed(values->spec.arg);
 }
 
-static void tell_refused(const struct values *values, const char *why)
+static void report_refused(const struct values *values, const char *why)
 {
     auto_text struct text text = text_new(LIMIT_LOG_LINE);
     text_addf(&text, "the settings in ConfigMap %s-settings were rejected: %s",
@@ -270,12 +273,12 @@ static void on_patched(void *arg, const struct http_result *result)
                  (struct log_fields){ .event = code == ERR_REFUSED ? "SettingsRefused" : NULL },
                  "settings: could not apply the chart's settings: %s; will retry", err.text);
     if (code == ERR_REFUSED)
-        tell_refused(values, err.text);
-    /* Otherwise the store tells of it by then. */
+        report_refused(values, err.text);
+    /* After a success, the etcd watch delivers the new /config before the timer fires. */
     source_arm_in(values->timer, code == ERR_REFUSED ? REFUSED_MS : RETRY_MS);
 }
 
-static void on_noted(void *arg, const struct etcd_write_result *result)
+static void on_recorded(void *arg, const struct etcd_write_result *result)
 {
     struct values *values = arg;
     values->write = etcd_call_free(values->write);
@@ -284,18 +287,18 @@ static void on_noted(void *arg, const struct etcd_write_result *result)
     source_arm_in(values->timer, RETRY_MS);
 }
 
-/* The value of a key as JSON; NULL: absent or unreadable. New reference. */
-static json_t *read_key(const struct store *store, const char *name)
+/* Parses an etcd key as JSON. Returns a new reference, or NULL if it is absent or invalid. */
+static json_t *read_key(const struct store *dcs, const char *name)
 {
-    const struct etcd_entry *entry = store_get(store, name);
+    const struct etcd_entry *entry = store_get(dcs, name);
     json_t *json = NULL;
     if (entry != NULL)
         (void)json_parse(entry->value, entry->len, name, &json, NULL);
     return json;
 }
 
-/* The keys of both, at any depth; either may be NULL. New reference. */
-static json_t *combined(const json_t *first, const json_t *second)
+/* Merges two objects recursively into a new one. Either may be NULL. */
+static json_t *merge_objects(const json_t *first, const json_t *second)
 {
     json_t *all = first != NULL ? json_deep_copy(first) : json_object();
     auto_json json_t *more = json_deep_copy(second);
@@ -309,10 +312,10 @@ void values_step(struct values *values, const struct cluster_view *cluster)
     if (values->now == NULL || values->call != NULL || values->write != NULL ||
         source_armed(values->timer) || target == NULL)
         return;
-    auto_json json_t *config = read_key(values->store, KEY_CONFIG);
-    auto_json json_t *stored = read_key(values->store, KEY_VALUES);
+    auto_json json_t *config = read_key(values->dcs, KEY_CONFIG);
+    auto_json json_t *stored = read_key(values->dcs, KEY_VALUES);
     /* A rollback may arrive before the upgrade was recorded, and must still remove what that added. */
-    auto_json json_t *before = combined(stored, values->sent);
+    auto_json json_t *before = merge_objects(stored, values->sent);
     if (config == NULL)
         return;
     auto_json json_t *patch = values_patch(before, values->now);
@@ -320,25 +323,25 @@ void values_step(struct values *values, const struct cluster_view *cluster)
     values_keep_promotion(patch, stored, config);
     bool changed = false;
     auto_json json_t *result = settings_patch(config, patch, &changed);
-    const struct rest_order order = { .api_url = target->api_url,
-                                      .method = "PATCH",
-                                      .path = REST_CONFIG,
-                                      .body = patch,
-                                      .timeout_ms = PATCH_MS };
-    auto_json json_t *noted = values_note(before, values->now, config);
+    const struct rest_order request = { .api_url = target->api_url,
+                                        .method = "PATCH",
+                                        .path = REST_CONFIG,
+                                        .body = patch,
+                                        .timeout_ms = PATCH_MS };
+    auto_json json_t *recorded = values_note(before, values->now, config);
     if (changed) {
         values->since = (struct mono){ 0 };
         json_decref(values->sent);
-        values->sent = combined(before, values->now);
-        values->call = rest_send(values->spec.rest, &order, on_patched, values);
+        values->sent = merge_objects(before, values->now);
+        values->call = rest_send(values->spec.rest, &request, on_patched, values);
         return;
     }
     if (values->since.ms == 0)
         values->since = loop_now(values->spec.loop);
-    if (json_equal(stored, noted))
+    if (json_equal(stored, recorded))
         json_decref(take(values->sent));
     else
-        values->write = store_put(values->store, KEY_VALUES, noted, on_noted, values);
+        values->write = store_put(values->dcs, KEY_VALUES, recorded, on_recorded, values);
 }
 
 /* ---- restarts --------------------------------------------------------------------------------- */
@@ -348,13 +351,13 @@ bool values_current(const struct values *values, const char *revision, struct mo
     if (values->now == NULL)
         return values->listed;
     return (values->revision[0] == '\0' || strcmp(values->revision, revision) == 0) &&
-           values->since.ms != 0 && mono_diff(now, values->since) >= SETTLED_MS;
+           values->since.ms != 0 && mono_diff(now, values->since) >= PROPAGATION_MS;
 }
 
 void values_due(const struct values *values, const struct cluster_view *cluster,
                 struct names *ret_names)
 {
-    auto_json json_t *noted = read_key(values->store, KEY_VALUES);
+    auto_json json_t *recorded = read_key(values->dcs, KEY_VALUES);
     *ret_names = (struct names){ 0 };
     for (size_t i = 0; i < cluster->n_members; i++) {
         const struct member *member = &cluster->members[i];
@@ -362,8 +365,8 @@ void values_due(const struct values *values, const struct cluster_view *cluster,
             continue;
         auto_text struct text key = text_new(LIMIT_PATH);
         text_addf(&key, KEY_MEMBERS "%s", member->name);
-        auto_json json_t *told = read_key(values->store, text_str(&key));
-        if (values_asked_for(noted, json_object_get(told, "pending_restart_reason")))
+        auto_json json_t *member_json = read_key(values->dcs, text_str(&key));
+        if (values_asked_for(recorded, json_object_get(member_json, "pending_restart_reason")))
             names_add(ret_names, member->name);
     }
 }
@@ -373,14 +376,14 @@ struct values *values_new(const struct values_spec *spec)
     struct values *values = mem_struct(struct values);
     values->spec = *spec;
     values->timer = loop_timer(values->spec.loop, on_timer, values);
-    watch_map(values);
+    watch_config_map(values);
     return values;
 }
 
-void values_set_store(struct values *values, const struct store *store)
+void values_set_store(struct values *values, const struct store *dcs)
 {
     values->write = etcd_call_free(values->write);
-    values->store = store;
+    values->dcs = dcs;
 }
 
 struct values *values_free(struct values *values)

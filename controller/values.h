@@ -1,7 +1,7 @@
 #pragma once
-/* The values' settings (ConfigMap `<release>-settings`) in the cluster's /config: what the values set
- * is set, what they once set and dropped is removed, what `edit-config` alone set stays. What was
- * applied last lies in the store under pgvigil/values. */
+/* Applies the settings from the chart's values (ConfigMap `<release>-settings`) to the cluster's
+ * /config. A key that disappears from the values is removed, and a key that only `edit-config` set
+ * is kept. The etcd key pgvigil/values records what was last applied. */
 #include <jansson.h>
 
 #include "base/instant.h"
@@ -20,41 +20,44 @@ struct values_spec {
     const char *ns;
     const char *release;
     const struct rest *rest;
-    struct kube_events *events; /* NULL: none are written */
-    loop_fn *changed;           /* a step may be due */
+    struct kube_events *events; /* NULL if no Events are written */
+    loop_fn *changed;           /* called when a step may be due */
     void *arg;
 };
 
 struct values *values_new(const struct values_spec *spec);
 struct values *values_free(struct values *values);
-/* Borrowed until the next call; NULL: there is none. Abandons a write to the previous one. */
-void values_set_store(struct values *values, const struct store *store);
-/* One step of the way, if one is due; called by the active controller in each cycle. */
+/* Sets the etcd view, which may be NULL and is borrowed until the next call. Cancels any write
+ * through the previous one. */
+void values_set_store(struct values *values, const struct store *dcs);
+/* Patches /config or updates pgvigil/values, if needed. The active controller calls this in each
+ * cycle. */
 void values_step(struct values *values, const struct cluster_view *cluster);
 enum tls_mode values_tls_mode(const struct values *values);
 /* When the ConfigMap was last modified, by the API server's clock; 0: unknown. */
 struct wall values_modified(const struct values *values);
 
-/* The settings of this revision (annotation pgvigil/revision; the ConfigMap has none: any) are in
- * /config, for long enough that every member has said what waits for a restart; or there are none. */
+/* Returns true if the settings of `revision` have been in /config long enough for every member to
+ * report pending restarts, or if there is no ConfigMap. A ConfigMap without the annotation
+ * pgvigil/revision matches any revision. */
 bool values_current(const struct values *values, const char *revision, struct mono now);
-/* Members where a parameter that the values set, or dropped, waits for a restart. What `edit-config`
- * alone has set is a person's to restart for. */
+/* Returns the members with a pending restart for a parameter that the values set or removed.
+ * Restarts for changes made only with `edit-config` are left to the administrator. */
 void values_due(const struct values *values, const struct cluster_view *cluster,
                 struct names *ret_names);
 
-/* The JSON merge patch that brings what stands in `before` to what stands in `now`: all of `now`, and
- * null for each key (at any depth) that only `before` has. New reference. */
+/* Returns the JSON merge patch from `before` to `now`: all of `now`, plus null for each key at any
+ * depth that only `before` has. New reference. */
 json_t *values_patch(const json_t *before, const json_t *now);
 /* Corrects such a patch for the section `slots`, whose entries are removed as a whole. */
 void values_remove_slots(json_t *patch, const json_t *now, const json_t *config);
 
-/* An administrator has promoted the standby cluster that the `applied` values made. Demoting it again
- * would discard its commits, so standby_cluster is taken out of the patch. */
+/* An administrator has promoted the standby cluster that the `applied` values created. Demoting it
+ * again would discard its commits, so standby_cluster is taken out of the patch. */
 void values_keep_promotion(json_t *patch, const json_t *applied, const json_t *config);
 
-/* What pgvigil/values shall remember once `now` is in `config`: `now`, and as null each parameter of
- * PostgreSQL that the values had and dropped and nobody has set since. New reference. */
+/* Returns the value for pgvigil/values once `now` is in `config`: `now`, plus null for each
+ * PostgreSQL parameter that the values removed and that has not been set again. New reference. */
 json_t *values_note(const json_t *before, const json_t *now, const json_t *config);
-/* `reason`, a member's pending_restart_reason, names a parameter that stands in `noted`. */
-bool values_asked_for(const json_t *noted, const json_t *reason);
+/* Returns true if `reason`, a member's pending_restart_reason, names a parameter in `recorded`. */
+bool values_asked_for(const json_t *recorded, const json_t *reason);
