@@ -1,9 +1,10 @@
 #pragma once
-/* Whether our container has a CPU limit (L3 wants a larger margin then). Kubernetes may set one that no
- * configuration knows of, by a LimitRange. */
+/* Detects a CPU limit on this container, which requires a larger fencing margin (L3). Kubernetes
+ * may set one through a LimitRange, without the configuration showing it. */
 #include <stdbool.h>
 
 #define CPU_LIMIT_FILE "/sys/fs/cgroup/cpu.max"
 
-/* `path`: "<quota or max> <period>", of cgroup v2. False where it cannot be read. */
+/* `path` is a cgroup v2 file that contains "<quota or max> <period>". Returns false if it cannot be
+ * read. */
 bool cpu_limit_is_set(const char *path);

@@ -6,8 +6,8 @@
 
 #include "base/mem.h"
 
-/* Which files these are: another one under the same name differs in this. */
-struct print {
+/* Identifies the current version of each file. It changes when a file is modified or replaced. */
+struct fingerprint {
     struct {
         dev_t dev;
         ino_t inode;
@@ -16,10 +16,10 @@ struct print {
     } file[FILE_WATCH_MAX];
 };
 
-struct look {
-    struct file_watch *watch; /* only for the loop */
+struct scan {
+    struct file_watch *watch; /* used only on the loop thread */
     char *paths[FILE_WATCH_MAX];
-    struct print print;
+    struct fingerprint fingerprint;
 };
 
 struct file_watch {
@@ -28,37 +28,37 @@ struct file_watch {
     struct source *timer;
     struct source *work;
     bool known;
-    struct print used; /* as told, or as first seen */
-    struct print seen; /* in the last look */
+    struct fingerprint used; /* as last reported, or as first seen */
+    struct fingerprint seen; /* from the last scan */
 };
 
-/* ---- beside the loop -------------------------------------------------------------------------- */
+/* ---- in the thread pool ---- */
 
-static void look(void *arg)
+static void stat_files(void *arg)
 {
-    struct look *look = arg;
-    for (size_t i = 0; i < FILE_WATCH_MAX && look->paths[i] != NULL; i++) {
+    struct scan *scan = arg;
+    for (size_t i = 0; i < FILE_WATCH_MAX && scan->paths[i] != NULL; i++) {
         struct stat status;
-        if (stat(look->paths[i], &status) != 0)
+        if (stat(scan->paths[i], &status) != 0)
             continue;
-        look->print.file[i].dev = status.st_dev;
-        look->print.file[i].inode = status.st_ino;
-        look->print.file[i].size = status.st_size;
-        look->print.file[i].modified = status.st_mtim;
+        scan->fingerprint.file[i].dev = status.st_dev;
+        scan->fingerprint.file[i].inode = status.st_ino;
+        scan->fingerprint.file[i].size = status.st_size;
+        scan->fingerprint.file[i].modified = status.st_mtim;
     }
 }
 
-static void look_free(void *arg)
+static void scan_free(void *arg)
 {
-    struct look *look = arg;
+    struct scan *scan = arg;
     for (size_t i = 0; i < FILE_WATCH_MAX; i++)
-        free(look->paths[i]);
-    free(look);
+        free(scan->paths[i]);
+    free(scan);
 }
 
-/* ---- on the loop ------------------------------------------------------------------------------ */
+/* ---- on the loop ---- */
 
-static bool same(const struct print *a, const struct print *b)
+static bool same_fingerprint(const struct fingerprint *a, const struct fingerprint *b)
 {
     for (size_t i = 0; i < FILE_WATCH_MAX; i++)
         if (a->file[i].dev != b->file[i].dev || a->file[i].inode != b->file[i].inode ||
@@ -69,21 +69,22 @@ static bool same(const struct print *a, const struct print *b)
     return true;
 }
 
-static void looked(void *arg)
+static void on_scan_done(void *arg)
 {
-    struct look *look = arg;
-    struct file_watch *watch = look->watch;
+    struct scan *scan = arg;
+    struct file_watch *watch = scan->watch;
     watch->work = source_free(watch->work);
     source_arm_in(watch->timer, watch->spec.pace_ms);
-    bool settled = watch->known && same(&look->print, &watch->seen);
-    bool news = settled && (watch->spec.tell_first || !same(&look->print, &watch->used));
-    watch->spec.tell_first &= !news;
-    watch->seen = look->print;
-    if (!watch->known || news)
-        watch->used = look->print;
+    bool stable = watch->known && same_fingerprint(&scan->fingerprint, &watch->seen);
+    bool changed =
+        stable && (watch->spec.tell_first || !same_fingerprint(&scan->fingerprint, &watch->used));
+    watch->spec.tell_first &= !changed;
+    watch->seen = scan->fingerprint;
+    if (!watch->known || changed)
+        watch->used = scan->fingerprint;
     watch->known = true;
-    look_free(look);
-    if (news)
+    scan_free(scan);
+    if (changed)
         watch->spec.changed(watch->spec.arg);
 }
 
@@ -92,11 +93,11 @@ static void on_timer(void *arg)
     struct file_watch *watch = arg;
     if (watch->work != NULL)
         return;
-    struct look *next = mem_struct(struct look);
+    struct scan *next = mem_struct(struct scan);
     next->watch = watch;
     for (size_t i = 0; i < FILE_WATCH_MAX; i++)
         next->paths[i] = mem_strdup(watch->paths[i]);
-    watch->work = loop_work(watch->spec.loop, look, looked, look_free, next);
+    watch->work = loop_work(watch->spec.loop, stat_files, on_scan_done, scan_free, next);
 }
 
 struct file_watch *file_watch_new(const struct file_watch_spec *spec)

@@ -1,7 +1,7 @@
 #pragma once
-/* Files that change under us (renewed certificates): looked at beside the loop, at a pace. Told once a
- * change has stood still for one more look, since a certificate and its key may be written one after
- * the other. A file that is missing is a state like any other. */
+/* Polls files that other programs replace, such as renewed certificates, in the thread pool. A
+ * change is reported once two consecutive polls agree, because a certificate and its key may be
+ * written one after the other. Creating or deleting a file counts as a change. */
 #include "loop/loop.h"
 
 enum { FILE_WATCH_MAX = 16 };
@@ -10,13 +10,14 @@ struct file_watch;
 
 struct file_watch_spec {
     struct loop *loop;
-    const char *const *paths; /* NULL-terminated; copied; one too many is not watched */
+    const char *const *paths; /* NULL-terminated; copied; at most FILE_WATCH_MAX are watched */
     int64_t pace_ms;
-    bool tell_first;  /* the first settled state is told too: the owner read the files earlier */
-    loop_fn *changed; /* from the loop */
+    /* also report the first stable state, because the owner read the files earlier */
+    bool tell_first;
+    loop_fn *changed; /* called from the loop */
     void *arg;
 };
 
 struct file_watch *file_watch_new(const struct file_watch_spec *spec);
-/* No callback afterwards. NULL is fine; returns NULL. */
+/* No callback afterwards. Accepts NULL; returns NULL. */
 struct file_watch *file_watch_free(struct file_watch *watch);

@@ -16,16 +16,19 @@
 #include "json/json.h"
 
 enum {
-    SETTINGS_KEPT = -1, /* for a revision: of a store that is lost */
+    /* pseudo revision: the settings are a saved copy, because etcd has no /config */
+    SETTINGS_KEPT = -1,
     LIMITED_TTL_S =
-        4, /* below it the margins of L2 and L3 under a CPU limit leave 250 ms for a late renewal */
+        /* Below this ttl, the margins of L2 and L3 under a CPU limit leave only 250 ms for a late
+         * renewal. */
+    4,
 };
 
 struct live_settings {
     struct live_settings_spec spec;
     struct settings *settings;
-    int64_t revision; /* mod_revision of the /config that they were made from; 0: defaults */
-    struct settings_repair repair; /* of that /config */
+    int64_t revision; /* mod_revision of the /config that the settings came from; 0: defaults */
+    struct settings_repair repair; /* the result of validating that /config */
     bool kept_seen;                /* the data directory's copy has been available */
     bool no_data;                  /* the data directory was empty when it was last inspected */
     char alarm[ALARM_TEXT_MAX];
@@ -74,13 +77,13 @@ static void use_settings(struct live_settings *live, struct settings *settings)
     settings_free(former);
 }
 
-/* NULL: it is not JSON. */
-static json_t *parse_config(const char *text, const char *what)
+/* Returns NULL if `text` is not valid JSON. */
+static json_t *parse_config(const char *text, const char *source_name)
 {
     json_t *config = NULL;
     struct err err;
     if (settings_parse(text, strlen(text), &config, &err) != ERR_OK)
-        log_error("settings: cannot read %s: %s", what, err.text);
+        log_error("settings: cannot read %s: %s", source_name, err.text);
     return config;
 }
 
@@ -90,9 +93,9 @@ static bool is_cpu_limited(const struct live_settings *live, const struct config
 }
 
 /* A local use_slots that contradicts synchronous_mode must not void /config. */
-static enum err_code merge(const json_t *config, const struct config *local,
-                           struct settings **ret_settings, struct text *warnings,
-                           struct text *problems)
+static enum err_code merge_with_local(const json_t *config, const struct config *local,
+                                      struct settings **ret_settings, struct text *warnings,
+                                      struct text *problems)
 {
     struct err err;
     if (settings_new(config, local, ret_settings, warnings, &err) == ERR_OK)
@@ -114,7 +117,7 @@ static void set_alarm(struct live_settings *live, const char *problems)
 }
 
 static void use_config(struct live_settings *live, const struct config *local,
-                       struct settings_repair repair, const char *what)
+                       struct settings_repair repair, const char *source_name)
 {
     auto_text struct text warnings = text_new(LIMIT_LOG_LINE);
     auto_text struct text problems = text_new(LIMIT_FILE);
@@ -128,13 +131,13 @@ static void use_config(struct live_settings *live, const struct config *local,
     settings_repair_describe(&repair, &problems);
     if (!repair.guessed && slot_settings_check(repair.usable, repair.usable, &err) != ERR_OK)
         text_addf(&problems, "%s (skipped)\n", err.text);
-    enum err_code code = merge(repair.usable, local, &settings, &warnings, &problems);
+    enum err_code code = merge_with_local(repair.usable, local, &settings, &warnings, &problems);
     set_alarm(live, text_str(&problems));
     if (code != ERR_OK)
         return;
     settings->config = json_incref(repair.known);
     log_warn_lines("settings", text_str(&warnings));
-    log_info("settings: applied %s: ttl %d s, synchronous_mode %s%s, pause %s", what,
+    log_info("settings: applied %s: ttl %d s, synchronous_mode %s%s, pause %s", source_name,
              (int)settings->ttl_s, sync_modes[settings->synchronous_mode],
              settings->synchronous_mode_strict ? " (strict)" : "", settings->pause ? "on" : "off");
     if (settings->ttl_s < LIMITED_TTL_S && is_cpu_limited(live, local))
@@ -144,55 +147,57 @@ static void use_config(struct live_settings *live, const struct config *local,
     use_settings(live, settings);
 }
 
-/* etcd was made anew under a running process. */
-static bool store_is_lost(const struct live_settings *live, const struct store_view *store)
+/* True if etcd was recreated without its data while this process was running. */
+static bool dcs_lost_its_data(const struct live_settings *live, const struct store_view *dcs)
 {
-    return live->revision > 0 && live->settings->config != NULL && store->loaded &&
-           store->initialize == 0 && !store->config_exists;
+    return live->revision > 0 && live->settings->config != NULL && dcs->loaded &&
+           dcs->initialize == 0 && !dcs->config_exists;
 }
 
-/* The data directory's copy is read after /config, or arrives with a clone. It replaces guesses. */
-static void use_key(struct live_settings *live, const struct config *local,
-                    const struct settings_sources *sources)
+/* The data directory's copy may be read after /config, or arrive with a clone. It then replaces the
+ * values that were guessed for invalid entries. */
+static void apply_config_key(struct live_settings *live, const struct config *local,
+                             const struct settings_sources *sources)
 {
-    bool learns = sources->kept != NULL && !live->kept_seen &&
-                  (live->repair.guessed || live->repair.known == NULL);
+    bool replaces_guesses = sources->kept != NULL && !live->kept_seen &&
+                            (live->repair.guessed || live->repair.known == NULL);
     live->kept_seen = sources->kept != NULL;
-    if (sources->key->mod_revision == live->revision && !learns)
+    if (sources->key->mod_revision == live->revision && !replaces_guesses)
         return;
     live->revision = sources->key->mod_revision;
     auto_json json_t *config = parse_config(sources->key->value, KEY_CONFIG);
-    auto_json json_t *kept = learns ? parse_config(sources->kept, DATADIR_DYNAMIC) : NULL;
+    auto_json json_t *kept = replaces_guesses ? parse_config(sources->kept, DATADIR_DYNAMIC) : NULL;
     struct settings_repair repair;
     settings_repair(config, json_is_object(kept) ? kept : live->repair.known, &repair);
     use_config(live, local, repair, KEY_CONFIG);
 }
 
-/* patroni-compat 1.1: the data directory's copy is "used when DCS has no /config", from the first start on: without
- * what it had (wal_level, for its logical slots) the server may not start. */
+/* As in Patroni, the data directory's copy is used while etcd has no /config. That includes the
+ * first start, because the server may not start without its former settings (wal_level, for its
+ * logical slots). */
 void live_settings_update(struct live_settings *live, const struct config *local,
                           const struct settings_sources *sources)
 {
-    const char *what = DATADIR_DYNAMIC;
+    const char *source_name = DATADIR_DYNAMIC;
     auto_json json_t *config = NULL;
     if (sources->dir != DATA_DIR_UNKNOWN)
         live->no_data = sources->dir == DATA_DIR_EMPTY;
     if (sources->key != NULL) {
-        use_key(live, local, sources);
+        apply_config_key(live, local, sources);
     } else if (sources->kept != NULL && live->revision == 0) {
         live->revision = SETTINGS_KEPT;
-        config = parse_config(sources->kept, what);
-    } else if (store_is_lost(live, sources->store)) {
+        config = parse_config(sources->kept, source_name);
+    } else if (dcs_lost_its_data(live, sources->store)) {
         live->revision = SETTINGS_KEPT;
-        what = "the previous config without pause (etcd lost its data)";
+        source_name = "the previous config without pause (etcd lost its data)";
         config = json_copy(live->settings->config);
     }
     if (config == NULL)
         return;
     struct settings_repair repair;
-    (void)json_object_del(config, "pause"); /* a pause went with its store */
+    (void)json_object_del(config, "pause"); /* a pause does not survive the loss of etcd's data */
     settings_repair(config, live->repair.known, &repair);
-    use_config(live, local, repair, what);
+    use_config(live, local, repair, source_name);
 }
 
 enum err_code live_settings_check_local(const struct live_settings *live,
@@ -223,7 +228,7 @@ struct policy live_settings_policy(const struct live_settings *live, const struc
         .max_lag_on_failover = settings->maximum_lag_on_failover,
         .max_lag_on_syncnode = settings->maximum_lag_on_syncnode,
         .remote_apply = settings->remote_apply,
-        /* A clone harms nothing, and brings the leader's last valid settings with it. */
+        /* A clone is harmless during a pause, and brings the leader's last valid settings. */
         .pause = settings->pause && !(live->repair.held && live->no_data),
         .failsafe = settings->failsafe_mode,
         .use_rewind = settings->use_pg_rewind,

@@ -13,7 +13,7 @@
 struct live_settings;
 
 struct live_settings_spec {
-    bool cpu_limited; /* by our cgroup, whatever the configuration says */
+    bool cpu_limited; /* the cgroup has a CPU limit, whatever the configuration says */
     /* The former settings are freed after this call. */
     void (*changed)(void *arg, const struct settings *settings);
     void *arg;
@@ -23,7 +23,7 @@ struct live_settings_spec {
 struct settings_sources {
     const struct cluster_key *key;  /* /config; NULL: absent */
     const char *kept;               /* its copy in the data directory; NULL: none */
-    const struct store_view *store; /* where etcd has lost its data, the settings in force go on */
+    const struct store_view *store; /* shows whether etcd lost its data; the settings then stay */
     enum data_dir dir;
 };
 
@@ -34,7 +34,7 @@ struct live_settings *live_settings_free(struct live_settings *live);
 /* Borrowed until the next update. */
 const struct settings *live_settings_get(const struct live_settings *live);
 
-/* In every cycle. An invalid entry costs only itself; see settings/repair.h. */
+/* Called in every cycle. An invalid entry does not affect the others; see settings/repair.h. */
 void live_settings_update(struct live_settings *live, const struct config *local,
                           const struct settings_sources *sources);
 /* The message of the alarm config-invalid, or "". The address is valid until `live` is freed. */
@@ -42,11 +42,11 @@ const char *live_settings_alarm(const struct live_settings *live);
 /* Could `local` replace the local configuration? Errors: ERR_INVALID. */
 enum err_code live_settings_check_local(const struct live_settings *live,
                                         const struct config *local, struct err *err);
-/* The local configuration was reloaded: the next update merges anew. */
+/* Makes the next update merge the settings again, after the local configuration was reloaded. */
 void live_settings_invalidate(struct live_settings *live);
 
 struct policy live_settings_policy(const struct live_settings *live, const struct config *local);
-/* The value for a missing /config. patroni-compat 1.1: "a leader that finds no /config writes the cached
- * one back"; a new cluster has none. */
+/* Writes the value for a missing /config. As in Patroni, a leader writes its cached copy back. A
+ * new cluster gets the defaults. */
 void live_settings_write(const struct live_settings *live, const struct config *local,
                          bool new_cluster, struct text *to);

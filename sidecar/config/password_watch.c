@@ -17,7 +17,7 @@ struct password_watch {
 };
 
 /* A file that cannot be read counts as changed, so that the reload reports it. */
-static bool differs(const char *path, const char *password)
+static bool password_differs(const char *path, const char *password)
 {
     char *content = NULL;
     struct err err;
@@ -26,11 +26,11 @@ static bool differs(const char *path, const char *password)
     return !same;
 }
 
-static void on_files(void *arg)
+static void on_files_changed(void *arg)
 {
     struct password_watch *watch = arg;
     for (size_t i = 0; watch->paths[i] != NULL; i++) {
-        if (differs(watch->paths[i], watch->passwords[i])) {
+        if (password_differs(watch->paths[i], watch->passwords[i])) {
             watch->changed(watch->arg);
             return;
         }
@@ -54,7 +54,8 @@ struct password_watch *password_watch_new(struct loop *loop, const struct config
     struct password_watch *watch = mem_struct(struct password_watch);
     size_t n = 0;
     for (size_t i = 0; i < FILES; i++) {
-        if (all[i][0] == NULL || all[i][1] == NULL) /* a witness does not read PostgreSQL's */
+        /* a witness does not read PostgreSQL's passwords */
+        if (all[i][0] == NULL || all[i][1] == NULL)
             continue;
         watch->paths[n] = all[i][0];
         watch->passwords[n++] = all[i][1];
@@ -67,7 +68,7 @@ struct password_watch *password_watch_new(struct loop *loop, const struct config
                                                              .paths = watch->paths,
                                                              .pace_ms = PACE_MS,
                                                              .tell_first = true,
-                                                             .changed = on_files,
+                                                             .changed = on_files_changed,
                                                              .arg = watch });
     return watch;
 }

@@ -8,5 +8,5 @@ struct password_watch;
 /* `config` is borrowed. `changed` may free the watch. NULL if the configuration names no password file. */
 struct password_watch *password_watch_new(struct loop *loop, const struct config *config,
                                           loop_fn *changed, void *arg);
-/* NULL is fine; returns NULL. */
+/* Accepts NULL; returns NULL. */
 struct password_watch *password_watch_free(struct password_watch *watch);

@@ -47,7 +47,7 @@ static void find_hosts(const struct config *config, struct hosts *hosts)
     }
 }
 
-/* PostgreSQL would refuse to start. */
+/* PostgreSQL refuses to start if the key file's permissions are too wide. */
 static enum err_code check_key_mode(const char *path, struct err *err)
 {
     struct stat status;
@@ -59,8 +59,8 @@ static enum err_code check_key_mode(const char *path, struct err *err)
                    path);
 }
 
-static enum err_code check(const struct config *config, char ret_ca[TLS_DIGEST_MAX],
-                           struct err *err)
+static enum err_code check_certificate(const struct config *config, char ret_ca[TLS_DIGEST_MAX],
+                                       struct err *err)
 {
     auto_text struct text ca = text_new(LIMIT_FILE);
     auto_text struct text cert = text_new(LIMIT_FILE);
@@ -90,7 +90,7 @@ struct tls_certificate tls_certificate_read(const struct config *config)
 {
     struct tls_certificate certificate = { 0 };
     struct err err;
-    if (check(config, certificate.ca, &err) != ERR_OK)
+    if (check_certificate(config, certificate.ca, &err) != ERR_OK)
         (void)text_copy(certificate.problem, sizeof(certificate.problem), err.text);
     return certificate;
 }

@@ -10,7 +10,7 @@ struct tls_certificate {
     char problem[ERR_TEXT_MAX]; /* why other members would reject it; "": they would not */
     char ca[TLS_DIGEST_MAX];
 };
-/* Blocks: at start and reload only. */
+/* Blocks, so call it only at startup and on reload. */
 struct tls_certificate tls_certificate_read(const struct config *config);
 
 /* For a configuration without pgvigil.tls: ERR_CONFLICT if this member has used that section to join a
@@ -18,9 +18,9 @@ struct tls_certificate tls_certificate_read(const struct config *config);
 enum err_code tls_record_check_off(const struct config *config, struct err *err);
 
 struct tls_record;
-/* Reads the file, and blocks for it. Without one, `ret_state` is the first state. */
+/* Reads the file; blocks. If it does not exist, `ret_state` is the initial state. */
 struct tls_record *tls_record_new(struct loop *loop, const char *state_dir,
                                   struct tls_state *ret_state);
 struct tls_record *tls_record_free(struct tls_record *record);
-/* In every cycle; writes in the pool if there is something new. */
+/* Called in every cycle. Writes the file in the thread pool if the state has changed. */
 void tls_record_update(struct tls_record *record, const struct tls_state *state);

@@ -1,12 +1,13 @@
 #pragma once
-/* <state_dir>/callbacks.json: what the callbacks have been told, for the next sidecar process. It is valid
- * until the machine reboots, and so needs no fsync. Both functions block. */
+/* <state_dir>/callbacks.json records the state last reported to the callbacks, for the next sidecar
+ * process. It is valid only until the machine reboots, and so needs no fsync. Both functions
+ * block. */
 #include "base/err.h"
 #include "sidecar/core/callback.h"
 
 struct callback_record {
     struct callback_state state;
-    int pid; /* of the callback state.unfinished; 0: none runs */
+    int pid; /* process ID of the unfinished callback; 0: none is running */
 };
 
 /* All zero if the file is missing, damaged or from an earlier boot. A callback that the previous process

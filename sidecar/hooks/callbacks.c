@@ -9,9 +9,10 @@
 #include "sidecar/hooks/callback_file.h"
 
 enum {
-    /* A callback is killed for the next one, but not before this long after its event. Events here follow
-     * each other within milliseconds, and Patroni leaves on_stop as much time in a switchover. */
-    HEAD_START_MS = 2000,
+    /* A running callback is killed to make way for the next, but no sooner than this after its
+     * event. Events can follow each other within milliseconds, and Patroni gives on_stop as much
+     * time in a switchover. */
+    MIN_RUN_MS = 2000,
     DRAIN_MS = 10000,
     QUEUE_MAX = 8,
 };
@@ -24,7 +25,7 @@ struct due_callback {
 
 /* Belongs to the thread pool while a file operation runs. */
 struct file_job {
-    struct callbacks *callbacks; /* for the loop only */
+    struct callbacks *callbacks; /* used only on the loop thread */
     char state_dir[LIMIT_PATH];
     struct callback_record record;
     struct err err;
@@ -37,12 +38,12 @@ struct callbacks {
     struct callback_reload reload;
     size_t n;
     struct due_callback queue[QUEUE_MAX];
-    struct script *running; /* of queue[0] */
+    struct script *running; /* the script of queue[0] */
     struct script *reloading;
     struct source *timer;
     struct source *file;          /* NULL: no file operation runs */
-    struct callback_record saved; /* the last one given to a write */
-    struct mono drained_by;       /* 0: the member is not shutting down */
+    struct callback_record saved; /* the record most recently passed to a write */
+    struct mono drained_by;       /* deadline for callbacks at shutdown; 0: not shutting down */
 };
 
 static const struct config *config_of(const struct callbacks *callbacks)
@@ -96,7 +97,7 @@ static void read_record(void *arg)
     job->record.state = callback_file_take_over(job->state_dir);
 }
 
-static void record_read(void *arg)
+static void on_record_read(void *arg)
 {
     struct file_job *job = arg;
     job->callbacks->state = job->callbacks->saved.state = job->record.state;
@@ -110,7 +111,7 @@ static void write_record(void *arg)
     (void)callback_file_write(job->state_dir, &job->record, &job->err);
 }
 
-static void record_saved(void *arg)
+static void on_record_saved(void *arg)
 {
     struct file_job *job = arg;
     if (job->err.code != ERR_OK)
@@ -127,7 +128,7 @@ static bool same_record(const struct callback_record *a, const struct callback_r
 }
 
 /* Callbacks that wait in the queue are left out: the next process finds them due again. */
-static void save(struct callbacks *callbacks)
+static void save_if_changed(struct callbacks *callbacks)
 {
     struct callback_record record = { .state = callbacks->state };
     if (callbacks->n > 0) {
@@ -139,14 +140,14 @@ static void save(struct callbacks *callbacks)
         !any_configured(callbacks))
         return;
     callbacks->saved = record;
-    start_job(callbacks, write_record, record_saved);
+    start_job(callbacks, write_record, on_record_saved);
 }
 
 /* ---- the queue ---- */
 
 /* NULL if the callback is not configured. */
-static struct script *launch(struct callbacks *callbacks, enum callback_kind kind,
-                             enum member_role role, step_done_fn *done)
+static struct script *launch_callback(struct callbacks *callbacks, enum callback_kind kind,
+                                      enum member_role role, step_done_fn *done)
 {
     const char *const args[] = { callback_name(kind), member_role_name(role),
                                  config_of(callbacks)->scope, NULL };
@@ -171,7 +172,7 @@ static void drop_first(struct callbacks *callbacks)
     memmove(callbacks->queue, callbacks->queue + 1, callbacks->n * sizeof(callbacks->queue[0]));
 }
 
-static void first_done(void *arg, enum err_code code, const struct err *err)
+static void on_callback_done(void *arg, enum err_code code, const struct err *err)
 {
     struct callbacks *callbacks = arg;
     (void)code;
@@ -180,16 +181,17 @@ static void first_done(void *arg, enum err_code code, const struct err *err)
     source_arm_in(callbacks->timer, 0);
 }
 
-static void advance(void *arg)
+static void advance_queue(void *arg)
 {
     struct callbacks *callbacks = arg;
     struct mono now = loop_now(callbacks->spec.scripts->loop);
     while (callbacks->n > 0) {
         const struct due_callback *first = &callbacks->queue[0];
-        struct mono until = mono_add(first->at, HEAD_START_MS);
+        struct mono until = mono_add(first->at, MIN_RUN_MS);
         bool superseded = callbacks->n > 1 && !mono_before(now, until);
         if (!superseded && callbacks->running == NULL)
-            callbacks->running = launch(callbacks, first->kind, first->after.role, first_done);
+            callbacks->running =
+                launch_callback(callbacks, first->kind, first->after.role, on_callback_done);
         if (superseded || callbacks->running == NULL) {
             drop_first(callbacks);
             continue;
@@ -198,7 +200,7 @@ static void advance(void *arg)
             source_arm_at(callbacks->timer, until);
         break;
     }
-    save(callbacks);
+    save_if_changed(callbacks);
     callbacks->spec.changed(callbacks->spec.arg);
 }
 
@@ -229,7 +231,7 @@ void callbacks_update(struct callbacks *callbacks, enum member_role role)
     enum callback_kind kind;
     while ((kind = callback_next(&callbacks->state, machine->view, &facts)) != CALLBACK_NONE)
         enqueue(callbacks, kind);
-    save(callbacks);
+    save_if_changed(callbacks);
 }
 
 static void reload_done(void *arg, enum err_code code, const struct err *err)
@@ -247,7 +249,8 @@ void callbacks_reloaded(struct callbacks *callbacks)
     if (!due)
         return;
     script_free(callbacks->reloading);
-    callbacks->reloading = launch(callbacks, CALLBACK_RELOAD, callbacks->state.role, reload_done);
+    callbacks->reloading =
+        launch_callback(callbacks, CALLBACK_RELOAD, callbacks->state.role, reload_done);
 }
 
 bool callbacks_drained(struct callbacks *callbacks)
@@ -258,10 +261,10 @@ bool callbacks_drained(struct callbacks *callbacks)
     if (callbacks->n > 0 && !mono_before(now, callbacks->drained_by)) {
         while (callbacks->n > 0)
             drop_first(callbacks);
-        save(callbacks);
+        save_if_changed(callbacks);
     }
     bool saves =
-        callbacks->file != NULL && mono_before(now, mono_add(callbacks->drained_by, HEAD_START_MS));
+        callbacks->file != NULL && mono_before(now, mono_add(callbacks->drained_by, MIN_RUN_MS));
     return callbacks->n == 0 && !saves;
 }
 
@@ -269,10 +272,10 @@ struct callbacks *callbacks_new(const struct callbacks_spec *spec)
 {
     struct callbacks *callbacks = mem_struct(struct callbacks);
     callbacks->spec = *spec;
-    callbacks->timer = loop_timer(spec->scripts->loop, advance, callbacks);
+    callbacks->timer = loop_timer(spec->scripts->loop, advance_queue, callbacks);
     callbacks->loaded = !any_configured(callbacks);
     if (!callbacks->loaded)
-        start_job(callbacks, read_record, record_read);
+        start_job(callbacks, read_record, on_record_read);
     return callbacks;
 }
 

@@ -1,6 +1,6 @@
 #pragma once
-/* postgresql.callbacks: runs them in order, one at a time, and on_reload beside the others. No plan ever
- * waits for one. core/callback.h says which is due. */
+/* Runs postgresql.callbacks in order, one at a time; only on_reload may run concurrently with the
+ * others. No plan waits for a callback. core/callback.h decides which one is due. */
 #include "sidecar/core/machine.h"
 #include "sidecar/guard_client/guard_client.h"
 #include "sidecar/hooks/script.h"
@@ -11,7 +11,7 @@ struct callbacks_spec {
     struct scripts *scripts; /* these three are borrowed */
     const struct machine *machine;
     const struct guard_client *guard;
-    loop_fn *changed; /* a cycle is due */
+    loop_fn *changed; /* requests a cycle */
     void *arg;
 };
 
@@ -19,9 +19,9 @@ struct callbacks *callbacks_new(const struct callbacks_spec *spec);
 /* Kills a running callback, which the next process repeats. */
 struct callbacks *callbacks_free(struct callbacks *callbacks);
 
-/* In every cycle, before the running plan advances. `role`: of PostgreSQL. */
+/* Called in every cycle, before the running plan advances. `role` is PostgreSQL's role. */
 void callbacks_update(struct callbacks *callbacks, enum member_role role);
 /* A plan has reloaded PostgreSQL. */
 void callbacks_reloaded(struct callbacks *callbacks);
-/* For a member that shuts down: has on_stop finished, or had its time? */
+/* During shutdown: true once the queued callbacks, such as on_stop, have finished or timed out. */
 bool callbacks_drained(struct callbacks *callbacks);

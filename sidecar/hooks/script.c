@@ -54,7 +54,8 @@ static void on_line(void *arg, const char *line)
     log_info("script: %s: %s", script->name, printable);
 }
 
-/* Without the sidecar's own variables, which hold passwords. The strings are borrowed. */
+/* Returns the environment without the sidecar's own variables, which hold passwords. The strings
+ * are borrowed. */
 static const char **script_environment(void)
 {
     static const char *const own[] = { "PATRONI_", "PGVIGIL_", "_PGVIGIL_",
@@ -70,15 +71,15 @@ static const char **script_environment(void)
     return env;
 }
 
-/* The shell only looks the program up and executes it, so that a script on a hung file system blocks the
- * child and not the loop. It does not interpret the words. */
-static enum err_code spawn_words(struct script *script, const struct text_list *words,
-                                 const char *const *args)
+/* The shell only finds and executes the program, so that a script on a hung file system blocks the
+ * child and not the loop. It does not interpret the arguments. */
+static enum err_code spawn_command(struct script *script, const struct text_list *command_argv,
+                                   const char *const *args)
 {
     const char *argv[LIMIT_ARGV + 1] = { "/bin/sh", "-c", "exec \"$@\"", script->name };
     size_t n = 4;
-    for (size_t i = 0; i < words->n; i++)
-        argv[n++] = words->item[i];
+    for (size_t i = 0; i < command_argv->n; i++)
+        argv[n++] = command_argv->item[i];
     for (; args != NULL && *args != NULL; args++)
         argv[n++] = *args;
     auto_free const char **env = script_environment();
@@ -94,19 +95,19 @@ static enum err_code spawn_words(struct script *script, const struct text_list *
 struct script *script_start(struct scripts *scripts, const struct script_spec *spec)
 {
     struct script *script = mem_struct(struct script);
-    struct text_list words = { .n = 0 };
+    struct text_list command_argv = { .n = 0 };
     *script = (struct script){ .scripts = scripts,
                                .slot = spec->slot,
                                .name = spec->name,
                                .done = spec->done,
                                .arg = spec->arg };
     script->finish = loop_defer(scripts->loop, finish, script);
-    if (command_split(spec->command, &words, &script->err) != ERR_OK ||
-        spawn_words(script, &words, spec->args) != ERR_OK) {
+    if (command_split(spec->command, &command_argv, &script->err) != ERR_OK ||
+        spawn_command(script, &command_argv, spec->args) != ERR_OK) {
         (void)err_wrap(&script->err, "%s", spec->name);
         source_trigger(script->finish);
     }
-    text_list_done(&words);
+    text_list_done(&command_argv);
     return script;
 }
 

@@ -16,7 +16,7 @@ enum script_slot {
 
 struct scripts {
     struct loop *loop;
-    struct config *const *config;                /* where the owner keeps the current one */
+    struct config *const *config;                /* points to the owner's current configuration */
     char failure[SCRIPT_SLOT_MAX][LIMIT_REASON]; /* of each slot's last run; "": none */
 };
 
@@ -32,9 +32,9 @@ struct script_spec {
 struct script;
 
 struct script *script_start(struct scripts *scripts, const struct script_spec *spec);
-/* 0: it could not be started, or has exited. */
+/* Returns 0 if the script could not be started or has exited. */
 int script_pid(const struct script *script);
-/* Kills its process group if it still runs. NULL is fine; returns NULL. */
+/* Kills its process group if it still runs. Accepts NULL; returns NULL. */
 struct script *script_free(struct script *script);
 
 void scripts_add_alarm(const struct scripts *scripts, struct alarms *alarms);

@@ -6,7 +6,7 @@
 #include "base/mem.h"
 
 struct script_op {
-    struct step_op base; /* first: the owner frees by it */
+    struct step_op base; /* must be first: the owner frees the operation through it */
     struct scripts *scripts;
     struct script *script;
     enum script_slot slot;
@@ -43,7 +43,7 @@ struct step_op *steps_script_start(struct scripts *scripts, const struct step_ca
     const struct script_spec spec = {
         .slot = op->slot,
         .name = op->name,
-        .command = command != NULL ? command : "true", /* a reload has removed it since the plan */
+        .command = command != NULL ? command : "true", /* a reload may have removed the command */
         .done = call->done,
         .arg = call->arg,
     };

@@ -1,6 +1,7 @@
 #pragma once
-/* addresses.json: the addresses at which a member last ran (E7). It lies in the state directory and beside
- * etcd's data, because either volume can be copied alone. These functions block. */
+/* addresses.json records the addresses at which a member last ran (E7). It is stored both in the
+ * state directory and beside etcd's data, because either volume can be copied alone. These
+ * functions block. */
 #include "settings/config.h"
 #include "sidecar/core/membership/relocation.h"
 
@@ -8,11 +9,11 @@
 
 /* "host:port" of a URL, or of an address that may lack its port. "" if it is malformed. */
 void address_format(const char *url, char ret_address[LIMIT_URL]);
-/* As configured; `local` stays empty. */
+/* Collects the configured addresses; `local` stays empty. */
 void addresses_of_config(const struct config *config, struct addresses *ret_addresses);
 
 /* False: there is no readable record in `dir`. */
 bool address_record_read(const char *dir, struct addresses *ret_addresses);
-/* To both directories; nothing is written where the file is up to date. */
+/* Writes the record to both directories, unless the file there is up to date. */
 enum err_code address_record_write(const struct config *config, const struct addresses *addresses,
                                    struct err *err);

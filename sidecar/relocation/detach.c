@@ -71,11 +71,12 @@ static enum err_code forget_members(const struct config *config, struct err *err
     return json_file_write(config->state_dir, "state.json", after, err);
 }
 
-/* The data directory's copy of /config becomes the new etcd's. ALTER SYSTEM would override it, and so would
- * the fallback configuration. */
-static enum err_code isolate(const struct config *config, struct err *err)
+/* The data directory's copy of /config will initialize the new etcd. ALTER SYSTEM and the fallback
+ * configuration would override it, so they are cleared too. */
+static enum err_code isolate_copy(const struct config *config, struct err *err)
 {
-    static const char *const outward[] = { "archive_", "max_logical_replication_workers", NULL };
+    static const char *const external_settings[] = { "archive_", "max_logical_replication_workers",
+                                                     NULL };
     const char *data = config->postgresql.data_dir;
     char path[LIMIT_PATH];
     auto_json json_t *settings = json_file_read(data, DATADIR_DYNAMIC);
@@ -85,7 +86,7 @@ static enum err_code isolate(const struct config *config, struct err *err)
     (void)json_object_del(settings, "standby_cluster");
     enum err_code code = json_file_write(data, DATADIR_DYNAMIC, settings, err);
     if (code == ERR_OK)
-        code = comment_out(data, "postgresql.auto.conf", outward, err);
+        code = comment_out(data, "postgresql.auto.conf", external_settings, err);
     if (code == ERR_OK)
         code = file_remove(path_join(path, data, CONF_SAVED_FILE), err);
     if (code == ERR_OK)
@@ -108,7 +109,7 @@ enum err_code detach_volumes(const struct config *config, enum relocation as, st
     if (code == ERR_OK)
         code = forget_members(config, err);
     if (code == ERR_OK && as == RELOCATION_COPY)
-        code = isolate(config, err);
+        code = isolate_copy(config, err);
     return code;
 }
 

@@ -27,9 +27,10 @@ struct search {
     bool named; /* former->peer is from an entry with this member's name */
 };
 
-/* Freed pages can hold earlier addresses too, so any entry with the present one is enough. A member with
- * another name stands in if none has ours, as after a restore into a release of another name. */
-static void on_stored(void *arg, const char *name, const char *peer_url)
+/* Freed pages of etcd's database can hold earlier addresses too, so any entry with the current
+ * address is enough. If no entry has this member's name, as after a restore into a Helm release
+ * with a different name, another member's entry is used. */
+static void on_stored_member(void *arg, const char *name, const char *peer_url)
 {
     struct search *search = arg;
     char address[LIMIT_URL];
@@ -60,7 +61,7 @@ static bool from_etcd_data(const struct config *config, const struct addresses *
     char host[LIMIT_URL];
     int port;
     *former = (struct addresses){ .n = 0 };
-    (void)stored_members_each(config->managed.data_dir, on_stored, &search, NULL);
+    (void)stored_members_each(config->managed.data_dir, on_stored_member, &search, NULL);
     if (former->n == 0)
         return false;
     if (!search.unchanged) {
@@ -75,8 +76,8 @@ static bool from_etcd_data(const struct config *config, const struct addresses *
     return true;
 }
 
-/* state.json has the other data members' addresses. If all of those are configured elsewhere now, this
- * member's place is taken to have changed with them. */
+/* state.json has the other data members' addresses. If all of those members are now configured with
+ * different addresses, this member is assumed to have moved with them. */
 static bool from_state_file(const struct config *config, struct addresses *former)
 {
     auto_json json_t *state = json_file_read(config->state_dir, "state.json");
@@ -105,7 +106,7 @@ bool former_find(const struct config *config, const struct addresses *now,
                        from_etcd_data(config, now, &beside_etcd));
     if (etcd_knows && (!recorded || relocation_is_needed(&beside_etcd, now, false)))
         *ret_former = beside_etcd;
-    /* Only the chart is sure to give a member the same address in both places. */
+    /* Only the Helm chart is sure to use the same address in state.json and in the member list. */
     bool may_guess = config->managed.name != NULL || getenv("KUBERNETES_SERVICE_HOST") != NULL;
     return recorded || etcd_knows || (may_guess && from_state_file(config, ret_former));
 }

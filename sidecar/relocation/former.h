@@ -4,7 +4,7 @@
 #include "settings/config.h"
 #include "sidecar/core/membership/relocation.h"
 
-#define FORMER_UNKNOWN "another address" /* in place of one that the evidence does not name */
+#define FORMER_UNKNOWN "another address" /* shown if the former address is unknown */
 
 /* False: nothing is known, as on a new volume. Where the volumes disagree, the result is the one that
  * differs from `now`. */

@@ -26,15 +26,15 @@ enum {
 enum hold_state {
     HOLD_NONE,
     HOLD_CHANGED, /* the configured address is not the recorded one */
-    HOLD_FOREIGN, /* it is, but it no longer belongs to this machine */
-    HOLD_STOPPED, /* by a signal */
+    HOLD_FOREIGN, /* the address is unchanged, but no longer belongs to this machine */
+    HOLD_STOPPED, /* a signal ended the wait */
 };
 
 struct hold {
     struct loop *loop;
     const struct config *config;
     const struct api_settings *rest;
-    enum hold_state is;
+    enum hold_state status;
     struct addresses former, now;
     struct own_address *lookup;
     struct source *end, *certificates; /* NULL unless the server runs */
@@ -45,16 +45,16 @@ struct hold {
     char formation[FORMATION_MAX + 1];
 };
 
-/* --- is the member where it was? --- */
+/* --- detecting a changed address --- */
 
-static const char *own_of(const struct addresses *addresses)
+static const char *own_address_of(const struct addresses *addresses)
 {
     return addresses->peer[0] != '\0' ? addresses->peer : addresses->rest;
 }
 
-static void release(struct hold *hold)
+static void release_hold(struct hold *hold)
 {
-    hold->is = HOLD_NONE;
+    hold->status = HOLD_NONE;
     if (hold->end != NULL)
         source_arm_in(hold->end, REPLY_MS);
 }
@@ -66,8 +66,8 @@ static void on_lookup(void *arg, const char *address, const struct err *err)
     if (address == NULL)
         return;
     (void)text_copy(hold->now.local, sizeof(hold->now.local), address);
-    if (hold->is == HOLD_FOREIGN)
-        release(hold);
+    if (hold->status == HOLD_FOREIGN)
+        release_hold(hold);
 }
 
 /* After a failure the look-up goes on, because an interface or DNS may come up late. */
@@ -92,9 +92,9 @@ static bool postgres_runs(const struct config *config)
     return instance.data_dir != NULL && guard_serves(socket, &instance) == GUARD_SERVES_THIS;
 }
 
-/* An address that never was this machine's, as behind NAT, proves nothing. Nor does a pod's: its name
- * resolves to the previous pod for a while. */
-static enum hold_state judge(struct hold *hold)
+/* The check that the address still belongs to this machine is skipped if it never did, as behind
+ * NAT. It is also skipped in a pod, whose name resolves to the previous pod for a while. */
+static enum hold_state check_addresses(struct hold *hold)
 {
     const struct addresses *former = &hold->former;
     bool in_pod = getenv("KUBERNETES_SERVICE_HOST") != NULL;
@@ -102,11 +102,11 @@ static enum hold_state judge(struct hold *hold)
         hold->config->check_addresses && former_find(hold->config, &hold->now, &hold->former);
     bool changed = known && relocation_is_needed(former, &hold->now, in_pod);
     bool was_local = known && !changed && former->local[0] != '\0' &&
-                     strcmp(own_of(former), own_of(&hold->now)) == 0;
+                     strcmp(own_address_of(former), own_address_of(&hold->now)) == 0;
     char host[LIMIT_URL];
     int port;
     bool foreign = !in_pod && !(was_local && is_local(hold, former->local)) &&
-                   config_split_address(own_of(&hold->now), 0, host, &port) &&
+                   config_split_address(own_address_of(&hold->now), 0, host, &port) &&
                    !is_local(hold, host) && was_local;
     if ((!changed && !foreign) || postgres_runs(hold->config))
         return HOLD_NONE;
@@ -115,12 +115,13 @@ static enum hold_state judge(struct hold *hold)
 
 /* --- POST /pgvigil/relocate --- */
 
-static void refuse(const struct hold *hold, enum relocation as, struct text *why)
+static void explain_refusal(const struct hold *hold, enum relocation as, struct text *why)
 {
     const char *shared = relocation_shared_etcd(&hold->former, &hold->now);
-    if (hold->is != HOLD_CHANGED)
-        text_add(why, hold->is == HOLD_FOREIGN ? alarm_first(&hold->state.alarms)
-                                               : "the sidecar is starting or stopping; try again");
+    if (hold->status != HOLD_CHANGED)
+        text_add(why, hold->status == HOLD_FOREIGN
+                          ? alarm_first(&hold->state.alarms)
+                          : "the sidecar is starting or stopping; try again");
     else if (as == RELOCATION_COPY && shared != NULL && hold->now.external)
         text_addf(
             why,
@@ -157,7 +158,7 @@ static void reply_facts(const struct hold *hold, enum relocation as, const struc
 
 /* The former addresses are recorded first, because detaching removes the evidence of an older version. The
  * new ones come last, so a crash in between leaves the member held. */
-static enum err_code carry_out(struct hold *hold, enum relocation as, struct err *err)
+static enum err_code apply_relocation(struct hold *hold, enum relocation as, struct err *err)
 {
     enum err_code code = address_record_write(hold->config, &hold->former, err);
     if (code == ERR_OK && relocation_rebuilds(&hold->former, &hold->now, as))
@@ -165,25 +166,25 @@ static enum err_code carry_out(struct hold *hold, enum relocation as, struct err
     return code == ERR_OK ? address_record_write(hold->config, &hold->now, err) : code;
 }
 
-static void on_relocate(void *arg, const struct api_order *order, struct api_pending *pending)
+static void on_relocate(void *arg, const struct api_order *request, struct api_pending *pending)
 {
     struct hold *hold = arg;
-    bool copy = text_equal(json_string_value(json_object_get(order->body, "as")), "copy");
+    bool copy = text_equal(json_string_value(json_object_get(request->body, "as")), "copy");
     enum relocation as = copy ? RELOCATION_COPY : RELOCATION_MOVED;
     auto_text struct text why = text_new(LIMIT_LOG_LINE);
     struct err err;
-    refuse(hold, as, &why);
-    if (json_is_true(json_object_get(order->body, "check"))) {
+    explain_refusal(hold, as, &why);
+    if (json_is_true(json_object_get(request->body, "check"))) {
         reply_facts(hold, as, &why, pending);
     } else if (why.len > 0) {
         api_pending_reply(pending, 409, text_str(&why));
-    } else if (carry_out(hold, as, &err) != ERR_OK) {
+    } else if (apply_relocation(hold, as, &err) != ERR_OK) {
         api_pending_reply(pending, 500, err.text);
     } else {
         log_warn("relocate: an administrator declared that this member %s",
                  copy ? "is a copy" : "has moved");
         api_pending_reply(pending, 202, "starting");
-        release(hold);
+        release_hold(hold);
     }
 }
 
@@ -194,7 +195,7 @@ static void raise_alarm(struct hold *hold)
     struct alarms *alarms = &hold->state.alarms;
     bool by_peer = hold->former.peer[0] != '\0' && hold->now.peer[0] != '\0' &&
                    strcmp(hold->former.peer, hold->now.peer) != 0;
-    if (hold->is == HOLD_CHANGED)
+    if (hold->status == HOLD_CHANGED)
         alarm_raise(alarms, ALARM_ADDRESS_CHANGED,
                     "this member's volumes were last used at %s and it is now at %s, so etcd and "
                     "PostgreSQL are not started. Run \"pgvigilctl relocate copy\" if they are a "
@@ -208,13 +209,13 @@ static void raise_alarm(struct hold *hold)
                     "PostgreSQL are not started. On a cloned machine, configure the clone's own "
                     "addresses, restart the sidecar and run \"pgvigilctl relocate copy\". "
                     "Otherwise restore the address or its DNS entry",
-                    own_of(&hold->now));
+                    own_address_of(&hold->now));
     log_with(LOG_LEVEL_WARN,
              (struct log_fields){ .alarm = alarm_name(ALARM_ADDRESS_CHANGED), .outcome = "raised" },
              "alarm %s: %s", alarm_name(ALARM_ADDRESS_CHANGED), alarm_first(alarms));
 }
 
-static void on_details(void *arg, const struct api_order *order, struct api_pending *pending)
+static void on_details(void *arg, const struct api_order *request, struct api_pending *pending)
 {
     const struct hold *hold = arg;
     const struct details_input input = { .state = &hold->state,
@@ -222,13 +223,13 @@ static void on_details(void *arg, const struct api_order *order, struct api_pend
                                          .now = loop_now(hold->loop) };
     auto_json json_t *status = details_status(&input);
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
-    (void)order;
+    (void)request;
     json_write_python(&body, status);
     api_pending_reply(pending, 200, text_str(&body));
 }
 
-/* GET /pgvigil/etcd says nothing of the disk, so no other member bootstraps meanwhile (E1). */
-static void describe(struct hold *hold)
+/* GET /pgvigil/etcd does not report an empty disk, so no other member bootstraps meanwhile (E1). */
+static void init_api_state(struct hold *hold)
 {
     const struct config *config = hold->config;
     auto_text struct text formation = text_new(FORMATION_MAX);
@@ -249,7 +250,7 @@ static void describe(struct hold *hold)
     hold->control.ops[API_DETAILS] = (struct api_op){ on_details, hold };
 }
 
-static const struct api_state *state_of(void *arg)
+static const struct api_state *get_api_state(void *arg)
 {
     const struct hold *hold = arg;
     return &hold->state;
@@ -267,7 +268,7 @@ static void on_signal(void *arg, int signum)
         log_warn("reload: the sidecar must be restarted while its address is in question");
         return;
     }
-    hold->is = HOLD_STOPPED;
+    hold->status = HOLD_STOPPED;
     loop_stop(hold->loop);
 }
 
@@ -280,17 +281,17 @@ static void on_certificates(void *arg)
     source_arm_in(hold->certificates, CERTIFICATES_MS);
 }
 
-static enum err_code serve(struct hold *hold, struct err *err)
+static enum err_code serve_while_held(struct hold *hold, struct err *err)
 {
     const struct api_server_spec spec = { .loop = hold->loop,
                                           .settings = *hold->rest,
-                                          .state = state_of,
+                                          .state = get_api_state,
                                           .state_arg = hold,
                                           .control = &hold->control };
     auto_source struct source *term = loop_signal(hold->loop, SIGTERM, on_signal, hold);
     auto_source struct source *interrupt = loop_signal(hold->loop, SIGINT, on_signal, hold);
     auto_source struct source *hup = loop_signal(hold->loop, SIGHUP, on_signal, hold);
-    describe(hold);
+    init_api_state(hold);
     enum err_code code = api_server_new(&spec, &hold->server, err);
     if (code != ERR_OK)
         return code;
@@ -303,7 +304,7 @@ static enum err_code serve(struct hold *hold, struct err *err)
     hold->end = source_free(hold->end);
     hold->certificates = source_free(hold->certificates);
     hold->server = api_server_free(hold->server);
-    return hold->is == HOLD_NONE ? ERR_OK : err_set(err, ERR_CANCELLED, "shutdown requested");
+    return hold->status == HOLD_NONE ? ERR_OK : err_set(err, ERR_CANCELLED, "shutdown requested");
 }
 
 enum err_code hold_until_placed(struct loop *loop, const struct config *config,
@@ -311,21 +312,21 @@ enum err_code hold_until_placed(struct loop *loop, const struct config *config,
 {
     auto_free struct hold *hold = mem_struct(struct hold);
     enum err_code code = ERR_OK;
-    struct err minor;
+    struct err nonfatal;
     hold->loop = loop;
     hold->config = config;
     hold->rest = rest;
     addresses_of_config(config, &hold->now);
-    hold->is = judge(hold);
-    if (hold->is != HOLD_NONE) {
-        if (detach_backup_agent(config, &minor) != ERR_OK)
-            log_warn("backup: %s; stop pgvigil-backup on this machine", minor.text);
+    hold->status = check_addresses(hold);
+    if (hold->status != HOLD_NONE) {
+        if (detach_backup_agent(config, &nonfatal) != ERR_OK)
+            log_warn("backup: %s; stop pgvigil-backup on this machine", nonfatal.text);
         raise_alarm(hold);
-        code = serve(hold, err);
+        code = serve_while_held(hold, err);
     }
     own_address_free(hold->lookup);
     /* A full or read-only volume must not keep the sidecar from starting. */
-    if (code == ERR_OK && address_record_write(config, &hold->now, &minor) != ERR_OK)
-        log_warn("state: could not record this member's addresses: %s", minor.text);
+    if (code == ERR_OK && address_record_write(config, &hold->now, &nonfatal) != ERR_OK)
+        log_warn("state: could not record this member's addresses: %s", nonfatal.text);
     return code;
 }

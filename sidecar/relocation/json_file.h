@@ -2,7 +2,7 @@
 /* Small files that hold one JSON object. These functions block. */
 #include "json/json.h"
 
-/* New reference; NULL if the file is missing, unreadable or no object. */
+/* Returns a new reference, or NULL if the file is missing, unreadable or not an object. */
 json_t *json_file_read(const char *dir, const char *name);
 /* Atomic and durable. Creates the directory. */
 enum err_code json_file_write(const char *dir, const char *name, const json_t *json,

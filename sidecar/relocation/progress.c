@@ -27,11 +27,11 @@ static void add_data(json_t *facts, const struct view *view)
                                          "wal_end", (json_int_t)pg->final_position));
 }
 
-static void on_relocate(void *arg, const struct api_order *order, struct api_pending *pending)
+static void on_relocate(void *arg, const struct api_order *request, struct api_pending *pending)
 {
     const struct machine *machine = arg;
     const struct store_memory *known = &machine->record.known;
-    if (!json_is_true(json_object_get(order->body, "check"))) {
+    if (!json_is_true(json_object_get(request->body, "check"))) {
         api_pending_reply(pending, 409, "this member's address has not changed");
         return;
     }

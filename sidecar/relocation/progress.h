@@ -1,6 +1,6 @@
 #pragma once
-/* POST /pgvigil/relocate on a member that is not held: what "pgvigilctl relocate" needs to choose the first
- * leader. Changes nothing. */
+/* POST /pgvigil/relocate on a member that has started normally. It reports the facts that
+ * "pgvigilctl relocate" needs to choose the first leader, and changes nothing. */
 #include "sidecar/api/control.h"
 #include "sidecar/core/machine.h"
 

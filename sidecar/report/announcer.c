@@ -19,12 +19,13 @@ struct announcer {
     const struct backups *backups;
     const struct scripts *scripts;
     const char *settings_alarm;
-    const char *watchdog_trouble;
-    struct mono refuses_since; /* this member must not lead though nobody else does; 0: no */
-    bool standby_leader_said;
-    bool primary_said, one_copy_said, refused_said; /* as the log has it */
-    char former_leader[LIMIT_NAME]; /* the last other member seen to lead since we did; "": none */
-    char collations_said[LIMIT_REASON];
+    const char *watchdog_error;
+    struct mono refuses_since; /* since when this member has refused promotion; 0: it does not */
+    bool standby_leader_logged;
+    bool primary_logged, no_sync_standby_logged, refusal_logged; /* the states last logged */
+    /* the last other member seen as leader; "": none since this member led */
+    char former_leader[LIMIT_NAME];
+    char collations_logged[LIMIT_REASON];
     const struct tls_state *tls_state; /* NULL without pgvigil.tls */
     const struct tls_view *tls_view;
     const struct cluster *cluster;
@@ -60,9 +61,9 @@ void announcer_set_settings(struct announcer *announcer, const char *alarm)
     announcer->settings_alarm = alarm;
 }
 
-void announcer_set_watchdog(struct announcer *announcer, const char *trouble)
+void announcer_set_watchdog(struct announcer *announcer, const char *error)
 {
-    announcer->watchdog_trouble = trouble;
+    announcer->watchdog_error = error;
 }
 
 void announcer_set_limits(struct announcer *announcer, const struct cluster *cluster,
@@ -84,8 +85,9 @@ const struct alarms *announcer_alarms(const struct announcer *announcer)
     return &announcer->alarms;
 }
 
-/* The request is cleared only after the promotion that it asked for. */
-static void say_takeover(struct announcer *announcer)
+/* The switchover request is cleared only after the promotion, so it still shows whether this was a
+ * switchover or a failover. */
+static void announce_takeover(struct announcer *announcer)
 {
     if (announcer->former_leader[0] == '\0')
         return;
@@ -98,48 +100,48 @@ static void say_takeover(struct announcer *announcer)
     announcer->former_leader[0] = '\0';
 }
 
-/* The one line that a person looks for first: which node is the primary, and from when on. */
-static void say_role(struct announcer *announcer, bool leads)
+/* Logs when this member becomes, or ceases to be, the primary. */
+static void announce_role(struct announcer *announcer, bool leads)
 {
     const struct view *view = announcer->machine->view;
     if (view_other_leads(view))
         (void)text_copy(announcer->former_leader, LIMIT_NAME, view->store.leader);
-    if (leads == announcer->primary_said)
+    if (leads == announcer->primary_logged)
         return;
-    announcer->primary_said = leads;
+    announcer->primary_logged = leads;
     if (!leads) {
         log_info("role: no longer primary");
         return;
     }
     log_info("role: primary on timeline %u, accepting writes", (unsigned)view->pg.timeline.tli);
-    say_takeover(announcer);
+    announce_takeover(announcer);
 }
 
-static void say_standby_leader(struct announcer *announcer)
+static void announce_standby_leader(struct announcer *announcer)
 {
     bool leads = remote_self_leads(announcer->machine->view);
-    if (leads == announcer->standby_leader_said)
+    if (leads == announcer->standby_leader_logged)
         return;
-    announcer->standby_leader_said = leads;
+    announcer->standby_leader_logged = leads;
     announcer->former_leader[0] = '\0'; /* a promotion of the cluster is no failover */
     log_info("role: %s", leads ? "standby leader" : "no longer standby leader");
 }
 
-/* S5: "'Acknowledging with one copy' is visible at once in REST, metrics and log." */
-static void say_one_copy(struct announcer *announcer, bool leads)
+/* S5: running without a synchronous standby must be reported at once. */
+static void announce_no_sync_standby(struct announcer *announcer, bool leads)
 {
     const struct view *view = announcer->machine->view;
     if (!leads) {
-        announcer->one_copy_said = false;
+        announcer->no_sync_standby_logged = false;
         return;
     }
     if (!view->policy.sync_on || view->pg.ssn == SSN_NOBODY)
         return;
-    bool one_copy = view->pg.ssn == SSN_EMPTY;
-    if (one_copy == announcer->one_copy_said)
+    bool no_sync_standby = view->pg.ssn == SSN_EMPTY;
+    if (no_sync_standby == announcer->no_sync_standby_logged)
         return;
-    announcer->one_copy_said = one_copy;
-    if (one_copy) {
+    announcer->no_sync_standby_logged = no_sync_standby;
+    if (no_sync_standby) {
         log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "one-copy" },
                  "sync: no synchronous standby; new commits can be lost if this primary is lost");
         publish_event(announcer->publish, "one-copy",
@@ -151,34 +153,34 @@ static void say_one_copy(struct announcer *announcer, bool leads)
     }
 }
 
-/* Another member may take over in a moment: then it is nothing that a person should hear of. */
-static void say_refused(struct announcer *announcer)
+/* The report is delayed, because another member may take over in a moment. */
+static void announce_refused_promotion(struct announcer *announcer)
 {
     const struct decision *decision = &announcer->machine->decision;
     const struct mono now = announcer->machine->view->now;
     if (!decision->refuses) {
         announcer->refuses_since = (struct mono){ 0 };
-        announcer->refused_said = false;
+        announcer->refusal_logged = false;
         return;
     }
     if (announcer->refuses_since.ms == 0)
         announcer->refuses_since = now;
-    if (announcer->refused_said || mono_diff(now, announcer->refuses_since) < REFUSED_MS)
+    if (announcer->refusal_logged || mono_diff(now, announcer->refuses_since) < REFUSED_MS)
         return;
-    announcer->refused_said = true;
+    announcer->refusal_logged = true;
     log_with(LOG_LEVEL_WARN,
              (struct log_fields){ .rule = decision->rule, .event = "promotion-refused" },
              "promotion refused, manual intervention may be required: %s", decision->reason);
     publish_event(announcer->publish, "promotion-refused", decision->reason);
 }
 
-/* Once for each start: an index on text that was sorted elsewhere may miss rows here. */
-static void say_collations(struct announcer *announcer)
+/* Reports each mismatch once. A text index built with another collation version may miss rows. */
+static void announce_collation_mismatch(struct announcer *announcer)
 {
     const struct pg_facts *facts = postgres_facts(announcer->postgres);
-    if (!facts->queryable || strcmp(announcer->collations_said, facts->collations) == 0)
+    if (!facts->queryable || strcmp(announcer->collations_logged, facts->collations) == 0)
         return;
-    memcpy(announcer->collations_said, facts->collations, sizeof(facts->collations));
+    memcpy(announcer->collations_logged, facts->collations, sizeof(facts->collations));
     if (facts->collations[0] == '\0')
         return;
     auto_text struct text text = text_new(LIMIT_LOG_LINE);
@@ -196,9 +198,9 @@ static void say_collations(struct announcer *announcer)
 
 static void collect_alarms(struct announcer *announcer)
 {
-    const char *trouble = postgres_facts(announcer->postgres)->trouble;
+    const char *error = postgres_facts(announcer->postgres)->trouble;
     announcer->alarms = *postgres_alarms(announcer->postgres);
-    alarm_raise(&announcer->alarms, ALARM_OPERATION_FAILED, "%s", trouble);
+    alarm_raise(&announcer->alarms, ALARM_OPERATION_FAILED, "%s", error);
     backups_add_alarms(announcer->backups, &announcer->alarms);
     if (announcer->settings_alarm != NULL)
         alarm_raise(&announcer->alarms, ALARM_CONFIG_INVALID, "%s", announcer->settings_alarm);
@@ -207,7 +209,7 @@ static void collect_alarms(struct announcer *announcer)
         alarm_raise(&announcer->alarms, ALARM_WATCHDOG_FAILED,
                     "%s. This member cannot become leader; make the device usable, or change "
                     "watchdog.mode",
-                    announcer->watchdog_trouble);
+                    announcer->watchdog_error);
     if (announcer->tls_state != NULL)
         tls_alarms(announcer->tls_state, announcer->tls_view, &announcer->alarms);
     if (announcer->cluster != NULL)
@@ -218,13 +220,13 @@ static void collect_alarms(struct announcer *announcer)
 static void announce_alarms(struct announcer *announcer)
 {
     for (enum alarm_code code = 0; code < ALARM_MAX; code++) {
-        enum alarm_news news = alarm_news(&announcer->alarm_history, &announcer->alarms, code,
-                                          announcer->machine->view->now);
-        if (news == ALARM_NEWS_CLEARED)
+        enum alarm_news change = alarm_news(&announcer->alarm_history, &announcer->alarms, code,
+                                            announcer->machine->view->now);
+        if (change == ALARM_NEWS_CLEARED)
             log_with(LOG_LEVEL_INFO,
                      (struct log_fields){ .alarm = alarm_name(code), .outcome = "cleared" },
                      "alarm %s: cleared", alarm_name(code));
-        if (news != ALARM_NEWS_RAISED)
+        if (change != ALARM_NEWS_RAISED)
             continue;
         auto_text struct text text = text_new(LIMIT_LOG_LINE);
         text_addf(&text, "%s: %s", alarm_name(code), announcer->alarms.message[code]);
@@ -238,14 +240,14 @@ static void announce_alarms(struct announcer *announcer)
 void announcer_update(struct announcer *announcer)
 {
     const struct view *view = announcer->machine->view;
-    /* A key that is taken anew (L6, L8) is no change of roles. */
+    /* Reacquiring the leader key (L6, L8) is not a role change. */
     bool leads = view_is_primary(view) && view->pg.state == PG_UP &&
                  (view_self_leads(view) || view_may_retake(view));
-    say_role(announcer, leads);
-    say_standby_leader(announcer);
-    say_one_copy(announcer, leads);
-    say_refused(announcer);
-    say_collations(announcer);
+    announce_role(announcer, leads);
+    announce_standby_leader(announcer);
+    announce_no_sync_standby(announcer, leads);
+    announce_refused_promotion(announcer);
+    announce_collation_mismatch(announcer);
     collect_alarms(announcer);
     announce_alarms(announcer);
 }

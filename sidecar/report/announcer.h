@@ -12,21 +12,21 @@
 
 struct announcer;
 
-/* All are borrowed. */
+/* All arguments are borrowed. */
 struct announcer *announcer_new(const struct machine *machine, struct postgres *postgres,
                                 struct publish *publish, const struct backups *backups);
 struct announcer *announcer_free(struct announcer *announcer);
 
-/* In every cycle, after the decision. */
+/* Called in every cycle, after the decision. */
 void announcer_update(struct announcer *announcer);
-/* effects.plan_began. */
+/* Called when a plan begins; reports an accepted data loss or a bypassed archive. */
 void announcer_plan_began(struct announcer *announcer);
-/* As of the last update. */
+/* The active alarms as of the last update. */
 const struct alarms *announcer_alarms(const struct announcer *announcer);
 /* The source of the alarm script-failed; borrowed. */
 void announcer_set_scripts(struct announcer *announcer, const struct scripts *scripts);
 /* Where the cause for the alarm watchdog-failed is kept; borrowed. */
-void announcer_set_watchdog(struct announcer *announcer, const char *trouble);
+void announcer_set_watchdog(struct announcer *announcer, const char *error);
 /* The sources of the alarm limit-exceeded; borrowed. */
 void announcer_set_limits(struct announcer *announcer, const struct cluster *cluster,
                           const struct pooler_polls *polls);

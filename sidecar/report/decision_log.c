@@ -10,7 +10,7 @@
 struct decision_log {
     char last_rule[LIMIT_NAME];
     char last_reason[LIMIT_REASON];
-    bool last_said; /* false: it had to wait for the plan that ran */
+    bool last_logged; /* false: the decision was deferred behind the running plan */
     uint64_t rule_counts[DECIDE_RULES_MAX];
 };
 
@@ -37,16 +37,17 @@ void decision_log_add(struct decision_log *log, const struct machine *machine)
         if (decide_rule_name(i) == decision->rule)
             log->rule_counts[i]++;
     bool same_rule = strcmp(log->last_rule, decision->rule) == 0;
-    /* What must wait for the plan that runs is no news before that has ended. */
+    /* A decision that must wait for the running plan is logged at INFO level only after that
+     * plan. */
     bool waits = machine_defers_decision(machine);
-    bool due = !log->last_said && !waits;
+    bool due = !log->last_logged && !waits;
     if (same_rule && strcmp(log->last_reason, decision->reason) == 0 && !due)
         return;
-    bool same_words =
+    bool same_message =
         same_rule && !due && text_equal_ignoring_numbers(log->last_reason, decision->reason);
     (void)text_copy(log->last_reason, sizeof(log->last_reason), decision->reason);
-    log->last_said = !waits;
-    bool quiet = waits || (same_words && decision->action == ACT_WAIT);
+    log->last_logged = !waits;
+    bool quiet = waits || (same_message && decision->action == ACT_WAIT);
     const struct log_fields fields = { .rule = decision->rule,
                                        .action = action_name(decision->action) };
     log_with(quiet ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO, fields, "%s: %s (action: %s)", fields.rule,

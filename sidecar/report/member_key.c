@@ -27,8 +27,8 @@ struct member member_key_self(const struct config *config)
     return self;
 }
 
-/* While it stops it is on the timeline that it was on: who reads /cluster expects one (check_patroni). Where
- * it goes on after that is not known. */
+/* A stopping server keeps its last timeline, because clients of /cluster such as check_patroni
+ * expect one. Once it has stopped, its timeline is unknown. */
 void member_key_positions(const struct pg_facts *facts, struct member *member)
 {
     if (facts->queryable || facts->state == MEMBER_STOPPING)
@@ -86,8 +86,8 @@ json_t *member_key_extras(const struct config *config, const struct pg_facts *fa
     return extras;
 }
 
-/* /history does not name the current timeline. Where its number is not the next one, the primary says which
- * entry it follows. */
+/* /history does not name the current timeline. If its number is not the next one, the primary
+ * publishes the history entry that it follows. */
 static void add_fork(const struct view *view, json_t *extras)
 {
     const struct timeline *timeline = &view->pg.timeline;

@@ -18,5 +18,6 @@ void member_key_publish_witness(struct publish *publish, const struct config *co
 
 void member_key_positions(const struct pg_facts *facts, struct member *member);
 json_t *member_key_pending_restart(const struct pg_facts *facts); /* new reference */
+/* Returns a new reference to the additional fields for member_to_json. */
 json_t *member_key_extras(const struct config *config, const struct pg_facts *facts,
-                          const char *scheduled); /* the same: for member_to_json */
+                          const char *scheduled);

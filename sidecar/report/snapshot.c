@@ -18,21 +18,21 @@ struct snapshot {
     struct snapshot_spec spec;
     struct api_state state;
     struct api_walsender *walsenders;
-    struct pg_walsender_fact *sender_facts; /* the texts of `walsenders` */
+    struct pg_walsender_fact *sender_facts; /* owns the strings that `walsenders` points to */
     struct slot_usage *slots;
     size_t walsenders_room, sender_facts_room, slots_room;
     struct api_key members[LIMIT_MEMBERS];
     struct api_key witnesses[WITNESS_MAX];
     struct text pending;
-    lsn_t noted_optime; /* settled SETTLED_MS after it was noted */
+    lsn_t noted_optime; /* becomes settled_optime SETTLED_MS after noted_at */
     struct mono noted_at;
 };
 
 enum {
-    FRESH_MS = 30,
-    HANDOVER_FRESH_MS = 5,
-    SETTLED_MS = 2000, /* a look at Postgres, and a cycle, each second */
-    SILENT_MS = 5000,  /* one look at the server came to nothing, and the next has not ended */
+    POSITION_MAX_AGE_MS = 30,
+    HANDOVER_POSITION_MAX_AGE_MS = 5,
+    SETTLED_MS = 2000, /* allows for one PostgreSQL probe and one cycle, each once a second */
+    SILENT_MS = 5000,  /* by then one probe has failed and the next has not completed */
 };
 
 struct snapshot *snapshot_new(const struct snapshot_spec *spec)
@@ -77,23 +77,23 @@ static size_t fill_keys(const struct snapshot *shot, const char *prefix, struct 
     return n;
 }
 
-static void fill_store(struct snapshot *shot)
+static void fill_dcs(struct snapshot *shot)
 {
-    struct api_store *store = &shot->state.store;
+    struct api_store *dcs = &shot->state.store;
     const struct cluster *cluster = shot->spec.cluster;
-    store->config = cluster_value(cluster, KEY_CONFIG);
-    store->history = cluster_value(cluster, KEY_HISTORY);
-    store->failsafe = cluster_value(cluster, KEY_FAILSAFE);
-    store->failover = cluster_value(cluster, KEY_FAILOVER);
-    store->optime = shot->spec.machine->view->store.optime;
-    store->members = shot->members;
-    store->n_members = fill_keys(shot, KEY_MEMBERS, shot->members, LIMIT_MEMBERS);
-    store->witnesses = shot->witnesses;
-    store->n_witnesses = fill_keys(shot, KEY_WITNESS, shot->witnesses, WITNESS_MAX);
-    store->last_seen_us = cluster_last_seen(cluster).ms * 1000;
+    dcs->config = cluster_value(cluster, KEY_CONFIG);
+    dcs->history = cluster_value(cluster, KEY_HISTORY);
+    dcs->failsafe = cluster_value(cluster, KEY_FAILSAFE);
+    dcs->failover = cluster_value(cluster, KEY_FAILOVER);
+    dcs->optime = shot->spec.machine->view->store.optime;
+    dcs->members = shot->members;
+    dcs->n_members = fill_keys(shot, KEY_MEMBERS, shot->members, LIMIT_MEMBERS);
+    dcs->witnesses = shot->witnesses;
+    dcs->n_witnesses = fill_keys(shot, KEY_WITNESS, shot->witnesses, WITNESS_MAX);
+    dcs->last_seen_us = cluster_last_seen(cluster).ms * 1000;
 }
 
-static void settle_optime(struct snapshot *shot)
+static void update_settled_optime(struct snapshot *shot)
 {
     if (mono_diff(shot->spec.machine->view->now, shot->noted_at) < SETTLED_MS)
         return;
@@ -102,7 +102,7 @@ static void settle_optime(struct snapshot *shot)
     shot->noted_at = shot->spec.machine->view->now;
 }
 
-static const char *known(const char *text)
+static const char *null_if_empty(const char *text)
 {
     return text[0] != '\0' ? text : NULL;
 }
@@ -117,7 +117,7 @@ static void fill_walsenders(const struct pg_facts *facts, struct snapshot *shot)
         shot->walsenders[i] = (struct api_walsender){
             .usename = fact->usename,
             .application_name = fact->application_name,
-            .client_addr = known(fact->client_addr),
+            .client_addr = null_if_empty(fact->client_addr),
             .state = fact->state,
             .sync_state = fact->sync_state,
             .sync_priority = fact->sync_priority,
@@ -149,9 +149,9 @@ static void fill_pending(const struct pg_facts *facts, struct snapshot *shot)
         shot->state.pending_restart_reason = text_str(&shot->pending);
 }
 
-/* A load balancer must not go on with a server that stands still. The rules wait longer: who answers slowly
- * is not gone. */
-static bool answers(const struct snapshot *shot, const struct pg_facts *facts)
+/* A load balancer must stop using a stalled server soon. The decision rules wait longer, because a
+ * slow server is not a dead one. */
+static bool postgres_responds(const struct snapshot *shot, const struct pg_facts *facts)
 {
     return facts->queryable &&
            mono_diff(shot->spec.machine->view->now, facts->answered_at) < SILENT_MS;
@@ -165,7 +165,7 @@ static void fill_postgres(struct snapshot *shot)
     shot->state.postgres = (struct api_postgres){
         .state = facts->state,
         .role = facts->role,
-        .queryable = answers(shot, facts),
+        .queryable = postgres_responds(shot, facts),
         .unmonitored = facts->unmonitored,
         .server_version = facts->server_version,
         .postmaster_start_us = facts->postmaster_start_us,
@@ -176,8 +176,8 @@ static void fill_postgres(struct snapshot *shot)
         .replayed_timestamp_us = facts->replayed_timestamp_us,
         .replay_paused = facts->paused,
         .archive_recovery = facts->archive_recovery,
-        .progress = known(facts->progress),
-        .collations = known(facts->collations),
+        .progress = null_if_empty(facts->progress),
+        .collations = null_if_empty(facts->collations),
         .n_walsenders = facts->n_walsenders,
         .walsenders = shot->walsenders,
     };
@@ -185,7 +185,8 @@ static void fill_postgres(struct snapshot *shot)
     shot->state.alarms = *shot->spec.alarms;
 }
 
-/* What a running server needs now and then and ends in moments: a person's order waits for it, unseen. */
+/* Brief routine actions on a running server. They are not reported as running, so an
+ * administrator's request waits for them instead of being refused. */
 static bool is_upkeep(enum action action)
 {
     return action == ACT_SYNC_GROW || action == ACT_SYNC_SHRINK || action == ACT_SYNC_OFF ||
@@ -200,15 +201,16 @@ static void fill_plan(const struct snapshot *shot, struct api_state *state)
     state->running_step = plan != NULL ? step_name(run_step(&shot->spec.machine->run)->kind) : NULL;
 }
 
-/* Texts that are borrowed until the loop goes on: the watch may have freed them since the last cycle. */
-static void fill_borrowed(struct snapshot *shot)
+/* Refreshes the strings that are valid only until control returns to the loop. A watch event may
+ * have freed them since the last cycle. */
+static void refresh_borrowed_strings(struct snapshot *shot)
 {
     struct api_state *state = &shot->state;
     if (state->view == NULL)
         return;
     if (shot->spec.backups != NULL)
         state->backup = backups_report(shot->spec.backups);
-    fill_store(shot);
+    fill_dcs(shot);
     state->log_lines_lost = log_dropped();
     if (shot->spec.control_local != NULL)
         state->scheduled_restart = control_local_scheduled(shot->spec.control_local);
@@ -223,7 +225,7 @@ static void fill_borrowed(struct snapshot *shot)
                                      .trouble = member->trouble };
 }
 
-/* Held by promises, or bound by one (L6). */
+/* True if this member leads on failsafe acknowledgements, or is bound by one that it gave (L6). */
 static bool failsafe_is_active(const struct snapshot *shot)
 {
     const struct lease *lease = lease_keeper_lease(shot->spec.keeper);
@@ -243,18 +245,19 @@ void snapshot_update(struct snapshot *shot)
         fill_postgres(shot);
     state->failsafe_active = !state->witness && failsafe_is_active(shot);
     fill_plan(shot, state);
-    settle_optime(shot);
-    fill_borrowed(shot);
+    update_settled_optime(shot);
+    refresh_borrowed_strings(shot);
 }
 
 const struct api_state *snapshot_known(struct snapshot *shot)
 {
-    fill_borrowed(shot);
+    refresh_borrowed_strings(shot);
     return &shot->state;
 }
 
-/* A position that moves starts no cycle, but a primary that hands over waits for this standby's. */
-static void freshen_positions(struct snapshot *shot)
+/* An advancing WAL position does not trigger a cycle, but during a handover the primary polls for
+ * this standby's position. */
+static void refresh_positions(struct snapshot *shot)
 {
     const struct pg_facts *facts = postgres_facts(shot->spec.postgres);
     bool awaited = view_failover_due(shot->spec.machine->view);
@@ -264,13 +267,14 @@ static void freshen_positions(struct snapshot *shot)
         shot->state.postgres.received = facts->received;
         shot->state.postgres.replayed = facts->replayed;
     }
-    if (mono_diff(clock_mono(), facts->answered_at) > (awaited ? HANDOVER_FRESH_MS : FRESH_MS))
+    if (mono_diff(clock_mono(), facts->answered_at) >
+        (awaited ? HANDOVER_POSITION_MAX_AGE_MS : POSITION_MAX_AGE_MS))
         postgres_look(shot->spec.postgres);
 }
 
 const struct api_state *snapshot_newest(struct snapshot *shot)
 {
     if (shot->spec.postgres != NULL)
-        freshen_positions(shot);
+        refresh_positions(shot);
     return snapshot_known(shot);
 }

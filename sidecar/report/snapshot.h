@@ -1,5 +1,6 @@
 #pragma once
-/* What the REST API shows (api/state.h), collected from the parts after each cycle. */
+/* The state that the REST API reports (api/state.h), collected from the components after each
+ * cycle. */
 #include "sidecar/act/lease_keeper.h"
 #include "sidecar/api/control_local.h"
 #include "sidecar/api/state.h"
@@ -23,21 +24,22 @@ struct snapshot_spec {
     const struct lease_keeper *keeper;
     const uint64_t *rule_counts;
     const struct view_ring *views;
-    struct postgres *postgres;                 /* NULL on a witness, */
-    const struct alarms *alarms;               /* like this */
-    const struct backups *backups;             /* this */
-    const struct control_local *control_local; /* and this */
-    struct etcd_member *etcd_member;           /* NULL: not managed here */
-    const struct etcd_health *etcd_health;     /* NULL: not external */
+    struct postgres *postgres;                 /* NULL on a witness */
+    const struct alarms *alarms;               /* NULL on a witness */
+    const struct backups *backups;             /* NULL on a witness */
+    const struct control_local *control_local; /* NULL on a witness */
+    struct etcd_member *etcd_member;           /* NULL: this member manages no etcd */
+    const struct etcd_health *etcd_health;     /* NULL unless etcd is external */
 };
 
 struct snapshot *snapshot_new(const struct snapshot_spec *spec);
 struct snapshot *snapshot_free(struct snapshot *shot);
-/* After each cycle. */
+/* Called after each cycle. */
 void snapshot_update(struct snapshot *shot);
 
-/* Borrowed until the loop goes on. */
+/* Returns the last collected state, which is valid until control returns to the loop. */
 const struct api_state *snapshot_known(struct snapshot *shot);
-/* The same. A position that is older than a moment is looked at for whoever asks again: a leader that
- * hands over does, until it sees the shutdown record. */
+/* Like snapshot_known, but also starts a probe if the WAL position is not recent, for the benefit
+ * of the next request. During a handover the leader polls until it sees its shutdown record
+ * here. */
 const struct api_state *snapshot_newest(struct snapshot *shot);

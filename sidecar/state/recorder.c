@@ -11,8 +11,8 @@ struct recorder {
     struct state_file *file;
 };
 
-static void memory_read(void *arg, enum err_code code, const struct store_memory *memory,
-                        const struct err *err)
+static void on_state_read(void *arg, enum err_code code, const struct store_memory *memory,
+                          const struct err *err)
 {
     const struct recorder *recorder = arg;
     if (code != ERR_OK)
@@ -29,7 +29,7 @@ struct recorder *recorder_new(const struct recorder_spec *spec)
     struct recorder *recorder = mem_struct(struct recorder);
     recorder->spec = *spec;
     recorder->file = state_file_new(spec->loop, spec->state_dir);
-    state_file_read(recorder->file, memory_read, recorder);
+    state_file_read(recorder->file, on_state_read, recorder);
     return recorder;
 }
 
@@ -42,12 +42,12 @@ struct recorder *recorder_free(struct recorder *recorder)
     return NULL;
 }
 
-static void memory_written(void *arg, enum err_code code, const struct store_memory *memory,
-                           const struct err *err)
+static void on_state_written(void *arg, enum err_code code, const struct store_memory *memory,
+                             const struct err *err)
 {
     const struct recorder *recorder = arg;
     (void)memory;
-    /* A volume that is full or read-only: said once. */
+    /* A full or read-only volume fails every write, so log only the first failure. */
     if (code != ERR_OK && !record_is_failing(recorder->spec.record))
         log_error("state: %s; this member cannot become primary until the state file is written. "
                   "Check that its volume is writable and not full",
@@ -60,5 +60,5 @@ static void memory_written(void *arg, enum err_code code, const struct store_mem
 
 void recorder_write(struct recorder *recorder)
 {
-    state_file_write(recorder->file, &recorder->spec.record->writing, memory_written, recorder);
+    state_file_write(recorder->file, &recorder->spec.record->writing, on_state_written, recorder);
 }

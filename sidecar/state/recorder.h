@@ -16,5 +16,5 @@ struct recorder_spec {
 /* Begins to read the file. */
 struct recorder *recorder_new(const struct recorder_spec *spec);
 struct recorder *recorder_free(struct recorder *recorder);
-/* effects.write_record. */
+/* Carries out effects.write_record: writes the state file. */
 void recorder_write(struct recorder *recorder);

@@ -58,8 +58,8 @@ static void use_state_dir(struct config *config, const char *dir)
         set_path(&config->postgresql.pgpass, path_join(path, dir, "pgpass"));
 }
 
-/* Creates the directory and makes sidecars that start together take turns. Returns the descriptor
- * that holds the lock. Whoever uses the directory reports a failure to create it. */
+/* Creates the directory and locks it, to serialize sidecars that start together. Returns the
+ * descriptor that holds the lock. A failure to create the directory is reported when it is used. */
 static int lock_directory(const char *dir)
 {
     char part[LIMIT_PATH];
@@ -173,7 +173,7 @@ static enum err_code claim_default(struct config *config, struct err *err)
         (file_exists(dirs.shared) || config->postgres_socket != NULL || !fits_socket(dirs.own));
     auto_close int shared_lock = shared ? lock_directory(dirs.shared) : -1;
     shared = shared_lock >= 0 && may_use_shared(dirs.shared, config);
-    /* State that exists is not left behind because its volume is read-only at the moment. */
+    /* Existing state is not abandoned merely because its volume is read-only at the moment. */
     bool stays = file_exists(dirs.own) ||
                  (shared && (access(dirs.shared, W_OK) == 0 ||
                              state_owner_read(dirs.shared, config) != STATE_OWNER_NONE));
@@ -185,13 +185,14 @@ static enum err_code claim_default(struct config *config, struct err *err)
     return claim_state(config, err);
 }
 
-static void claim_mark_dir(struct config *config)
+static void claim_marker_dir(struct config *config)
 {
     char path[LIMIT_PATH];
     struct candidates dirs;
     find_candidates(config->managed.data_dir, &dirs);
     auto_close int lock = file_exists(dirs.own) ? -1 : lock_directory(dirs.shared);
-    /* This instance's state directory has its owner by now, so unclaimed state is another's. */
+    /* This instance's state directory has an owner by now, so unowned state belongs to another
+     * instance. */
     bool foreign = state_owner_read(dirs.shared, config) == STATE_OWNER_NONE &&
                    file_exists(path_join(path, dirs.shared, "state.json"));
     bool shared = lock >= 0 && (strcmp(dirs.shared, config->state_dir) == 0 ||
@@ -201,7 +202,8 @@ static void claim_mark_dir(struct config *config)
     set_path(&config->managed.mark_dir, shared ? dirs.shared : dirs.own);
 }
 
-/* With a volume as the data directory, it is tempting to put the rest there too. */
+/* If the data directory is a volume's mount point, users may try to put the other directories
+ * inside it. */
 static enum err_code check_outside(const struct config *config, struct err *err)
 {
     const char *data_dir = config->postgresql.data_dir;
@@ -233,7 +235,7 @@ enum err_code state_dir_claim(struct config *config, struct err *err)
     if (code != ERR_OK)
         return code;
     if (config->managed.name != NULL)
-        claim_mark_dir(config);
+        claim_marker_dir(config);
     log_info("state: using directory %s", config->state_dir);
     return ERR_OK;
 }

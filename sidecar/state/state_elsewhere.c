@@ -25,7 +25,7 @@ bool state_is_inside(const char *dir, const char *data_dir)
 }
 
 /* The account's home comes before $HOME, which depends on how the sidecar was started. */
-static bool candidate(const char *data_dir, int index, char ret_dir[LIMIT_PATH])
+static bool format_candidate_dir(const char *data_dir, int index, char ret_dir[LIMIT_PATH])
 {
     char buffer[4 * LIMIT_PATH];
     unsigned char hash[SHA256_DIGEST_LENGTH];
@@ -46,10 +46,11 @@ static bool candidate(const char *data_dir, int index, char ret_dir[LIMIT_PATH])
     return !state_is_inside(ret_dir, data_dir);
 }
 
-static bool find(const char *data_dir, bool (*fits)(const char *), char ret_dir[LIMIT_PATH])
+static bool find_candidate_dir(const char *data_dir, bool (*fits)(const char *),
+                               char ret_dir[LIMIT_PATH])
 {
     for (int i = 0; i < CANDIDATES; i++)
-        if (candidate(data_dir, i, ret_dir) && fits(ret_dir))
+        if (format_candidate_dir(data_dir, i, ret_dir) && fits(ret_dir))
             return true;
     return false;
 }
@@ -57,14 +58,14 @@ static bool find(const char *data_dir, bool (*fits)(const char *), char ret_dir[
 bool state_is_elsewhere(const char *data_dir)
 {
     char dir[LIMIT_PATH];
-    return find(data_dir, file_exists, dir);
+    return find_candidate_dir(data_dir, file_exists, dir);
 }
 
 enum err_code state_elsewhere(const char *data_dir, char ret_dir[LIMIT_PATH], struct err *err)
 {
-    if (find(data_dir, file_exists, ret_dir))
+    if (find_candidate_dir(data_dir, file_exists, ret_dir))
         return ERR_OK;
-    if (!find(data_dir, path_has_writable_parent, ret_dir))
+    if (!find_candidate_dir(data_dir, path_has_writable_parent, ret_dir))
         return err_set(err, ERR_INVALID,
                        "cannot create a state directory beside %s, in /var/lib/pgvigil or in the "
                        "home directory; set pgvigil.state_dir to a writable, persistent "

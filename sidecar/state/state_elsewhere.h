@@ -10,5 +10,6 @@
 bool state_is_inside(const char *dir, const char *data_dir);
 /* Does such a directory exist already? */
 bool state_is_elsewhere(const char *data_dir);
-/* The one that exists, or else the first that can be created. ERR_INVALID: none can. */
+/* Returns the directory that exists, or else the first that can be created. ERR_INVALID: none
+ * can. */
 enum err_code state_elsewhere(const char *data_dir, char ret_dir[LIMIT_PATH], struct err *err);

@@ -12,7 +12,7 @@
 #include "sidecar/postgres/datadir/files.h"
 #include "json/json.h"
 
-/* One request. What the thread pool works on; it outlives the state_file when that is freed. */
+/* One read or write for the thread pool. A running job outlives state_file_free. */
 struct state_job {
     struct state_file *file;
     struct state_job *next;
@@ -30,7 +30,7 @@ struct state_file {
     struct loop *loop;
     char *directory;
     struct source *work;
-    struct state_job *first; /* the one under way, then those that wait */
+    struct state_job *first; /* the running job, followed by the waiting ones */
 };
 
 /* ---- in the pool ---- */
@@ -44,7 +44,7 @@ static void parse_members(const json_t *object, struct known_members *members)
     }
 }
 
-static enum err_code parse(const struct text *text, struct store_memory *ret, struct err *err)
+static enum err_code parse_state(const struct text *text, struct store_memory *ret, struct err *err)
 {
     json_t *json = NULL;
     const char *id = NULL;
@@ -76,13 +76,13 @@ static enum err_code read_state(struct state_job *job, struct err *err)
         job->memory = (struct store_memory){ .exists = false };
         code = ERR_OK;
     } else if (code == ERR_OK) {
-        code = parse(&text, &job->memory, err);
+        code = parse_state(&text, &job->memory, err);
     }
     text_done(&text);
     return code;
 }
 
-static void write_memory(struct text *to, const struct store_memory *memory)
+static void format_state(struct text *to, const struct store_memory *memory)
 {
     char id[24];
     (void)snprintf(id, sizeof(id), "%" PRIu64, memory->etcd_cluster_id);
@@ -99,14 +99,14 @@ static void write_memory(struct text *to, const struct store_memory *memory)
 static enum err_code write_state(struct state_job *job, struct err *err)
 {
     auto_text struct text content = text_new(LIMIT_FILE);
-    write_memory(&content, &job->memory);
+    format_state(&content, &job->memory);
     job->memory.exists = true;
     enum err_code code = dir_make(job->directory, 0700, err);
     return code == ERR_OK ? file_replace(job->path, text_str(&content), content.len, 0600, err)
                           : code;
 }
 
-static void work(void *arg)
+static void run_job(void *arg)
 {
     struct state_job *job = arg;
     job->code = job->write ? write_state(job, &job->err) : read_state(job, &job->err);
@@ -126,7 +126,7 @@ struct state_file *state_file_free(struct state_file *file)
 {
     if (file == NULL)
         return NULL;
-    /* The one under way frees itself when the pool lets go of it. */
+    /* The running job frees itself when the thread pool has finished with it. */
     struct state_job *job = file->work != NULL ? file->first->next : file->first;
     while (job != NULL) {
         struct state_job *next = job->next;
@@ -141,7 +141,7 @@ struct state_file *state_file_free(struct state_file *file)
 
 static void start_next(struct state_file *file);
 
-static void worked(void *arg)
+static void on_job_done(void *arg)
 {
     struct state_job *job = arg;
     struct state_file *file = job->file;
@@ -155,11 +155,11 @@ static void worked(void *arg)
 static void start_next(struct state_file *file)
 {
     if (file->first != NULL)
-        file->work = loop_work(file->loop, work, worked, free, file->first);
+        file->work = loop_work(file->loop, run_job, on_job_done, free, file->first);
 }
 
-static void request(struct state_file *file, bool write, const struct store_memory *memory,
-                    state_file_done_fn *done, void *arg)
+static void enqueue_job(struct state_file *file, bool write, const struct store_memory *memory,
+                        state_file_done_fn *done, void *arg)
 {
     struct state_job *job = mem_struct(struct state_job);
     struct state_job **at = &file->first;
@@ -180,11 +180,11 @@ static void request(struct state_file *file, bool write, const struct store_memo
 
 void state_file_read(struct state_file *file, state_file_done_fn *done, void *arg)
 {
-    request(file, false, NULL, done, arg);
+    enqueue_job(file, false, NULL, done, arg);
 }
 
 void state_file_write(struct state_file *file, const struct store_memory *memory,
                       state_file_done_fn *done, void *arg)
 {
-    request(file, true, memory, done, arg);
+    enqueue_job(file, true, memory, done, arg);
 }

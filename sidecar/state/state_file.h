@@ -1,7 +1,7 @@
 #pragma once
-/* What a data member remembers of the store on its own volume (S6): <state_dir>/state.json,
- * {"etcd_cluster_id": "…", "sync_revision": n, "members": {name: api_url}}. Written atomically and
- * fsynced, in the thread pool. */
+/* <state_dir>/state.json, in which a data member records the identity of etcd (S6):
+ * {"etcd_cluster_id": "…", "sync_revision": n, "members": {name: api_url}}.
+ * It is written atomically and fsynced, in the thread pool. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -20,9 +20,8 @@ typedef void state_file_done_fn(void *arg, enum err_code code, const struct stor
 struct state_file *state_file_new(struct loop *loop, const char *state_dir);
 struct state_file *state_file_free(struct state_file *file);
 
-/* Requests are carried out in their order.
- * Errors of a read: ERR_PROTOCOL (not such a file: a person must look), ERR_SYSTEM. A missing file is
- * ERR_OK with exists = false. */
+/* Requests run in order. A read fails with ERR_PROTOCOL if the file is malformed, which needs
+ * manual repair, or with ERR_SYSTEM. A missing file is ERR_OK with exists = false. */
 void state_file_read(struct state_file *file, state_file_done_fn *done, void *arg);
 void state_file_write(struct state_file *file, const struct store_memory *memory,
                       state_file_done_fn *done, void *arg);

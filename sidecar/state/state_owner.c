@@ -29,7 +29,7 @@ static json_t *read_json(const char *dir, const char *name)
     return json;
 }
 
-static const char *field(const json_t *object, const char *key)
+static const char *string_field(const json_t *object, const char *key)
 {
     return json_string_value(json_object_get(object, key));
 }
@@ -47,13 +47,13 @@ static bool same_path(const char *one, const char *other)
 enum state_owner state_owner_read(const char *dir, const struct config *config)
 {
     auto_json json_t *owner = read_json(dir, "owner.json");
-    const char *data_dir = field(owner, "data_dir");
+    const char *data_dir = string_field(owner, "data_dir");
     if (data_dir == NULL)
         return STATE_OWNER_NONE;
     if (same_path(data_dir, state_owner_data_dir(config)))
         return STATE_OWNER_THIS;
-    if (!text_equal(field(owner, "prefix"), config->prefix) ||
-        !text_equal(field(owner, "name"), config->name))
+    if (!text_equal(string_field(owner, "prefix"), config->prefix) ||
+        !text_equal(string_field(owner, "name"), config->name))
         return STATE_OWNER_OTHER;
     return file_exists(data_dir) ? STATE_OWNER_COPIED : STATE_OWNER_MOVED;
 }
@@ -90,7 +90,7 @@ static enum evidence evidence_in(const char *data_dir, const char *state_dir)
     return exists_with(data_dir, "/" DATADIR_DYNAMIC) ? EVIDENCE_PATRONI_OR_PGVIGIL : EVIDENCE_NONE;
 }
 
-static bool sibling_has_more(const char *dir, enum evidence own)
+static bool sibling_has_stronger_evidence(const char *dir, enum evidence own)
 {
     char parent[LIMIT_PATH], path[LIMIT_PATH];
     (void)snprintf(parent, sizeof(parent), "%.*s", (int)(strrchr(dir, '/') - dir) + 1, dir);
@@ -113,7 +113,7 @@ static bool sibling_has_more(const char *dir, enum evidence own)
 static bool lists_as_peer(const char *dir, const struct config *config)
 {
     auto_json json_t *state = read_json(dir, "state.json");
-    return field(json_object_get(state, "members"), config->name) != NULL;
+    return string_field(json_object_get(state, "members"), config->name) != NULL;
 }
 
 bool state_owner_is_neighbour(const char *dir, const struct config *config)
@@ -129,5 +129,5 @@ bool state_owner_is_neighbour(const char *dir, const struct config *config)
     if (own == EVIDENCE_NONE && (guard_has_sidecar(path_join(path, dir, "guard.sock")) ||
                                  guard_has_sidecar(path_join(path, dir, "etcd-guard.sock"))))
         return true;
-    return lists_as_peer(dir, config) || sibling_has_more(dir, own);
+    return lists_as_peer(dir, config) || sibling_has_stronger_evidence(dir, own);
 }
