@@ -1,6 +1,7 @@
 #pragma once
-/* One alarm message for a list of problems. */
+/* Builds one alarm message from a list of problems. */
 #include "base/text.h"
 
-/* Adds as many of the lines as fit, the number of the others, and the remedy. Nothing if there is no line. */
+/* Appends as many of the lines as fit, the number of the remaining lines, and the remedy. Appends
+ * nothing if `lines` is empty. */
 void alarm_summarize(struct text *to, const char *lines, const char *remedy);

@@ -1,7 +1,8 @@
 #pragma once
-/* What the cluster knows about its WAL archive. A standby does not archive, so after a failover
- * PostgreSQL never retries the files that the old primary had not archived. The leader therefore
- * records its archiver's progress in etcd, and its successor archives what is left. */
+/* The cluster's record of which WAL files are archived. A standby does not archive, so after a
+ * failover PostgreSQL never retries the files that the old primary had not archived. The leader
+ * therefore records its archiver's progress in etcd, and its successor archives the remaining
+ * files. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -28,14 +29,15 @@ struct wal_range {
 
 /* The value of ARCHIVE_LEDGER_KEY, written by the leader. */
 struct archive_ledger {
-    uint32_t tli;         /* of the leader that wrote it; 0: archiving is off */
+    uint32_t tli;         /* timeline of the leader that wrote it; 0: archiving is off */
     uint64_t since;       /* first segment that the ledger covers */
     uint64_t next;        /* oldest segment that the leader's archiver has not archived */
-    bool history_pending; /* nor has it archived the history file of `tli` */
+    bool history_pending; /* the history file of `tli` is not archived yet */
     size_t n;
     struct wal_range pending[ARCHIVE_RANGES_MAX]; /* left by earlier primaries, oldest first */
-    uint32_t untracked; /* files up to this timeline may be pending but found no room; 0: none */
-    uint32_t foreign;   /* highest timeline that another server has archived above `tli`; 0: none */
+    /* Files up to this timeline may be unarchived but did not fit in `pending`; 0: none. */
+    uint32_t untracked;
+    uint32_t foreign; /* highest timeline that another server has archived above `tli`; 0: none */
 };
 
 /* The value of ARCHIVE_REPORT_PREFIX + name, written by a former primary under its lease. */
@@ -45,12 +47,13 @@ struct archive_report {
     bool busy;     /* the member is archiving the rest itself */
 };
 
-/* After a promotion to `timeline`: what the previous leader had not archived becomes pending. */
+/* Call after a promotion to `timeline`. Files that the previous leader had not archived become
+ * pending. */
 void ledger_take_over(struct archive_ledger *ledger, const struct timeline *timeline,
                       uint64_t segment_size);
 /* Removes files from the pending ranges. They stay pending if that would need too many ranges. */
 void ledger_remove(struct archive_ledger *ledger, struct wal_range done);
-/* The pending file that follows `after`, wrapping around. The ledger must have one. */
+/* Returns the pending file that follows `after`, wrapping around. At least one must be pending. */
 struct wal_file ledger_next_pending(const struct archive_ledger *ledger, struct wal_file after);
 uint64_t ledger_count_pending(const struct archive_ledger *ledger);
 /* The oldest segment that may not be in the archive. */

@@ -1,8 +1,9 @@
 #pragma once
-/* Wire forms of cluster/archive.h. A missing (NULL) or malformed value reads as timeline 0.
+/* JSON formats of cluster/archive.h. A missing (NULL) or malformed value reads as timeline 0.
  *
- * ledger  {"timeline":2,"since":1,"next":17,"history_pending":false,"pending":[[1,5,9]]}
- * report  {"timeline":1,"next":7,"busy":true} */
+ * Examples:
+ *   ledger  {"timeline":2,"since":1,"next":17,"history_pending":false,"pending":[[1,5,9]]}
+ *   report  {"timeline":1,"next":7,"busy":true} */
 #include "base/text.h"
 #include "cluster/archive.h"
 

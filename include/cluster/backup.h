@@ -1,6 +1,7 @@
 #pragma once
-/* What the sidecar and pgvigil-backup share. They exchange two JSON files in backup.state_dir, so that
- * neither ever waits for the other. docs/design.md, part 12, lists their keys. */
+/* Definitions shared by the sidecar and pgvigil-backup. They exchange two JSON files in
+ * backup.state_dir, so that neither ever waits for the other. "Stored formats and compatibility" in
+ * docs/design.md lists the files' keys. */
 #include <string.h>
 
 #define BACKUP_ORDERS_FILE "orders.json" /* written by the sidecar */
@@ -15,10 +16,10 @@ enum {
     BACKUP_SILENT_S = 60,        /* an older status means that pgvigil-backup is not running */
 };
 
-/* A backup of a later type also serves where an earlier one is asked for. */
+/* A backup of a later type in this list also satisfies a request for an earlier type. */
 enum backup_type { BACKUP_NONE, BACKUP_INCR, BACKUP_DIFF, BACKUP_FULL, BACKUP_TYPES };
 
-/* pgBackRest's names. */
+/* Returns pgBackRest's name for the type. */
 static inline const char *backup_type_name(enum backup_type type)
 {
     static const char *const names[BACKUP_TYPES] = { "none", "incr", "diff", "full" };
@@ -28,9 +29,10 @@ static inline const char *backup_type_name(enum backup_type type)
 /* Also accepts the names of the schedules. BACKUP_NONE for anything else, including NULL. */
 static inline enum backup_type backup_type_parse(const char *name)
 {
-    static const char *const words[BACKUP_TYPES] = { "", "incremental", "differential", "full" };
+    static const char *const long_names[BACKUP_TYPES] = { "", "incremental", "differential",
+                                                          "full" };
     for (enum backup_type type = BACKUP_INCR; name != NULL && type < BACKUP_TYPES; type++)
-        if (strcmp(name, backup_type_name(type)) == 0 || strcmp(name, words[type]) == 0)
+        if (strcmp(name, backup_type_name(type)) == 0 || strcmp(name, long_names[type]) == 0)
             return type;
     return BACKUP_NONE;
 }

@@ -1,6 +1,7 @@
 #pragma once
-/* The key history: [[timeline, lsn, "reason", "iso time", "leader"], …] (patroni-compat 1.9). For
- * people and for the cluster's timeline; decisions compare struct timeline. */
+/* The /history key in Patroni's format: [[timeline, lsn, "reason", "iso time", "leader"], …]. It is
+ * shown to users and gives the cluster's current timeline. Members' histories are compared with
+ * struct timeline. */
 #include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -16,32 +17,36 @@ struct history_entry {
     lsn_t lsn;
     char reason[LIMIT_REASON];
     char at[CLOCK_ISO_MAX];  /* "" when not known */
-    char leader[LIMIT_NAME]; /* who led after it; "" when not known */
+    char leader[LIMIT_NAME]; /* the leader after this switch; "" when not known */
 };
 
-enum { HISTORY_ROWS_MAX = 5000 }; /* of the key, which must fit into one etcd request */
+enum { HISTORY_ROWS_MAX = 5000 }; /* the key must fit into one etcd request */
 
-/* The end of the history, with switch points as in struct timeline. About 50 kB: keep it on the heap. */
+/* The newest part of the history, with switch points as in struct timeline. It is about 50 kB, so
+ * allocate it on the heap. */
 struct history {
     size_t n;
-    struct history_entry entries[LIMIT_TIMELINES]; /* oldest first; too many: the newest are kept */
+    /* Oldest first; on overflow the oldest are dropped. */
+    struct history_entry entries[LIMIT_TIMELINES];
 };
 
-/* The content of `<tli>.history`; times and leaders are empty. Errors: as timeline_parse. */
+/* Parses the content of `<tli>.history`. Times and leaders are left empty. Errors: as
+ * timeline_parse. */
 enum err_code history_from_file(uint32_t tli, const char *text, struct history *ret_history,
                                 struct err *err);
-/* Takes times and leaders of equal entries over from `old`; the last entry, when it has none yet,
- * gets `at` and `leader`. */
+/* Copies the time and leader of matching entries from `old`. If the last entry still has no time,
+ * it gets `at` and `leader`. */
 void history_merge(struct history *history, const struct history *old, const char *at,
                    const char *leader);
 /* Errors: ERR_PROTOCOL. */
 enum err_code history_from_json(const char *bytes, size_t len, struct history *ret_history,
                                 struct err *err);
-/* The newest `max` entries, 0: all. New reference. */
+/* Returns a new reference to an array of the newest `max` entries, or of all if `max` is 0. */
 json_t *history_to_json(const struct history *history, size_t max);
-/* Extends `rows`, a result of history_to_json(), back through the history file `text`, up to `max` rows
- * (0: HISTORY_ROWS_MAX). Rows of `old`, the present value of the key or NULL, keep their time and
- * leader. Returns how many entries did not fit. */
+/* Prepends older entries from the history file `text` to `rows`, a result of history_to_json(), up
+ * to `max` rows in total (0: HISTORY_ROWS_MAX). Rows that are in `old`, the key's current value or
+ * NULL, keep their time and leader. Returns how many entries did not fit. */
 size_t history_extend(json_t *rows, const char *text, const char *old, size_t max);
-/* The cluster's timeline: last entry + 1; 1 when there is none. (The missing key stands for 0.) */
+/* Returns the cluster's timeline: that of the last entry plus 1, or 1 for an empty history. Callers
+ * use 0 if the key is missing. */
 uint32_t history_timeline(const struct history *history);

@@ -14,7 +14,7 @@
 #define KEY_MEMBERS "members/" /* + member name */
 
 /* Written by the sidecars. */
-#define KEY_RELEASE "pgvigil/release"     /* who holds or last held the leader key */
+#define KEY_RELEASE "pgvigil/release"     /* the current or last holder of the leader key */
 #define KEY_RENEWED "pgvigil/renewed"     /* the leader's last lease renewal */
 #define KEY_CONFIRMED "pgvigil/confirmed" /* the confirmed WAL position */
 #define KEY_REMOTE "pgvigil/remote"       /* standby_cluster, until the promotion is complete */

@@ -1,6 +1,7 @@
 #pragma once
-/* The lease, when a renewal counts and what holds without one (L1, L6 to L8). Pure: replies and times in, a verdict out. Runs in the
- * sidecar and in the simulation as it is. */
+/* The state of the leader lease: when a renewal is confirmed (L1), and how long the lease is held
+ * without one (L6 to L8). These functions do no I/O, so the sidecar and the simulation run the same
+ * code. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -8,48 +9,56 @@
 #include "base/instant.h"
 #include "base/limits.h"
 
-enum { LEASE_TTL_MIN_MS = 3000 }; /* no setting is shorter */
+enum { LEASE_TTL_MIN_MS = 3000 }; /* the shortest allowed ttl */
 
-/* What a renewal without the key has shown: the lease lived when the keepalive was answered. */
+/* The result of a renewal by a member that does not own the leader key. It proves that the lease
+ * was alive when the keepalive was answered. */
 struct lease_proof {
-    struct mono sent; /* of the keepalive */
-    int64_t ttl_ms;   /* 0: none was made */
-    uint64_t term;    /* of all its replies */
+    struct mono sent; /* when the keepalive was sent */
+    int64_t ttl_ms;   /* 0: there was no such renewal */
+    uint64_t term;    /* raft term of all its replies */
     uint64_t member_id;
 };
 
-/* Our claim on the leader key. */
+/* This process's lease and its ownership of the leader key. */
 struct lease {
-    int64_t id; /* of etcd; 0: none granted */
+    int64_t id; /* etcd lease ID; 0: none granted */
     int64_t ttl_ms;
     bool owns_key;           /* the key was created or adopted by this process and not released */
-    int64_t create_revision; /* of the key that we own */
-    int64_t mod_revision;    /* of our last write of it */
-    bool held_once;          /* a renewal has counted since owns_key */
-    struct mono held_until;  /* never later than send time + ttl; meaningful with held_once */
-    int64_t held_ms;         /* the ttl that held_until was counted with; 0: ttl_ms */
+    int64_t create_revision; /* create_revision of the owned leader key */
+    int64_t mod_revision;    /* revision of this process's last write to the key */
+    bool held_once;          /* a renewal was confirmed since the key was acquired */
+    struct mono held_until;  /* at most send time + ttl; valid if held_once */
+    int64_t held_ms;         /* the ttl used to compute held_until; 0: ttl_ms */
 
-    struct mono promised_until; /* L6: every member of /failsafe has promised not to race before;
-                                   0: nobody was asked */
-    bool inherited; /* adopted, and no renewal has counted since: held_until may stand on promises
-                       that the former process was given */
-    bool keyless;   /* the key vanished while nobody else may take it (L6, L8): still held, to be
-                      taken anew */
-    bool lifted;   /* L8: Postgres runs without a deadline, on the guard's word: held without end */
-    int64_t tried; /* the last lease under which this process sent a taking of the key; 0: none */
-    struct lease_proof proof; /* of the last renewal without the key */
+    /* L6: every member in /failsafe has acknowledged that it will not enter the leader race before
+     * this time. 0 if there is no such acknowledgement. */
+    struct mono promised_until;
+    /* The key was adopted and no renewal has been confirmed since, so held_until may depend on
+     * failsafe acknowledgements that the previous sidecar process received. */
+    bool inherited;
+    /* The key has disappeared, but no other member may acquire it (L6, L8). The lease is still
+     * treated as held, and the key must be reacquired. */
+    bool keyless;
+    /* L8: the guard has confirmed that the fencing deadline is suspended, so the lease is treated
+     * as held indefinitely. */
+    bool lifted;
+    /* ID of the last lease under which this process tried to acquire the key; 0: none. */
+    int64_t tried;
+    struct lease_proof proof; /* from the last renewal made without the key */
 };
 
-/* One renewal sequence on one endpoint: a read, a keepalive, a read or transaction of the key. */
+/* The result of one renewal on one endpoint: a read, a keepalive, and then a read of the leader key
+ * or a transaction on it. */
 struct lease_renewal {
-    bool complete;        /* all three were answered, by the same endpoint */
+    bool complete;        /* the same etcd member answered all three requests */
     struct mono sent;     /* CLOCK_BOOTTIME, taken before the keepalive was sent */
     uint64_t term_before; /* raft_term of the last reply before the keepalive */
     uint64_t term_keepalive;
     uint64_t term_read;
-    uint64_t member_id;      /* who answered all three */
+    uint64_t member_id;      /* the etcd member that answered */
     int64_t keepalive_ttl_s; /* <= 0: the lease is gone */
-    int64_t traced_ms;       /* L7: what its trace told of the ttl; 0: it left none */
+    int64_t traced_ms; /* L7: the ttl published in its renewal record; 0: no record was written */
     bool key_exists;
     int64_t key_lease;
     int64_t key_create_revision;
@@ -57,75 +66,83 @@ struct lease_renewal {
 };
 
 enum lease_verdict {
-    LEASE_COUNTS,     /* held_until has moved */
-    LEASE_NO_ANSWER,  /* incomplete: try again */
-    LEASE_TERM_MOVED, /* the terms differ: an election; try again */
-    LEASE_LATE,       /* the previous renewal did not hold any more when this one was sent */
+    LEASE_COUNTS,     /* the renewal is confirmed */
+    LEASE_NO_ANSWER,  /* the sequence is incomplete; retry */
+    LEASE_TERM_MOVED, /* the raft term changed during the sequence; retry */
+    LEASE_LATE,       /* the previous renewal had expired when this one was sent */
     LEASE_GONE,       /* the lease has expired in etcd */
-    LEASE_KEY_LOST,   /* the key is gone, or is not ours */
+    LEASE_KEY_LOST,   /* the key is gone, or this process does not own it */
     LEASE_VERDICT_MAX
 };
 
-/* L1. Applies a renewal to the lease. LEASE_COUNTS moves held_until forward (it never goes back);
- * LEASE_KEY_LOST clears owns_key and nothing else: from then on the lease does not hold and nothing
- * counts until the owner has created or adopted a key again, which sets owns_key, the revisions and
- * held_once = false. Every other verdict leaves the lease as it is. The owner must drop sequences that
- * were under way when it released, created or adopted the key. */
+/* Applies a renewal to the lease (L1). On LEASE_COUNTS, held_until moves forward, never back. On
+ * LEASE_KEY_LOST, owns_key is cleared, and no renewal is confirmed until the key is acquired or
+ * adopted again; meanwhile the lease is held only as L6 and L8 allow. Other verdicts change
+ * nothing. The caller must discard renewals that were in progress when it released, acquired or
+ * adopted the key. */
 enum lease_verdict lease_apply(struct lease *lease, const struct lease_renewal *renewal);
-/* The same where there is no key to hold: only the lease is kept alive, and the proof noted. A member
- * that answers from an older term is not believed. */
+/* Like lease_apply, for a member that does not own the key: a confirmed renewal is only recorded in
+ * `proof`. The renewal is rejected if the raft terms of its replies differ. */
 enum lease_verdict lease_prove(struct lease *lease, const struct lease_renewal *renewal);
 const char *lease_verdict_name(enum lease_verdict verdict);
 
-/* The transaction that has created the key under our lease. It is "a transaction on the key" itself: as
- * the last reply of a renewal whose keepalive was sent before (L1), it makes the lease hold until that
- * keepalive + ttl, if term and member are those of the proof and half of the ttl is left. Else a renewal
- * has to come first. A key that is taken anew goes on where the former one was held (L6, L8). */
+/* The reply to the transaction that created the leader key under this lease. Together with the
+ * keepalive in `proof`, it is a complete renewal (L1) if the raft term and the etcd member match
+ * and at least half of the ttl remains. The lease is then held until that keepalive's send time +
+ * ttl; otherwise another renewal is needed first. A reacquired key keeps the previous held_until
+ * (L6, L8). */
 struct lease_taken {
     int64_t revision;
-    struct mono now; /* when its reply came */
-    uint64_t term;   /* of its reply; 0: not known */
+    struct mono now; /* when the reply arrived */
+    uint64_t term;   /* raft term of the reply; 0: not known */
     uint64_t member_id;
 };
 void lease_take(struct lease *lease, const struct lease_taken *taken);
 
-/* Does the lease hold at `now`? */
+/* Returns true if the lease is held at `now`. */
 bool lease_holds(const struct lease *lease, struct mono now);
-/* L6: a round that every member of /failsafe has accepted. The lease is held until `sent` + ttl,
- * where `sent` is the instant before the first request left. Counts only, as a renewal does, if the
- * lease still held at `sent`; false: it did not. `ttl_ms` is what the members were told. */
+/* L6: records a failsafe round that every member in /failsafe has acknowledged. The lease is then
+ * held until `sent` + `ttl_ms`, where `sent` was taken before the first request and `ttl_ms` is the
+ * value sent to the members. Returns false and changes nothing if the lease was no longer held at
+ * `sent`, or if the fencing deadline is suspended. */
 bool lease_promised(struct lease *lease, struct mono sent, int64_t ttl_ms);
-/* Is it the promises, and not a renewal, that held_until stands on? */
+/* Returns true if held_until comes from a failsafe round rather than from a renewal. */
 bool lease_by_promise(const struct lease *lease);
-/* The id is gone, or not to be used any more. What does not hang on it stays: the promises of the
- * others, and a lift. */
+/* Resets the lease when its ID has expired or must not be used again. Failsafe acknowledgements and
+ * a suspension of the fencing deadline do not depend on the ID, and are kept. */
 void lease_forget_id(struct lease *lease);
-/* Milliseconds left; 0 when it does not hold; INT32_MAX under a lift. */
+/* Returns the milliseconds left: 0 if the lease is not held, INT32_MAX while fencing is
+ * suspended. */
 int64_t lease_left_ms(const struct lease *lease, struct mono now);
 
-/* The ttl that the present holding goes by. One that was changed comes into force with a renewal: until
- * then a longer one must not make a healthy holding look as if it ran out, nor a shorter one be missed. */
+/* Returns the ttl that currently applies. A raised ttl applies only from the next confirmed
+ * renewal, because it would make a healthy lease look nearly expired. A lowered ttl applies at
+ * once. */
 int64_t lease_length_ms(const struct lease *lease);
 
-/* L7: what the trace of a renewal tells, in seconds: nothing that holds at `now`, or is renewed with this trace,
- * lasts for longer from now: the lease's length, or what is left of a longer holding from before. */
+/* L7: returns the ttl to publish in the renewal record, in seconds. It is an upper bound on how
+ * long the lease can be held from `now`: the lease's ttl, or the remainder of a longer one from
+ * before ttl was lowered. */
 int64_t lease_trace_s(const struct lease *lease, struct mono now);
 
-/* L3: what the guard keeps back. max(250 ms, 2 % of ttl), 1 s where the container has a CPU limit. */
+/* L3: returns how long before the end of the lease the guard kills PostgreSQL. The margin is 2% of
+ * the ttl, but at least 250 ms, or 1 s if the container has a CPU limit. */
 int64_t lease_margin_ms(int64_t ttl_ms, bool cpu_limited);
-/* L2: an orderly demotion begins when less than this is left: margin + max(1 s, ttl/10). */
+/* L2: a graceful demotion begins when less than this remains: the margin + max(1 s, ttl/10). */
 int64_t lease_demote_ms(const struct lease *lease, bool cpu_limited);
 
-/* L7: may the key, seen absent, be taken? The holder record is absent, marked as released, names our
- * own lease, or its lease is known to be gone. What L8 says of `lifted` is asked elsewhere. */
+/* The holder record (L7). lease_may_take() allows an absent leader key to be acquired if the record
+ * is absent, is flagged as released, names this member's own lease, or names a lease that is known
+ * to be gone. The caller checks for suspended fencing (L8) separately. */
 struct lease_holder {
     bool exists;
     int64_t lease_id;
     bool released;
     bool lease_gone; /* LeaseTimeToLive answered -1 */
-    bool lifted;     /* L8: the holder may run without a deadline, and has not said that the pause
-                             is over */
-    char name[LIMIT_NAME]; /* the holder's; "" not told */
-    int64_t mod_revision;  /* compared by the transaction that takes the key */
+    /* L8: the holder may be running without a fencing deadline, and has not yet recorded the end of
+     * the pause. */
+    bool lifted;
+    char name[LIMIT_NAME]; /* the holder's member name; "" if not recorded */
+    int64_t mod_revision;  /* compared by the transaction that acquires the key */
 };
 bool lease_may_take(const struct lease_holder *holder, int64_t own_lease_id);

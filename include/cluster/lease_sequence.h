@@ -1,7 +1,7 @@
 #pragma once
-/* L1: the requests of one renewal, in order, and what their replies add up to. "The last reply before the
- * keepalive, the keepalive's and the read's carry the same raft_term from the same endpoint." An address
- * may lead to several etcd members, so "the same endpoint" means the member ID in the replies. */
+/* The state machine of one lease renewal. L1 requires that the last reply before the keepalive, the
+ * keepalive's reply and the read's reply come from one endpoint and have the same raft_term. One
+ * address may lead to several etcd members, so the member IDs in the replies are compared. */
 #include <stdint.h>
 
 #include "cluster/lease.h"
@@ -11,23 +11,23 @@ enum lease_stage {
     LEASE_KEEP_ALIVE,
     LEASE_READ_KEY, /* a linearizable read of the leader key, or a transaction on it */
     LEASE_COMPLETE,
-    LEASE_OTHER_MEMBER, /* another member replied: nothing can be concluded */
+    LEASE_OTHER_MEMBER, /* a different etcd member replied, so the renewal is invalid */
 };
 
 struct lease_sequence {
     enum lease_stage stage;
-    struct lease_renewal renewal; /* the caller adds traced_ms and the key */
+    struct lease_renewal renewal; /* the caller fills in the key and the published ttl */
 };
 
 struct lease_reply {
     uint64_t member_id;
     uint64_t term;
-    struct mono sent; /* keepalive: taken before it was sent */
-    int64_t ttl_s;    /* keepalive */
+    struct mono sent; /* keepalive only: taken before it was sent */
+    int64_t ttl_s;    /* keepalive only */
 };
 
-/* `member_id`, `term`: of the endpoint's last reply, which then takes the place of the first read; 0: not
- * known. */
+/* `member_id` and `term` come from the endpoint's last reply, or are 0 if unknown. If both are
+ * known, the first read is skipped. */
 struct lease_sequence lease_sequence_begin(uint64_t member_id, uint64_t term);
-/* Takes the reply to the request of the current stage, and moves to the next stage. */
+/* Records the reply to the current stage's request, and advances to the next stage. */
 void lease_sequence_reply(struct lease_sequence *sequence, const struct lease_reply *reply);

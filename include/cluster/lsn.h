@@ -9,7 +9,7 @@ typedef uint64_t lsn_t;
 
 enum { LSN_TEXT_MAX = 20 };
 
-/* "16/B374D848" to a position; false on anything else. */
+/* Parses a position such as "16/B374D848". Returns false if the text is malformed. */
 bool lsn_parse(const char *text, lsn_t *ret_lsn);
-/* The text form, in the caller's buffer, which is returned. */
+/* Formats the position into `buffer` and returns `buffer`. */
 const char *lsn_format(lsn_t lsn, char buffer[LSN_TEXT_MAX]);

@@ -1,6 +1,6 @@
 #pragma once
-/* A data member as its key in the store tells it (patroni-compat 3.4); the wire form is in
- * cluster/member_json.h. */
+/* A data member as described by its etcd key, which is compatible with Patroni's. The JSON format
+ * is in cluster/member_json.h. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -8,7 +8,7 @@
 #include "cluster/lsn.h"
 #include "cluster/tags.h"
 
-/* Postgres as the member publishes it: Patroni's state texts and metric numbers. */
+/* The published states of PostgreSQL. Their names and metric numbers are Patroni's. */
 #define MEMBER_STATES(X)                                                                           \
     X(INITDB, "initializing new cluster")                                                          \
     X(INITDB_FAILED, "initdb failed")                                                              \
@@ -61,13 +61,15 @@ struct member {
     struct tags tags;
 };
 
-const char *member_state_name(enum member_state state);     /* "unknown" for UNKNOWN */
-enum member_state member_state_from_name(const char *name); /* UNKNOWN when not one */
+const char *member_state_name(enum member_state state); /* "unknown" for UNKNOWN */
+/* MEMBER_STATE_UNKNOWN if not recognized. */
+enum member_state member_state_from_name(const char *name);
 const char *member_role_name(enum member_role role);
-enum member_role member_role_from_name(const char *name); /* UNINITIALIZED when not one */
-/* The role of a leader that the other members can follow: primary or standby leader. */
+/* MEMBER_ROLE_UNINITIALIZED if not recognized. */
+enum member_role member_role_from_name(const char *name);
+/* Returns true for a role that the other members can follow: primary or standby leader. */
 bool member_role_leads(enum member_role role);
 
-/* The physical slot of a member (patroni-compat 1.9): lower case, '-' and '.' become '_', anything
- * else u%04d, cut at 63. */
+/* Derives a member's physical slot name as Patroni does: letters are lowercased, '-' and '.' become
+ * '_', other invalid characters become u%04d, and the result is truncated to 63 bytes. */
 void member_slot_name(const char *member, char ret_slot[LIMIT_NAME]);

@@ -1,16 +1,16 @@
 #pragma once
-/* The key members/<name> (patroni-compat 3.4). */
+/* The JSON format of the key members/<name>, which is compatible with Patroni's. */
 #include <jansson.h>
 #include <stddef.h>
 
 #include "base/err.h"
 #include "cluster/member.h"
 
-/* The value of the key `members/<name>`; the old URL form is read too. Unknown keys are ignored.
- * Errors: ERR_PROTOCOL, ERR_LIMIT; the text names the member. */
+/* Parses the key's value, which may also be in Patroni's old URL format. Unknown JSON keys are
+ * ignored. Errors: ERR_PROTOCOL, ERR_LIMIT; the message names the member. */
 enum err_code member_from_json(const char *name, const char *bytes, size_t len,
                                struct member *ret_member, struct err *err);
-/* New reference; write it with json_write. `extras` (object, borrowed, may be NULL) holds what struct
- * member does not: proxy_url, pending_restart_reason, scheduled_restart, a replication_state other
- * than streaming; it comes last. */
+/* Returns a new reference, to be written with json_write. `extras` is a borrowed object or NULL. It
+ * is appended last, and holds the keys that struct member lacks: proxy_url, pending_restart_reason,
+ * scheduled_restart, and a replication_state other than streaming. */
 json_t *member_to_json(const struct member *member, const json_t *extras);

@@ -1,6 +1,6 @@
 #pragma once
-/* What a data member tells connection poolers about itself (design part 6, "Poolers"). The wire form
- * is in cluster/pooler_json.h. */
+/* The state that a data member reports to connection poolers (P1, P2). The JSON format is in
+ * cluster/pooler_json.h. */
 #include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
@@ -11,8 +11,8 @@
 #define POOLER_LOOKUP POOLER_ROLE ".credentials"
 
 enum {
-    POOLER_POLL_MS = 3000, /* a member answers a poll after this long even without news */
-    /* A registration, and a member's report, count for this long. */
+    POOLER_POLL_MS = 3000, /* a long poll returns after this time even without a change */
+    /* A pooler's registration and a member's report are valid for this long. */
     POOLER_FRESH_MS = POOLER_POLL_MS + 2000,
 };
 

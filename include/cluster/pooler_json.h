@@ -10,16 +10,16 @@
 struct pooler_member {
     char name[LIMIT_NAME];
     char api_url[LIMIT_URL];
-    char address[LIMIT_NAME]; /* that it streams from, as the primary sees it; "" if not known */
+    char address[LIMIT_NAME]; /* its replication address as the primary sees it; "" if not known */
 };
 
 struct pooler_answer {
-    char tag[LIMIT_NAME]; /* changes with the rest; a poll that names it waits for that */
+    char tag[LIMIT_NAME]; /* like an ETag: a poll that sends it waits until the answer changes */
     char scope[LIMIT_URL];
     char name[LIMIT_NAME];
     char api_url[LIMIT_URL];
     char conn_url[LIMIT_URL];
-    char database[LIMIT_NAME]; /* that holds POOLER_LOOKUP */
+    char database[LIMIT_NAME]; /* the database that contains POOLER_LOOKUP */
     bool login_ready;          /* this primary has set up POOLER_ROLE */
     bool verified_tls;         /* the members verify PostgreSQL's certificate */
     struct pooler_report report;

@@ -1,5 +1,5 @@
 #pragma once
-/* The key status: {"optime":int,"slots":{"slot":int,…},"retain_slots":["slot",…]}. */
+/* The /status key: {"optime":int,"slots":{"slot":int,…},"retain_slots":["slot",…]}. */
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -13,7 +13,7 @@ struct slot_position {
     lsn_t lsn;
 };
 
-/* Owns its lists, which are never cut; all zero is empty. */
+/* The struct owns its lists, which have no size limit. A zeroed struct is empty. */
 struct status {
     lsn_t optime; /* the primary's flush position; LSN_NONE when not known */
     size_t n_slots, slots_room;
@@ -33,8 +33,8 @@ lsn_t status_slot_position(const struct status *status, const char *name);
 void status_add_slot(struct status *status, const char *name, lsn_t lsn);
 void status_add_retained(struct status *status, const char *name);
 
-/* The object "slots" alone, as POST /failsafe carries it. Reading replaces the positions; writing returns a
- * new reference. */
+/* These convert only the "slots" object, as sent in POST /failsafe. The first replaces the slot
+ * positions, and the second returns a new reference. */
 struct json_t;
 void status_slots_from_json(const struct json_t *slots, struct status *status);
 struct json_t *status_slots_to_json(const struct status *status);
@@ -43,5 +43,5 @@ struct json_t *status_slots_to_json(const struct status *status);
  * Errors: ERR_PROTOCOL. */
 enum err_code status_from_json(const char *bytes, size_t len, struct status *status,
                                struct err *err);
-/* Empty slots and retain_slots are left out. */
+/* Empty "slots" and "retain_slots" are omitted. */
 void status_write(struct text *to, const struct status *status);

@@ -1,5 +1,5 @@
 #pragma once
-/* The key sync: {"leader":text|null,"quorum":int,"sync_standby":"a,b"|null}. */
+/* The JSON format of the /sync key: {"leader":text|null,"quorum":int,"sync_standby":"a,b"|null}. */
 #include <stddef.h>
 #include <stdint.h>
 
@@ -7,9 +7,10 @@
 #include "base/text.h"
 #include "cluster/sync_state.h"
 
-/* `mod_revision` is the key's. Errors: ERR_PROTOCOL, ERR_LIMIT (a name or a member too many: leaving
- * one out could make somebody promote who lacks a commit, S1). */
+/* `mod_revision` is that of the key. Errors: ERR_PROTOCOL, or ERR_LIMIT for a name that is too long
+ * or too many standbys. Omitting one could allow the promotion of a member that lacks a commit
+ * (S1). */
 enum err_code sync_state_from_json(const char *bytes, size_t len, int64_t mod_revision,
                                    struct sync_state *ret_sync, struct err *err);
-/* Leader, quorum and standbys as Patroni writes them. */
+/* Writes the leader, quorum and standbys in Patroni's format. */
 void sync_state_write(struct text *to, const struct sync_state *sync);

@@ -1,6 +1,6 @@
 #pragma once
-/* A member's tags (patroni-compat 1.8). The built-in ones as values, everything as ordered pairs for
- * publication and for tag_* filters. */
+/* A member's tags, as in Patroni. Built-in tags are parsed into fields. All tags are also kept as
+ * ordered pairs, for publication and for the tag_* filters of the health checks. */
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -18,10 +18,10 @@ struct tags {
     bool noloadbalance;
     bool nostream;
     char replicatefrom[LIMIT_NAME]; /* a member's name; "": none */
-    int failover_priority;          /* 1 unless said */
-    int sync_priority;              /* 1 unless said */
+    int failover_priority;          /* default 1 */
+    int sync_priority;              /* default 1 */
     size_t n;
-    struct tag all[LIMIT_TAGS + 1]; /* as published: order kept, false built-ins left out */
+    struct tag all[LIMIT_TAGS + 1]; /* as published: in order, without false built-in tags */
 };
 
 struct tags tags_default(void);

@@ -1,6 +1,6 @@
 #pragma once
-/* Timeline histories, compared by content and never by number alone: two crashed promotions can give
- * two different timelines 2 (design part 6). */
+/* Timeline histories. They are compared by content, never by number alone, because two interrupted
+ * promotions can create different timelines with the same number. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -13,25 +13,26 @@ enum { TIMELINE_FILE_MAX = 1 << 24 }; /* bytes of a history file: about 300,000 
 
 struct timeline_entry {
     uint32_t tli;    /* a former timeline */
-    lsn_t switch_at; /* where it was left */
+    lsn_t switch_at; /* the position where that timeline ended */
 };
 
-/* A timeline and what it descends from, oldest first. tli 0: unknown. Switch points never decrease.
+/* A timeline and its ancestors, oldest first. `tli` is 0 if unknown. Switch points never decrease.
  *
- * Of more than LIMIT_TIMELINES entries it has the newest, which decide every comparison between members
- * that parted fewer promotions ago; see timeline_comparable(). */
+ * Only the newest LIMIT_TIMELINES entries are kept. They suffice to compare members that diverged
+ * fewer promotions ago; see timeline_comparable(). */
 struct timeline {
     uint32_t tli;
     uint32_t n;
     struct timeline_entry entries[LIMIT_TIMELINES];
-    bool targeted; /* by its file, it began at a recovery target, which no failover does */
+    /* Its history file shows that it began at a recovery target, not at a failover. */
+    bool targeted;
 };
 
-/* The content of `<tli>.history` (PostgreSQL's format). Timeline 1 has no file: text "" is fine.
- * Errors: ERR_PROTOCOL (not such a file). */
+/* Parses PostgreSQL's `<tli>.history` file. Timeline 1 has no file; pass "". Errors: ERR_PROTOCOL
+ * if the file is malformed. */
 enum err_code timeline_parse(uint32_t tli, const char *text, struct timeline *ret, struct err *err);
 
-/* One line of that file, as it is written. False for a comment, a blank line or anything else. */
+/* Parses one line of that file, without adjusting it. Returns false if the line is not an entry. */
 bool timeline_parse_line(const char *line, struct timeline_entry *ret);
 
 /* A recovery that follows timeline 2 but reaches its target on timeline 1 writes decreasing switch
@@ -39,22 +40,22 @@ bool timeline_parse_line(const char *line, struct timeline_entry *ret);
  * 2. This lowers each switch point to where the WAL really left; timeline_parse() has done so. */
 void timeline_settle(struct timeline_entry *entries, size_t n);
 
-/* False if the entries do not reach back to a common ancestor. A negative answer of the functions below
- * is then no evidence of divergence. */
+/* Returns false if the entries do not reach back to a common ancestor. A negative result from the
+ * functions below is then no evidence of divergence. */
 bool timeline_comparable(const struct timeline *a, const struct timeline *b);
 
-/* Is the position (`point`, `lsn`) on the way that leads to `timeline`? True when point's own history
- * is a prefix of it and, where `timeline` left point->tli, it did so at `lsn` or later. Nothing is
- * said about how far `timeline` itself has got. */
+/* Returns true if position `lsn` on timeline `point` is part of the history of `timeline`. The
+ * history of `point` must be a prefix of it, and any switch away from point->tli must be at `lsn`
+ * or later. This does not check how far WAL on `timeline` itself extends. */
 bool timeline_contains(const struct timeline *timeline, const struct timeline *point, lsn_t lsn);
 
-/* Same number and same content. */
+/* Returns true if both the number and the history are equal. */
 bool timeline_equal(const struct timeline *a, const struct timeline *b);
 
-/* Where two histories part: the last position common to both; LSN_NONE when they have nothing in
- * common; MAX when one is the other. */
+/* Returns the last position common to both histories: LSN_NONE if they have nothing in common, and
+ * UINT64_MAX if they are equal. */
 lsn_t timeline_divergence(const struct timeline *a, const struct timeline *b);
 
-/* Total order for candidates (design part 4): the longer history wins when it contains the other's
- * fork, else the larger number, else the later last switch. <0, 0, >0. */
+/* A total order for the leader race. The higher timeline number wins, which a descendant always
+ * has, then the later last switch. Returns <0, 0 or >0, like strcmp. */
 int timeline_cmp(const struct timeline *a, const struct timeline *b);

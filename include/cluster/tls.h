@@ -1,13 +1,13 @@
 #pragma once
-/* How far a member has come in turning TLS on (docs/tls.md). Members publish it in their keys. */
+/* A member's progress in enabling TLS (docs/tls.md). Members publish it in their etcd keys. */
 #include <stdbool.h>
 
-/* In order. A member never goes back from VERIFIED or ON. */
+/* The stages, in order. A member never goes back from VERIFIED or ON. */
 enum tls_stage {
     TLS_STAGE_NONE,     /* no pgvigil.tls section, or an older version */
     TLS_STAGE_PLAIN,    /* it has certificates but is not asked, or not able, to turn TLS on */
     TLS_STAGE_OFFERED,  /* PostgreSQL and etcd accept TLS as well as plaintext */
-    TLS_STAGE_VERIFIED, /* replication verifies the server; etcd may switch */
+    TLS_STAGE_VERIFIED, /* replication verifies the server; etcd may switch to TLS */
     TLS_STAGE_ON,       /* etcd and replication refuse plaintext */
 };
 

@@ -4,14 +4,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-static uint64_t segments_per_id(uint64_t segment_size)
+static uint64_t segments_per_xlog_id(uint64_t segment_size)
 {
     return (UINT64_C(1) << 32) / segment_size;
 }
 
 const char *wal_file_name(struct wal_file file, uint64_t segment_size, char ret_name[WAL_NAME_MAX])
 {
-    uint64_t per_id = segments_per_id(segment_size);
+    uint64_t per_id = segments_per_xlog_id(segment_size);
     if (file.segment == WAL_HISTORY)
         (void)snprintf(ret_name, WAL_NAME_MAX, "%08X.history", file.tli);
     else
@@ -20,11 +20,11 @@ const char *wal_file_name(struct wal_file file, uint64_t segment_size, char ret_
     return ret_name;
 }
 
-static uint32_t hex_word(const char *text)
+static uint32_t parse_hex32(const char *text)
 {
-    char word[9] = "";
-    memcpy(word, text, 8);
-    return (uint32_t)strtoul(word, NULL, 16);
+    char hex[9] = "";
+    memcpy(hex, text, 8);
+    return (uint32_t)strtoul(hex, NULL, 16);
 }
 
 bool wal_file_parse(const char *name, uint64_t segment_size, struct wal_file *ret_file)
@@ -34,10 +34,10 @@ bool wal_file_parse(const char *name, uint64_t segment_size, struct wal_file *re
         ret_file->segment = WAL_HISTORY;
     else if (digits == 24 && name[digits] == '\0')
         ret_file->segment =
-            hex_word(name + 8) * segments_per_id(segment_size) + hex_word(name + 16);
+            parse_hex32(name + 8) * segments_per_xlog_id(segment_size) + parse_hex32(name + 16);
     else
         return false;
-    ret_file->tli = hex_word(name);
+    ret_file->tli = parse_hex32(name);
     return true;
 }
 

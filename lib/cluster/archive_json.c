@@ -4,7 +4,7 @@
 
 #include "json/json.h"
 
-static uint64_t number(const json_t *json)
+static uint64_t json_to_uint64(const json_t *json)
 {
     return (uint64_t)json_integer_value(json);
 }
@@ -13,17 +13,18 @@ struct archive_ledger ledger_from_json(const char *text)
 {
     auto_json json_t *json = json_loads(text, 0, NULL);
     struct archive_ledger ledger = {
-        .tli = (uint32_t)number(json_object_get(json, "timeline")),
-        .since = number(json_object_get(json, "since")),
-        .next = number(json_object_get(json, "next")),
+        .tli = (uint32_t)json_to_uint64(json_object_get(json, "timeline")),
+        .since = json_to_uint64(json_object_get(json, "since")),
+        .next = json_to_uint64(json_object_get(json, "next")),
         .history_pending = json_object_get(json, "history_pending") == json_true(),
-        .untracked = (uint32_t)number(json_object_get(json, "untracked")),
-        .foreign = (uint32_t)number(json_object_get(json, "foreign")),
+        .untracked = (uint32_t)json_to_uint64(json_object_get(json, "untracked")),
+        .foreign = (uint32_t)json_to_uint64(json_object_get(json, "foreign")),
     };
     for (size_t i = 0; i < ARCHIVE_RANGES_MAX; i++) {
         const json_t *row = json_array_get(json_object_get(json, "pending"), i);
-        struct wal_range range = { (uint32_t)number(json_array_get(row, 0)),
-                                   number(json_array_get(row, 1)), number(json_array_get(row, 2)) };
+        struct wal_range range = { (uint32_t)json_to_uint64(json_array_get(row, 0)),
+                                   json_to_uint64(json_array_get(row, 1)),
+                                   json_to_uint64(json_array_get(row, 2)) };
         if (range.from < range.to)
             ledger.pending[ledger.n++] = range;
     }
@@ -51,8 +52,8 @@ struct archive_report archive_report_from_json(const char *text)
 {
     auto_json json_t *json = json_loads(text, 0, NULL);
     return (struct archive_report){
-        .tli = (uint32_t)number(json_object_get(json, "timeline")),
-        .next = number(json_object_get(json, "next")),
+        .tli = (uint32_t)json_to_uint64(json_object_get(json, "timeline")),
+        .next = json_to_uint64(json_object_get(json, "next")),
         .busy = json_object_get(json, "busy") == json_true(),
     };
 }

@@ -8,9 +8,9 @@
 #include "json_kind.h"
 #include "json/json.h"
 
-static bool as_entry(const json_t *pair, struct timeline_entry *ret)
+static bool parse_timeline_entry(const json_t *pair, struct timeline_entry *ret)
 {
-    const json_t *tli = json_array_get(pair, 0); /* NULL where pair is no array */
+    const json_t *tli = json_array_get(pair, 0); /* NULL if `pair` is not an array */
     const json_t *lsn = json_array_get(pair, 1);
     if (json_array_size(pair) != 2 || !is_count(tli) || !is_count(lsn))
         return false;
@@ -22,8 +22,8 @@ static bool as_entry(const json_t *pair, struct timeline_entry *ret)
     return true;
 }
 
-/* Timelines and switch points only grow, and end below the timeline itself. */
-static bool in_order(const struct timeline *timeline)
+/* Timeline IDs must increase and stay below the timeline's own; switch points must not decrease. */
+static bool history_is_ordered(const struct timeline *timeline)
 {
     for (uint32_t i = 0; i < timeline->n; i++) {
         const struct timeline_entry *entry = &timeline->entries[i];
@@ -50,11 +50,11 @@ static enum err_code read_timeline(struct json_reader reader, struct timeline *t
     timeline->tli = (uint32_t)tli;
     size_t n = json_array_size(history);
     for (size_t i = n > LIMIT_TIMELINES ? n - LIMIT_TIMELINES : 0; i < n; i++) {
-        if (!as_entry(json_array_get(history, i), &timeline->entries[timeline->n]))
+        if (!parse_timeline_entry(json_array_get(history, i), &timeline->entries[timeline->n]))
             return err_set(err, ERR_PROTOCOL, "%s: history: not [timeline, lsn]", reader.name);
         timeline->n++;
     }
-    if (!in_order(timeline))
+    if (!history_is_ordered(timeline))
         return err_set(err, ERR_PROTOCOL, "%s: history: out of order", reader.name);
     return ERR_OK;
 }

@@ -6,13 +6,14 @@
 #include "base/mem.h"
 #include "base/url.h"
 
-static const char *text_of(const json_t *object, const char *key)
+static const char *get_string(const json_t *object, const char *key)
 {
     const char *text = json_string_value(json_object_get(object, key));
     return text != NULL ? text : "";
 }
 
-/* "postgres://host:port/db", "postgres://[::1]:port/db" */
+/* Adds the host and port of a URL such as "postgres://host:port/db" or
+ * "postgres://[::1]:port/db". */
 static void add_address(json_t *entry, const char *conn_url)
 {
     struct url url;
@@ -23,11 +24,12 @@ static void add_address(json_t *entry, const char *conn_url)
         json_object_set_new(entry, "port", json_integer(url.port));
 }
 
-static const char *role_of(const struct cluster_facts *facts, const char *name,
-                           const json_t *member)
+static const char *published_role(const struct cluster_facts *facts, const char *name,
+                                  const json_t *member)
 {
     if (strcmp(facts->leader, name) == 0)
-        return strcmp(text_of(member, "role"), "standby_leader") == 0 ? "standby_leader" : "leader";
+        return strcmp(get_string(member, "role"), "standby_leader") == 0 ? "standby_leader"
+                                                                         : "leader";
     bool sync = facts->sync != NULL && sync_in_force(facts->sync) &&
                 names_has(&facts->sync->standbys, name);
     if (!sync)
@@ -35,7 +37,7 @@ static const char *role_of(const struct cluster_facts *facts, const char *name,
     return facts->quorum_mode || facts->sync->quorum > 0 ? "quorum_standby" : "sync_standby";
 }
 
-/* LSN as text and the bytes behind the leader, or "unknown" for both. */
+/* Adds the LSN as text and its lag behind the leader in bytes, or "unknown" for both. */
 static void add_position(json_t *entry, const char *lsn_key, const char *lag_key,
                          const json_t *position, lsn_t optime)
 {
@@ -57,16 +59,16 @@ json_t *cluster_member_json(const struct cluster_facts *facts, const char *name,
     static const char *const copied[] = { "timeline", "pending_restart", "pending_restart_reason",
                                           "scheduled_restart", "tags" };
     json_t *entry = json_object();
-    const char *role = role_of(facts, name, member);
+    const char *role = published_role(facts, name, member);
     bool leader = strcmp(role, "leader") == 0;
-    const char *state = leader ? "" : text_of(member, "replication_state");
+    const char *state = leader ? "" : get_string(member, "replication_state");
     json_object_set_new(entry, "name", json_string(name));
     json_object_set_new(entry, "role", json_string(role));
     json_object_set_new(entry, "state",
-                        json_string(state[0] != '\0' ? state : text_of(member, "state")));
+                        json_string(state[0] != '\0' ? state : get_string(member, "state")));
     if (json_object_get(member, "api_url") != NULL)
         json_object_set(entry, "api_url", json_object_get(member, "api_url"));
-    add_address(entry, text_of(member, "conn_url"));
+    add_address(entry, get_string(member, "conn_url"));
     for (size_t i = 0; i < sizeof(copied) / sizeof(copied[0]); i++)
         if (json_object_get(member, copied[i]) != NULL)
             json_object_set(entry, copied[i], json_object_get(member, copied[i]));
@@ -91,20 +93,20 @@ json_t *cluster_witness_json(const char *name, const json_t *witness)
 
 void cluster_add_schedule(json_t *cluster, const json_t *failover)
 {
-    if (text_of(failover, "scheduled_at")[0] == '\0')
+    if (get_string(failover, "scheduled_at")[0] == '\0')
         return;
     json_t *entry = json_object();
     json_object_set(entry, "at", json_object_get(failover, "scheduled_at"));
-    if (text_of(failover, "leader")[0] != '\0')
+    if (get_string(failover, "leader")[0] != '\0')
         json_object_set(entry, "from", json_object_get(failover, "leader"));
-    if (text_of(failover, "member")[0] != '\0')
+    if (get_string(failover, "member")[0] != '\0')
         json_object_set(entry, "to", json_object_get(failover, "member"));
     json_object_set_new(cluster, "scheduled_switchover", entry);
 }
 
-static int by_name(const void *a, const void *b)
+static int compare_member_names(const void *a, const void *b)
 {
-    return strcmp(text_of(*(json_t *const *)a, "name"), text_of(*(json_t *const *)b, "name"));
+    return strcmp(get_string(*(json_t *const *)a, "name"), get_string(*(json_t *const *)b, "name"));
 }
 
 void cluster_sort_members(json_t *members)
@@ -113,7 +115,7 @@ void cluster_sort_members(json_t *members)
     json_t **sorted = mem_array(n + 1, sizeof(sorted[0]));
     for (size_t i = 0; i < n; i++)
         sorted[i] = json_incref(json_array_get(members, i));
-    qsort(sorted, n, sizeof(sorted[0]), by_name);
+    qsort(sorted, n, sizeof(sorted[0]), compare_member_names);
     json_array_clear(members);
     for (size_t i = 0; i < n; i++)
         json_array_append_new(members, sorted[i]);

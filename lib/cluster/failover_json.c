@@ -6,15 +6,15 @@
 #include "cluster/keys.h"
 #include "json/json.h"
 
-static enum err_code read_name(const char *what, const char *name, char ret_name[LIMIT_NAME],
+static enum err_code read_name(const char *key, const char *name, char ret_name[LIMIT_NAME],
                                struct err *err)
 {
     if (!text_copy(ret_name, LIMIT_NAME, name))
-        return err_set(err, ERR_LIMIT, "failover: %s: longer than %d bytes", what, LIMIT_NAME - 1);
+        return err_set(err, ERR_LIMIT, "failover: %s: longer than %d bytes", key, LIMIT_NAME - 1);
     return ERR_OK;
 }
 
-/* A schedule that cannot be read must not become "now". */
+/* An invalid schedule is an error, so that it is not mistaken for an immediate request. */
 static enum err_code read_schedule(struct failover *failover, const char *text, struct err *err)
 {
     if (text[0] == '\0')
@@ -45,7 +45,7 @@ static enum err_code read_object(const json_t *object, struct failover *failover
     return code;
 }
 
-/* `leader:candidate`; either may be empty. */
+/* Parses the old format `leader:candidate`, in which either name may be empty. */
 static enum err_code read_pair(char *text, struct failover *failover, struct err *err)
 {
     char *colon = strchr(text, ':');

@@ -9,8 +9,8 @@
 #include "json_kind.h"
 #include "json/json.h"
 
-/* The newest are kept when there are too many. */
-static struct history_entry *push(struct history *history)
+/* Appends a zeroed entry, dropping the oldest if the history is full. */
+static struct history_entry *append_entry(struct history *history)
 {
     if (history->n == LIMIT_TIMELINES) {
         memmove(&history->entries[0], &history->entries[1],
@@ -22,7 +22,7 @@ static struct history_entry *push(struct history *history)
     return entry;
 }
 
-/* The free text after timeline and position in one line of the file. */
+/* Copies the free text that follows the timeline and position in a line of a history file. */
 static void copy_reason(const char *line, char ret_reason[LIMIT_REASON])
 {
     static const char blanks[] = " \t\r";
@@ -40,7 +40,7 @@ static void copy_reason(const char *line, char ret_reason[LIMIT_REASON])
     text_copy(ret_reason, LIMIT_REASON, reason);
 }
 
-static bool is_entry(const char *line)
+static bool is_entry_line(const char *line)
 {
     line += strspn(line, " \t\r");
     return *line != '\n' && *line != '#' && *line != '\0';
@@ -55,21 +55,21 @@ enum err_code history_from_file(uint32_t tli, const char *text, struct history *
         return code;
     ret_history->n = 0;
     for (const char *line = text; line != NULL;) {
-        if (is_entry(line))
-            copy_reason(line, push(ret_history)->reason);
+        if (is_entry_line(line))
+            copy_reason(line, append_entry(ret_history)->reason);
         line = strchr(line, '\n');
         if (line != NULL)
             line++;
     }
-    for (size_t i = 0; i < ret_history->n; i++) { /* both keep the newest */
+    for (size_t i = 0; i < ret_history->n; i++) { /* both arrays keep the newest entries */
         ret_history->entries[i].tli = timeline.entries[i].tli;
         ret_history->entries[i].lsn = timeline.entries[i].switch_at;
     }
     return ERR_OK;
 }
 
-static const struct history_entry *find_equal(const struct history *history,
-                                              const struct history_entry *entry)
+static const struct history_entry *find_equal_entry(const struct history *history,
+                                                    const struct history_entry *entry)
 {
     for (size_t i = 0; i < history->n; i++)
         if (history->entries[i].tli == entry->tli && history->entries[i].lsn == entry->lsn)
@@ -82,7 +82,7 @@ void history_merge(struct history *history, const struct history *old, const cha
 {
     for (size_t i = 0; i < history->n; i++) {
         struct history_entry *entry = &history->entries[i];
-        const struct history_entry *known = find_equal(old, entry);
+        const struct history_entry *known = find_equal_entry(old, entry);
         if (known != NULL) {
             memcpy(entry->at, known->at, sizeof(entry->at));
             memcpy(entry->leader, known->leader, sizeof(entry->leader));
@@ -97,7 +97,7 @@ void history_merge(struct history *history, const struct history *old, const cha
     }
 }
 
-/* For people: what is too long is cut, what is no text is left empty. */
+/* These columns are informational, so a long value is truncated and a non-string becomes "". */
 static void copy_text(const json_t *row, size_t column, char *ret_text, size_t size)
 {
     const char *text = json_string_value(json_array_get(row, column));
@@ -111,7 +111,7 @@ static enum err_code read_row(struct history *history, const json_t *row, struct
     if (!is_count(tli) || !is_count(lsn) || json_integer_value(tli) == 0 ||
         json_integer_value(tli) > UINT32_MAX)
         return err_set(err, ERR_PROTOCOL, "history: not [timeline, lsn, …]");
-    struct history_entry *entry = push(history);
+    struct history_entry *entry = append_entry(history);
     entry->tli = (uint32_t)json_integer_value(tli);
     entry->lsn = (lsn_t)json_integer_value(lsn);
     copy_text(row, 2, entry->reason, sizeof(entry->reason));
@@ -120,9 +120,10 @@ static enum err_code read_row(struct history *history, const json_t *row, struct
     return ERR_OK;
 }
 
-/* Where the newest LIMIT_TIMELINES rows begin; 0: there are no more than those. The key is read after
- * each change in etcd, and this costs far less than parsing all of it. */
-static size_t newest_rows(const char *bytes, size_t len)
+/* Returns the offset of the newest LIMIT_TIMELINES rows, or 0 if there are no more rows than that.
+ * The key is read after each change in etcd, and this scan is much cheaper than parsing all of
+ * it. */
+static size_t newest_rows_offset(const char *bytes, size_t len)
 {
     size_t begins[LIMIT_TIMELINES], rows = 0, depth = 0;
     bool quoted = false;
@@ -139,8 +140,8 @@ static size_t newest_rows(const char *bytes, size_t len)
     return rows > LIMIT_TIMELINES ? begins[rows % LIMIT_TIMELINES] : 0;
 }
 
-/* Patroni copies the history file as it is. */
-static void settle(struct history *history)
+/* Patroni copies the history file verbatim, so its switch points may decrease. */
+static void normalize_switch_points(struct history *history)
 {
     struct timeline_entry entries[LIMIT_TIMELINES];
     for (size_t i = 0; i < history->n; i++)
@@ -156,7 +157,7 @@ enum err_code history_from_json(const char *bytes, size_t len, struct history *r
     auto_json json_t *rows = NULL;
     auto_free struct history *history = mem_struct(struct history);
     auto_text struct text newest = text_new(len + 2);
-    size_t from = newest_rows(bytes, len);
+    size_t from = newest_rows_offset(bytes, len);
     text_add(&newest, from > 0 ? "[" : "");
     text_add_bytes(&newest, bytes + from, len - from);
     enum err_code code = json_parse(text_str(&newest), newest.len, KEY_HISTORY, &rows, err);
@@ -169,12 +170,12 @@ enum err_code history_from_json(const char *bytes, size_t len, struct history *r
         if (code != ERR_OK)
             return code;
     }
-    settle(history);
+    normalize_switch_points(history);
     *ret_history = *history;
     return ERR_OK;
 }
 
-/* A text that was cut inside a character is not UTF-8: it is left empty. */
+/* Text that was truncated inside a character is not valid UTF-8, and becomes "". */
 static json_t *safe_string(const char *text)
 {
     json_t *string = json_string(text);
@@ -200,20 +201,21 @@ json_t *history_to_json(const struct history *history, size_t max)
     return rows;
 }
 
-static json_int_t cell(const json_t *rows, size_t row, size_t column)
+static json_int_t integer_cell(const json_t *rows, size_t row, size_t column)
 {
     return json_integer_value(json_array_get(json_array_get(rows, row), column));
 }
 
-/* `known` is the part of `old` that has not been passed yet; both go back in time. */
-static json_t *older_row(struct timeline_entry entry, const char *line, const json_t *old,
-                         size_t *known)
+/* Builds the row for `entry`, or reuses a matching row of `old`. Entries are visited newest first,
+ * and `*known` is the number of rows of `old` that are still to be searched. */
+static json_t *build_older_row(struct timeline_entry entry, const char *line, const json_t *old,
+                               size_t *known)
 {
     char reason[LIMIT_REASON];
-    while (*known > 0 && cell(old, *known - 1, 0) > entry.tli)
+    while (*known > 0 && integer_cell(old, *known - 1, 0) > entry.tli)
         --*known;
-    if (*known > 0 && cell(old, *known - 1, 0) == entry.tli &&
-        cell(old, *known - 1, 1) == (json_int_t)entry.switch_at)
+    if (*known > 0 && integer_cell(old, *known - 1, 0) == entry.tli &&
+        integer_cell(old, *known - 1, 1) == (json_int_t)entry.switch_at)
         return json_incref(json_array_get(old, *known - 1));
     copy_reason(line, reason);
     return json_pack("[I,I,o]", (json_int_t)entry.tli, (json_int_t)entry.switch_at,
@@ -226,13 +228,13 @@ size_t history_extend(json_t *rows, const char *text, const char *old, size_t ma
     size_t known = json_array_size(old_rows), left_out = 0;
     max = max == 0 || max > HISTORY_ROWS_MAX ? HISTORY_ROWS_MAX : max;
     for (size_t at = strlen(text); at-- > 0;) {
-        struct timeline_entry pair[2] = { [1] = { .switch_at = (lsn_t)cell(rows, 0, 1) } };
+        struct timeline_entry pair[2] = { [1] = { .switch_at = (lsn_t)integer_cell(rows, 0, 1) } };
         if ((at > 0 && text[at - 1] != '\n') || !timeline_parse_line(text + at, &pair[0]) ||
-            pair[0].tli >= cell(rows, 0, 0))
+            pair[0].tli >= integer_cell(rows, 0, 0))
             continue;
         timeline_settle(pair, 2);
         if (json_array_size(rows) < max)
-            json_array_insert_new(rows, 0, older_row(pair[0], text + at, old_rows, &known));
+            json_array_insert_new(rows, 0, build_older_row(pair[0], text + at, old_rows, &known));
         else
             left_out++;
     }

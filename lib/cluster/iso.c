@@ -5,16 +5,16 @@
 
 #include "cluster/failover.h"
 
-/* A time as it was written: of that zone's clock. */
-struct written {
+/* A parsed timestamp, in the local time of its zone. */
+struct timestamp {
     int year, month, day;
     int64_t days; /* since 1970-01-01 */
-    int64_t us;   /* of the day */
+    int64_t us;   /* microseconds since midnight */
     int64_t zone_min;
 };
 
-/* Exactly `digits` digits; moves the text on. */
-static bool take_number(const char **text, size_t digits, int *ret_number)
+/* Parses exactly `digits` digits and advances `*text`. */
+static bool parse_digits(const char **text, size_t digits, int *ret_number)
 {
     int number = 0;
     for (size_t i = 0; i < digits; i++) {
@@ -28,7 +28,7 @@ static bool take_number(const char **text, size_t digits, int *ret_number)
     return true;
 }
 
-static bool take_char(const char **text, const char *accepted)
+static bool accept_char(const char **text, const char *accepted)
 {
     if (**text == '\0' || strchr(accepted, **text) == NULL)
         return false;
@@ -37,7 +37,7 @@ static bool take_char(const char **text, const char *accepted)
 }
 
 /* Days since 1970-01-01 of a date in the Gregorian calendar. */
-static int64_t days_of(int year, int month, int day)
+static int64_t days_since_epoch(int year, int month, int day)
 {
     int64_t y = month <= 2 ? year - 1 : year;
     int64_t era = y / 400;
@@ -48,22 +48,24 @@ static int64_t days_of(int year, int month, int day)
     return era * 146097 + day_of_era - 719468;
 }
 
-/* False: there is no such day. */
-static bool set_date(struct written *written, int year, int month, int day)
+/* Returns false if the date is invalid. */
+static bool set_date(struct timestamp *timestamp, int year, int month, int day)
 {
     if (year < 1970 || month < 1 || month > 12 || day < 1)
         return false;
-    int64_t first = days_of(year, month, 1);
-    int64_t next = month == 12 ? days_of(year + 1, 1, 1) : days_of(year, month + 1, 1);
-    written->year = year;
-    written->month = month;
-    written->day = day;
-    written->days = first + day - 1;
-    return written->days < next;
+    int64_t first = days_since_epoch(year, month, 1);
+    int64_t next =
+        month == 12 ? days_since_epoch(year + 1, 1, 1) : days_since_epoch(year, month + 1, 1);
+    timestamp->year = year;
+    timestamp->month = month;
+    timestamp->day = day;
+    timestamp->days = first + day - 1;
+    return timestamp->days < next;
 }
 
-/* Which of these names of three letters, from 1 on; 0: none. */
-static int take_name(const char **text, const char *names)
+/* Parses one of the three-letter names in `names`. Returns its 1-based index, or 0 if none
+ * matches. */
+static int parse_abbreviation(const char **text, const char *names)
 {
     for (int i = 0; names[i] != '\0'; i += 3)
         if (strncasecmp(*text, names + i, 3) == 0) {
@@ -73,35 +75,35 @@ static int take_name(const char **text, const char *names)
     return 0;
 }
 
-/* "Sat, 31 Jan 2026", as `date -R` and mails write it; the day of the week may be absent. */
-static bool take_mail_date(const char **text, struct written *ret_written)
+/* Parses "Sat, 31 Jan 2026", as `date -R` and email write it. The day of the week is optional. */
+static bool parse_mail_date(const char **text, struct timestamp *ret_timestamp)
 {
     int year, day;
-    if (take_name(text, "MonTueWedThuFriSatSun") != 0 &&
-        (!take_char(text, ",") || !take_char(text, " ")))
+    if (parse_abbreviation(text, "MonTueWedThuFriSatSun") != 0 &&
+        (!accept_char(text, ",") || !accept_char(text, " ")))
         return false;
-    if ((!take_number(text, 2, &day) && !take_number(text, 1, &day)) || !take_char(text, " "))
+    if ((!parse_digits(text, 2, &day) && !parse_digits(text, 1, &day)) || !accept_char(text, " "))
         return false;
-    int month = take_name(text, "JanFebMarAprMayJunJulAugSepOctNovDec");
-    return take_char(text, " ") && take_number(text, 4, &year) &&
-           set_date(ret_written, year, month, day);
+    int month = parse_abbreviation(text, "JanFebMarAprMayJunJulAugSepOctNovDec");
+    return accept_char(text, " ") && parse_digits(text, 4, &year) &&
+           set_date(ret_timestamp, year, month, day);
 }
 
-/* 2026-01-31, or without the dashes. */
-static bool take_date(const char **text, struct written *ret_written)
+/* Parses 2026-01-31, 20260131, or a date in email format. */
+static bool parse_date(const char **text, struct timestamp *ret_timestamp)
 {
     int year, month, day;
-    if (!take_number(text, 4, &year))
-        return take_mail_date(text, ret_written);
-    bool extended = take_char(text, "-");
-    if (!take_number(text, 2, &month) || (extended && !take_char(text, "-")) ||
-        !take_number(text, 2, &day))
+    if (!parse_digits(text, 4, &year))
+        return parse_mail_date(text, ret_timestamp);
+    bool extended = accept_char(text, "-");
+    if (!parse_digits(text, 2, &month) || (extended && !accept_char(text, "-")) ||
+        !parse_digits(text, 2, &day))
         return false;
-    return set_date(ret_written, year, month, day);
+    return set_date(ret_timestamp, year, month, day);
 }
 
-/* Microseconds from ".123456"; what is finer is cut. */
-static bool take_fraction(const char **text, int64_t *ret_us)
+/* Parses the digits after the decimal point as microseconds, ignoring any beyond six. */
+static bool parse_fraction(const char **text, int64_t *ret_us)
 {
     int64_t us = 0, weight = 100000;
     if (**text < '0' || **text > '9')
@@ -114,78 +116,78 @@ static bool take_fraction(const char **text, int64_t *ret_us)
     return true;
 }
 
-static bool take_time(const char **text, int64_t *ret_us)
+static bool parse_time(const char **text, int64_t *ret_us)
 {
     int hour, minute, second = 0;
     int64_t fraction = 0;
-    if (!take_number(text, 2, &hour))
+    if (!parse_digits(text, 2, &hour))
         return false;
-    bool extended = take_char(text, ":");
-    if (!take_number(text, 2, &minute))
+    bool extended = accept_char(text, ":");
+    if (!parse_digits(text, 2, &minute))
         return false;
-    if (extended ? take_char(text, ":") : **text >= '0' && **text <= '9') {
-        if (!take_number(text, 2, &second))
+    if (extended ? accept_char(text, ":") : **text >= '0' && **text <= '9') {
+        if (!parse_digits(text, 2, &second))
             return false;
-        if (take_char(text, ".,") && !take_fraction(text, &fraction))
+        if (accept_char(text, ".,") && !parse_fraction(text, &fraction))
             return false;
     }
     *ret_us = ((int64_t)hour * 3600 + minute * 60 + second) * 1000000 + fraction;
     return hour < 24 && minute < 60 && second < 60;
 }
 
-/* Z, UTC, GMT, +hh, +hhmm or +hh:mm. */
-static bool take_zone(const char **text, int64_t *ret_min)
+/* Parses Z, UTC, GMT, +hh, +hhmm or +hh:mm. */
+static bool parse_zone(const char **text, int64_t *ret_min)
 {
     int hours, minutes = 0;
     if (strcmp(*text, "UTC") == 0 || strcmp(*text, "GMT") == 0)
         *text = "Z";
-    if (take_char(text, "Zz")) {
+    if (accept_char(text, "Zz")) {
         *ret_min = 0;
         return true;
     }
     int64_t sign = **text == '-' ? -1 : 1;
-    if (!take_char(text, "+-") || !take_number(text, 2, &hours))
+    if (!accept_char(text, "+-") || !parse_digits(text, 2, &hours))
         return false;
-    if ((take_char(text, ":") || **text != '\0') && !take_number(text, 2, &minutes))
+    if ((accept_char(text, ":") || **text != '\0') && !parse_digits(text, 2, &minutes))
         return false;
     *ret_min = sign * ((int64_t)hours * 60 + minutes);
     return hours < 24 && minutes < 60;
 }
 
-static enum iso_verdict take_all(const char *text, struct written *ret_written)
+static enum iso_verdict parse_timestamp(const char *text, struct timestamp *ret_timestamp)
 {
-    if (!take_date(&text, ret_written) || !take_char(&text, "Tt ") ||
-        !take_time(&text, &ret_written->us))
+    if (!parse_date(&text, ret_timestamp) || !accept_char(&text, "Tt ") ||
+        !parse_time(&text, &ret_timestamp->us))
         return ISO_BAD;
     if (*text == '\0')
         return ISO_NO_ZONE;
-    take_char(&text, " ");
-    return take_zone(&text, &ret_written->zone_min) && *text == '\0' ? ISO_OK : ISO_BAD;
+    accept_char(&text, " ");
+    return parse_zone(&text, &ret_timestamp->zone_min) && *text == '\0' ? ISO_OK : ISO_BAD;
 }
 
 enum iso_verdict iso_parse(const char *text, struct wall *ret_wall)
 {
-    struct written written;
-    enum iso_verdict verdict = take_all(text, &written);
+    struct timestamp timestamp;
+    enum iso_verdict verdict = parse_timestamp(text, &timestamp);
     if (verdict == ISO_OK)
-        ret_wall->ms = written.days * 86400000 + written.us / 1000 - written.zone_min * 60000;
+        ret_wall->ms = timestamp.days * 86400000 + timestamp.us / 1000 - timestamp.zone_min * 60000;
     return verdict;
 }
 
 enum iso_verdict iso_normal(const char *text, char ret_text[CLOCK_ISO_MAX])
 {
-    struct written written;
-    enum iso_verdict verdict = take_all(text, &written);
+    struct timestamp timestamp;
+    enum iso_verdict verdict = parse_timestamp(text, &timestamp);
     if (verdict != ISO_OK)
         return verdict;
     char all[96], fraction[12] = "";
-    int second = (int)(written.us / 1000000), us = (int)(written.us % 1000000);
-    int zone = (int)llabs(written.zone_min);
+    int second = (int)(timestamp.us / 1000000), us = (int)(timestamp.us % 1000000);
+    int zone = (int)llabs(timestamp.zone_min);
     if (us != 0)
         (void)snprintf(fraction, sizeof(fraction), ".%06d", us);
-    (void)snprintf(all, sizeof(all), "%04d-%02d-%02dT%02d:%02d:%02d%s%c%02d:%02d", written.year,
-                   written.month, written.day, second / 3600, second / 60 % 60, second % 60,
-                   fraction, written.zone_min < 0 ? '-' : '+', zone / 60, zone % 60);
+    (void)snprintf(all, sizeof(all), "%04d-%02d-%02dT%02d:%02d:%02d%s%c%02d:%02d", timestamp.year,
+                   timestamp.month, timestamp.day, second / 3600, second / 60 % 60, second % 60,
+                   fraction, timestamp.zone_min < 0 ? '-' : '+', zone / 60, zone % 60);
     (void)text_copy(ret_text, CLOCK_ISO_MAX, all);
     return ISO_OK;
 }

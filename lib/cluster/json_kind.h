@@ -1,5 +1,5 @@
 #pragma once
-/* jansson's type tests as functions: absent (NULL) is no value of any kind. */
+/* jansson's type tests and iterators as functions. NULL, an absent value, matches no type. */
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -14,13 +14,13 @@ static inline bool is_text(const json_t *value)
     return is_kind(value, JSON_STRING);
 }
 
-/* A whole number that is not negative: every position, timeline and count is one. */
+/* Returns true for a non-negative integer, such as a WAL position, timeline ID or count. */
 static inline bool is_count(const json_t *value)
 {
     return is_kind(value, JSON_INTEGER) && json_integer_value(value) >= 0;
 }
 
-/* jansson's own loops want a pointer that is not const. */
+/* jansson's iterators require a non-const pointer. */
 static inline void *first_pair(const json_t *object)
 {
     return json_object_iter((json_t *)(uintptr_t)object);

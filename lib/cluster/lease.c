@@ -1,7 +1,7 @@
 #include "cluster/lease.h"
 
-/* A key that is older than our last write of it comes from a store that was set back (S6): what that
- * store knows of us is of yesterday. */
+/* A key that is older than this process's last write to it means that etcd was restored to an
+ * earlier revision (S6). Such a key is stale and does not prove ownership. */
 static bool key_is_ours(const struct lease *lease, const struct lease_renewal *renewal)
 {
     return lease->owns_key && lease->id != 0 && renewal->key_exists &&
@@ -10,16 +10,17 @@ static bool key_is_ours(const struct lease *lease, const struct lease_renewal *r
            renewal->key_mod_revision >= lease->mod_revision;
 }
 
-/* A term of 0 is one that the reply did not carry. */
+/* A term of 0 means that the reply carried none. */
 static bool one_term(const struct lease_renewal *renewal)
 {
     return renewal->term_before != 0 && renewal->term_before == renewal->term_keepalive &&
            renewal->term_before == renewal->term_read;
 }
 
-/* What etcd has promised: never more than it granted, nor than this reply says. Nor more than the others
- * were told (L7): a raised ttl counts from the next renewal on. */
-static int64_t promised_ms(const struct lease *lease, const struct lease_renewal *renewal)
+/* Returns how long this renewal extends the lease: no longer than the lease's ttl, the ttl in the
+ * keepalive's reply, or the ttl in the renewal record (L7). A raised ttl therefore applies only
+ * from the next renewal. */
+static int64_t confirmed_ttl_ms(const struct lease *lease, const struct lease_renewal *renewal)
 {
     int64_t ttl_ms = lease->ttl_ms;
     if (renewal->keepalive_ttl_s <= ttl_ms / 1000)
@@ -27,19 +28,19 @@ static int64_t promised_ms(const struct lease *lease, const struct lease_renewal
     return renewal->traced_ms != 0 && renewal->traced_ms < ttl_ms ? renewal->traced_ms : ttl_ms;
 }
 
-/* etcd may end a lease while it is away, or before its time. Where the others have promised not to
- * race (L6), or Postgres runs without a deadline (L8), that gives the key to nobody: it may be taken
- * anew, until the promises end. */
-static void lose_key(struct lease *lease, const struct lease_renewal *renewal)
+/* etcd may expire a lease during an outage, or too early. While failsafe acknowledgements are valid
+ * (L6) or the fencing deadline is suspended (L8), no other member can acquire the key, so this
+ * process may reacquire it. */
+static void handle_key_loss(struct lease *lease, const struct lease_renewal *renewal)
 {
-    bool promised = lease->held_once && mono_before(renewal->sent, lease->promised_until);
+    bool failsafe_acked = lease->held_once && mono_before(renewal->sent, lease->promised_until);
     lease->owns_key = false;
-    lease->keyless = !renewal->key_exists && (promised || lease->lifted);
-    if (promised)
+    lease->keyless = !renewal->key_exists && (failsafe_acked || lease->lifted);
+    if (failsafe_acked)
         lease->held_until = mono_min(lease->held_until, lease->promised_until);
 }
 
-/* Never back. */
+/* Extends held_until, but never moves it back. */
 static void hold_until(struct lease *lease, struct mono until, int64_t ttl_ms)
 {
     if (lease->held_once && !mono_before(lease->held_until, until))
@@ -49,20 +50,21 @@ static void hold_until(struct lease *lease, struct mono until, int64_t ttl_ms)
     lease->held_ms = ttl_ms;
 }
 
-/* L1: "A renewal is a keepalive sent at t and then a linearizable read of the leader key (or a
- * transaction on it). It counts only if the previous renewal still held at t, the key carries our
- * lease and create_revision, and the last reply before the keepalive, the keepalive's and the
- * read's carry the same raft_term from the same endpoint. Then the lease is held until t + ttl,
- * never longer."
+/* L1: a renewal is a keepalive sent at time t, followed by a linearizable read of the leader key or
+ * a transaction on it. It is confirmed only if the previous renewal was still valid at t, the key
+ * has this process's lease and create_revision, and the last reply before the keepalive, the
+ * keepalive's reply and the read's reply have the same raft_term and endpoint. The lease is then
+ * held until t + ttl, and never longer.
  *
- * The read is linearizable, so that a key that is not ours is a fact whatever the terms say; that
- * the lease is gone is only the word of whoever answered the keepalive. */
+ * The read is linearizable, so the loss of the key is certain even if the terms differ. An expired
+ * lease is reported only by the member that answered the keepalive, so the terms are checked
+ * first. */
 enum lease_verdict lease_apply(struct lease *lease, const struct lease_renewal *renewal)
 {
     if (!renewal->complete)
         return LEASE_NO_ANSWER;
     if (!key_is_ours(lease, renewal)) {
-        lose_key(lease, renewal);
+        handle_key_loss(lease, renewal);
         return LEASE_KEY_LOST;
     }
     if (!one_term(renewal))
@@ -72,9 +74,9 @@ enum lease_verdict lease_apply(struct lease *lease, const struct lease_renewal *
     if (!lease->lifted && lease->held_once && !mono_before(renewal->sent, lease->held_until))
         return LEASE_LATE;
 
-    int64_t ttl_ms = promised_ms(lease, renewal);
+    int64_t ttl_ms = confirmed_ttl_ms(lease, renewal);
     hold_until(lease, mono_add(renewal->sent, ttl_ms), ttl_ms);
-    lease->inherited = false; /* sent after whatever the former process had begun */
+    lease->inherited = false; /* this renewal is later than any request of the previous process */
     return LEASE_COUNTS;
 }
 
@@ -87,7 +89,7 @@ enum lease_verdict lease_prove(struct lease *lease, const struct lease_renewal *
     if (renewal->keepalive_ttl_s <= 0)
         return LEASE_GONE;
     lease->proof = (struct lease_proof){ .sent = renewal->sent,
-                                         .ttl_ms = promised_ms(lease, renewal),
+                                         .ttl_ms = confirmed_ttl_ms(lease, renewal),
                                          .term = renewal->term_read,
                                          .member_id = renewal->member_id };
     return LEASE_COUNTS;
@@ -108,7 +110,7 @@ void lease_take(struct lease *lease, const struct lease_taken *taken)
     lease->held_once = held;
     if (proved)
         hold_until(lease, until, proof->ttl_ms);
-    lease->proof = (struct lease_proof){ 0 }; /* the next take's trace may tell another ttl */
+    lease->proof = (struct lease_proof){ 0 }; /* the next acquisition may publish a different ttl */
 }
 
 static const char *const verdict_names[] = {
@@ -135,8 +137,8 @@ bool lease_holds(const struct lease *lease, struct mono now)
            mono_before(now, lease->held_until);
 }
 
-/* L6: "the primary counts it from sending, the other from receiving; an accepted round moves the
- * guard's deadline to send time + ttl, like a renewal". */
+/* L6: the primary measures the ttl from sending the request, and the other members from receiving
+ * it. An acknowledged round moves the guard's deadline to send time + ttl, as a renewal does. */
 bool lease_promised(struct lease *lease, struct mono sent, int64_t ttl_ms)
 {
     if (lease->lifted || !lease_holds(lease, sent))
@@ -189,21 +191,21 @@ int64_t lease_trace_s(const struct lease *lease, struct mono now)
     return (left_ms > lease->ttl_ms ? left_ms + 999 : lease->ttl_ms) / 1000;
 }
 
-/* L3: margin = max(250 ms, 2 % of ttl), 1 s where the container has a CPU limit. */
+/* L3: 2% of the ttl, but at least 250 ms, or 1 s if the container has a CPU limit. */
 int64_t lease_margin_ms(int64_t ttl_ms, bool cpu_limited)
 {
     return max_ms(cpu_limited ? 1000 : 250, ttl_ms / 50);
 }
 
-/* L2: an orderly demotion starts when less than margin + max(1 s, ttl/10) is left. */
+/* L2: a graceful demotion starts when less than the margin + max(1 s, ttl/10) remains. */
 int64_t lease_demote_ms(const struct lease *lease, bool cpu_limited)
 {
     int64_t ttl_ms = lease_length_ms(lease);
     return lease_margin_ms(ttl_ms, cpu_limited) + max_ms(1000, ttl_ms / 10);
 }
 
-/* L7: "whoever finds no key takes it only if the record is marked or its lease is gone (its own
- * lease need not be)." */
+/* L7: a member that finds no leader key may acquire it only if the holder record is flagged as
+ * released or the recorded lease is gone. The member's own lease need not be gone. */
 bool lease_may_take(const struct lease_holder *holder, int64_t own_lease_id)
 {
     return !holder->exists || holder->released || holder->lease_gone ||

@@ -3,7 +3,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* One to eight hexadecimal digits; NULL when there is none or one too many. */
+/* Parses one to eight hex digits. Returns the rest of the text, or NULL if there are none or
+ * more. */
 static const char *parse_half(const char *text, uint32_t *ret_value)
 {
     uint32_t value = 0;

@@ -52,8 +52,8 @@ bool member_role_leads(enum member_role role)
     return role == MEMBER_ROLE_PRIMARY || role == MEMBER_ROLE_STANDBY_LEADER;
 }
 
-/* The next code point of UTF-8 text; a byte that is not UTF-8 stands for itself. */
-static unsigned take_code_point(const char **text)
+/* Decodes the next UTF-8 code point and advances `*text`. An invalid byte is returned as it is. */
+static unsigned next_code_point(const char **text)
 {
     const unsigned char *at = (const unsigned char *)*text;
     size_t more = at[0] >= 0xf0 ? 3 : at[0] >= 0xe0 ? 2 : at[0] >= 0xc0 ? 1 : 0;
@@ -80,7 +80,7 @@ void member_slot_name(const char *member, char ret_slot[LIMIT_NAME])
 {
     size_t used = 0;
     while (*member != '\0' && used + 1 < LIMIT_NAME) {
-        unsigned c = take_code_point(&member);
+        unsigned c = next_code_point(&member);
         char part[16];
         if (c >= 'A' && c <= 'Z')
             c = c - 'A' + 'a';

@@ -10,7 +10,7 @@
 
 static const char streaming[] = "streaming";
 
-/* Copies an optional text into a fixed field. */
+/* Copies an optional string into a fixed-size buffer. */
 static enum err_code read_text(struct json_reader reader, const char *key, char *ret_text,
                                size_t size, struct err *err)
 {
@@ -94,22 +94,22 @@ static enum err_code read_flags(struct json_reader reader, struct member *member
         code = json_opt_bool(reader, "pgvigil_verified", false, &member->verified, err);
     if (code != ERR_OK)
         return code;
-    member->checkpoint_pending = !checkpoint_done; /* absence means done (trap 5) */
+    member->checkpoint_pending = !checkpoint_done; /* as in Patroni, an absent key means done */
     code = tags_from_json(json_object_get(reader.object, "tags"), &member->tags, err);
     return code == ERR_OK ? code : err_wrap(err, "%s", reader.name);
 }
 
-/* postgres://host:port/db?application_name=<api_url>, as Patroni before 1.0 wrote it. */
+/* Parses postgres://host:port/db?application_name=<api_url>, the format of Patroni before 1.0. */
 static enum err_code read_url(const char *name, const char *url, struct member *member,
                               struct err *err)
 {
-    static const char mark[] = "?application_name=";
-    const char *split = strstr(url, mark);
+    static const char separator[] = "?application_name=";
+    const char *split = strstr(url, separator);
     size_t len = split == NULL ? strlen(url) : (size_t)(split - url);
     if (len >= LIMIT_URL)
         return err_set(err, ERR_LIMIT, "%s: conn_url: longer than %d bytes", name, LIMIT_URL - 1);
     memcpy(member->conn_url, url, len);
-    if (split != NULL && !text_copy(member->api_url, LIMIT_URL, split + sizeof(mark) - 1))
+    if (split != NULL && !text_copy(member->api_url, LIMIT_URL, split + sizeof(separator) - 1))
         return err_set(err, ERR_LIMIT, "%s: api_url: longer than %d bytes", name, LIMIT_URL - 1);
     return ERR_OK;
 }
@@ -163,10 +163,10 @@ static void put_lsn(json_t *object, const char *key, lsn_t lsn)
         json_object_set_new(object, key, json_integer((json_int_t)lsn));
 }
 
-/* Markers are present or absent, never false (trap 7). */
-static void put_mark(json_t *object, const char *key, bool mark)
+/* As in Patroni, a flag is written only when it is true. */
+static void put_flag(json_t *object, const char *key, bool flag)
 {
-    if (mark)
+    if (flag)
         json_object_set_new(object, key, json_true());
 }
 
@@ -184,17 +184,17 @@ json_t *member_to_json(const struct member *member, const json_t *extras)
         json_object_set_new(object, "checkpoint_after_promote", json_false());
     if (tags != NULL)
         json_object_set_new(object, "tags", tags);
-    put_mark(object, "pending_restart", member->pending_restart);
+    put_flag(object, "pending_restart", member->pending_restart);
     put_lsn(object, "xlog_location", member->xlog_location);
     put_lsn(object, "replay_lsn", member->replay_lsn);
     put_lsn(object, "receive_lsn", member->receive_lsn);
     put_text(object, "replication_state", member->streaming ? streaming : "");
     if (member->timeline != 0)
         json_object_set_new(object, "timeline", json_integer(member->timeline));
-    put_mark(object, "pause", member->pause);
-    put_mark(object, "pgvigil_votes", member->votes);
-    put_mark(object, "pgvigil_stalled", member->stalled);
-    put_mark(object, "pgvigil_verified", member->verified);
+    put_flag(object, "pause", member->pause);
+    put_flag(object, "pgvigil_votes", member->votes);
+    put_flag(object, "pgvigil_stalled", member->stalled);
+    put_flag(object, "pgvigil_verified", member->verified);
     if (extras != NULL)
         json_object_update(object, (json_t *)(uintptr_t)extras);
     return object;

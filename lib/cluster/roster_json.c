@@ -8,7 +8,7 @@
 
 enum { ROSTER_MAX = 2 * LIMIT_MEMBERS };
 
-static const char *text_of(const json_t *object, const char *key)
+static const char *get_string(const json_t *object, const char *key)
 {
     const char *text = json_string_value(json_object_get(object, key));
     return text != NULL ? text : "";
@@ -30,18 +30,18 @@ static size_t origin_length(const char *url)
 json_t *roster_find(const json_t *roster, const char *name)
 {
     for (size_t i = 0; i < json_array_size(roster); i++)
-        if (strcmp(text_of(json_array_get(roster, i), "name"), name) == 0)
+        if (strcmp(get_string(json_array_get(roster, i), "name"), name) == 0)
             return json_array_get(roster, i);
     return NULL;
 }
 
 static json_t *find_alias(const json_t *roster, const json_t *entry)
 {
-    const char *url = text_of(entry, "api_url");
+    const char *url = get_string(entry, "api_url");
     size_t len = origin_length(url);
     for (size_t i = 0; len > 0 && i < json_array_size(roster); i++) {
         json_t *other = json_array_get(roster, i);
-        const char *other_url = text_of(other, "api_url");
+        const char *other_url = get_string(other, "api_url");
         if (origin_length(other_url) == len && strncmp(url, other_url, len) == 0 &&
             !(is_registered(entry) && is_registered(other)))
             return other;
@@ -53,9 +53,9 @@ void roster_merge(json_t *roster, const json_t *entry)
 {
     static const char *const keys[] = { "name",    "api_url",    "host",    "port",
                                         "witness", "registered", "etcd_url" };
-    if (text_of(entry, "name")[0] == '\0')
+    if (get_string(entry, "name")[0] == '\0')
         return;
-    json_t *known = roster_find(roster, text_of(entry, "name"));
+    json_t *known = roster_find(roster, get_string(entry, "name"));
     if (known == NULL)
         known = find_alias(roster, entry);
     if (known == NULL && json_array_size(roster) >= ROSTER_MAX)
@@ -91,7 +91,7 @@ void roster_set_error(json_t *entry, const char *error)
 
 json_t *roster_url(json_t *entry)
 {
-    const char *url = text_of(entry, "api_url");
+    const char *url = get_string(entry, "api_url");
     if (url[0] != '\0')
         return json_sprintf("%.*s" ROSTER_PATH, (int)origin_length(url), url);
     roster_set_error(entry, "it is not registered in etcd, so its address is unknown");
@@ -103,13 +103,13 @@ static enum err_code check_identity(const json_t *entry, const char *scope, cons
                                     struct err *err)
 {
     const json_t *identity = json_object_get(status, "patroni");
-    const char *name = text_of(identity, "name");
+    const char *name = get_string(identity, "name");
     if (name[0] == '\0')
         return err_set(err, ERR_PROTOCOL, "the reply is not a member's status");
-    if (scope != NULL && strcmp(text_of(identity, "scope"), scope) != 0)
+    if (scope != NULL && strcmp(get_string(identity, "scope"), scope) != 0)
         return err_set(err, ERR_CONFLICT, "its address is used by cluster %s",
-                       text_of(identity, "scope"));
-    if (is_registered(entry) && strcmp(name, text_of(entry, "name")) != 0)
+                       get_string(identity, "scope"));
+    if (is_registered(entry) && strcmp(name, get_string(entry, "name")) != 0)
         return err_set(err, ERR_CONFLICT, "its address is used by member %s", name);
     return ERR_OK;
 }
@@ -135,7 +135,7 @@ void roster_fold_aliases(json_t *roster)
     for (size_t i = json_array_size(roster); i-- > 0;) {
         json_t *entry = json_array_get(roster, i);
         const json_t *identity = json_object_get(json_object_get(entry, "status"), "patroni");
-        json_t *member = roster_find(roster, text_of(identity, "name"));
+        json_t *member = roster_find(roster, get_string(identity, "name"));
         if (member == NULL || member == entry)
             continue;
         json_object_update_missing(member, entry);

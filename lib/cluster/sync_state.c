@@ -5,20 +5,20 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* ASCII only and without the locale: PostgreSQL and Patroni compare member names this way. */
-static int fold(char c)
+/* Folds only ASCII, regardless of the locale, as PostgreSQL and Patroni do for member names. */
+static int fold_case(char c)
 {
     return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : (unsigned char)c;
 }
 
 static bool same_name(const char *a, const char *b)
 {
-    for (; *a != '\0' && fold(*a) == fold(*b); a++, b++)
+    for (; *a != '\0' && fold_case(*a) == fold_case(*b); a++, b++)
         ;
-    return fold(*a) == fold(*b);
+    return fold_case(*a) == fold_case(*b);
 }
 
-static size_t find(const struct names *names, const char *name)
+static size_t find_name(const struct names *names, const char *name)
 {
     size_t i = 0;
     while (i < names->n && !same_name(names->name[i], name))
@@ -29,7 +29,7 @@ static size_t find(const struct names *names, const char *name)
 void names_add(struct names *names, const char *name)
 {
     size_t len = strlen(name);
-    /* A name that would be cut could become somebody else's. */
+    /* A truncated name could match another member, so a name that is too long is ignored. */
     if (len == 0 || len >= LIMIT_NAME || names_full(names) || names_has(names, name))
         return;
 
@@ -45,7 +45,7 @@ void names_add(struct names *names, const char *name)
 
 void names_remove(struct names *names, const char *name)
 {
-    size_t at = find(names, name);
+    size_t at = find_name(names, name);
     if (at == names->n)
         return;
     memmove(names->name[at], names->name[at + 1], (names->n - at - 1) * LIMIT_NAME);
@@ -55,7 +55,7 @@ void names_remove(struct names *names, const char *name)
 
 bool names_has(const struct names *names, const char *name)
 {
-    return find(names, name) < names->n;
+    return find_name(names, name) < names->n;
 }
 
 bool names_covers(const struct names *set, const struct names *subset)
@@ -119,7 +119,7 @@ bool commit_rule_equal(const struct commit_rule *a, const struct commit_rule *b)
     return a->needed == b->needed && names_equal(&a->names, &b->names);
 }
 
-/* At worst, every standby that `other` does not name is among those that confirmed. */
+/* In the worst case, the standbys that confirmed a commit include all those that `other` omits. */
 bool commit_rule_implies(const struct commit_rule *rule, const struct commit_rule *other)
 {
     int certain = rule->needed;
@@ -130,68 +130,68 @@ bool commit_rule_implies(const struct commit_rule *rule, const struct commit_rul
 
 /* ---- synchronous_standby_names ------------------------------------------------------ */
 
-static bool is_word_start(char c)
+static bool is_identifier_start(char c)
 {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_';
 }
 
-static bool is_word(char c)
+static bool is_identifier_char(char c)
 {
-    return is_word_start(c) || (c >= '0' && c <= '9') || c == '$';
+    return is_identifier_start(c) || (c >= '0' && c <= '9') || c == '$';
 }
 
-/* patroni-compat 1.6: a name stays bare only when it is an identifier and no word of the grammar. */
+/* As in Patroni, a name is unquoted only if it is an identifier and not a keyword. */
 static bool needs_quotes(const char *name)
 {
-    if (!is_word_start(name[0]) || same_name(name, "first") || same_name(name, "any"))
+    if (!is_identifier_start(name[0]) || same_name(name, "first") || same_name(name, "any"))
         return true;
     for (; *name != '\0'; name++)
-        if (!is_word(*name))
+        if (!is_identifier_char(*name))
             return true;
     return false;
 }
 
-static size_t add_char(char *ssn, size_t used, char c)
+static size_t add_char(char *value, size_t used, char c)
 {
     assert(used + 1 < LIMIT_SSN);
-    ssn[used] = c;
+    value[used] = c;
     return used + 1;
 }
 
-static size_t add_name(char *ssn, size_t used, const char *name)
+static size_t add_name(char *value, size_t used, const char *name)
 {
     bool quoted = needs_quotes(name);
     if (quoted)
-        used = add_char(ssn, used, '"');
+        used = add_char(value, used, '"');
     for (; *name != '\0'; name++) {
         if (*name == '"')
-            used = add_char(ssn, used, '"');
-        used = add_char(ssn, used, *name);
+            used = add_char(value, used, '"');
+        used = add_char(value, used, *name);
     }
-    return quoted ? add_char(ssn, used, '"') : used;
+    return quoted ? add_char(value, used, '"') : used;
 }
 
-void ssn_format(const struct names *names, int any, char ret_ssn[LIMIT_SSN])
+void ssn_format(const struct names *names, int any, char ret_value[LIMIT_SSN])
 {
     size_t used = 0;
     bool several = names->n > 1 || any > 0;
 
     if (any > 0)
-        used = (size_t)snprintf(ret_ssn, LIMIT_SSN, "ANY %d (", any);
-    else if (several) /* every name is waited for (S1, mode on) */
-        used = (size_t)snprintf(ret_ssn, LIMIT_SSN, "%zu (", names->n);
+        used = (size_t)snprintf(ret_value, LIMIT_SSN, "ANY %d (", any);
+    else if (several) /* commits wait for every listed standby (S1) */
+        used = (size_t)snprintf(ret_value, LIMIT_SSN, "%zu (", names->n);
     for (size_t i = 0; i < names->n; i++) {
         if (i > 0)
-            used = add_char(ret_ssn, used, ',');
-        used = add_name(ret_ssn, used, names->name[i]);
+            used = add_char(ret_value, used, ',');
+        used = add_name(ret_value, used, names->name[i]);
     }
     if (several)
-        used = add_char(ret_ssn, used, ')');
-    ret_ssn[used] = '\0';
+        used = add_char(ret_value, used, ')');
+    ret_value[used] = '\0';
 }
 
-/* Takes one name off the text; false when there is none that we would write. */
-static bool take_name(const char **text, char ret_name[LIMIT_NAME])
+/* Parses one name and advances `*text`. Returns false if the name is empty or too long. */
+static bool parse_standby_name(const char **text, char ret_name[LIMIT_NAME])
 {
     const char *at = *text;
     bool quoted = *at == '"';
@@ -199,7 +199,7 @@ static bool take_name(const char **text, char ret_name[LIMIT_NAME])
 
     if (quoted)
         at++;
-    for (; quoted ? *at != '\0' : is_word(*at); at++) {
+    for (; quoted ? *at != '\0' : is_identifier_char(*at); at++) {
         if (quoted && *at == '"' && *++at != '"')
             break;
         if (len + 1 == LIMIT_NAME)
@@ -211,11 +211,11 @@ static bool take_name(const char **text, char ret_name[LIMIT_NAME])
     return len > 0;
 }
 
-static bool take_names(const char *text, struct names *names)
+static bool parse_standby_names(const char *text, struct names *names)
 {
     char name[LIMIT_NAME];
     do {
-        if (!take_name(&text, name))
+        if (!parse_standby_name(&text, name))
             return false;
         names_add(names, name);
     } while (*text++ == ',');
@@ -224,35 +224,35 @@ static bool take_names(const char *text, struct names *names)
 
 bool ssn_is_reserved(const char *name)
 {
-    /* Quoted or not, a star stands for everybody. */
+    /* "*" matches every standby, even if it is quoted. */
     return same_name(name, "*") || same_name(name, SSN_NOBODY_NAME) ||
            same_name(name, SSN_QUORUM_NOBODY_NAME);
 }
 
-enum ssn_kind ssn_parse(const char *ssn, struct names *ret_names, int *ret_any)
+enum ssn_kind ssn_parse(const char *value, struct names *ret_names, int *ret_any)
 {
-    static const char any_word[] = "ANY ";
+    static const char any_keyword[] = "ANY ";
     struct names names = { .n = 0 };
-    char again[LIMIT_SSN];
+    char reformatted[LIMIT_SSN];
 
     *ret_any = 0;
-    if (ssn[strspn(ssn, " \t\r\n")] == '\0')
+    if (value[strspn(value, " \t\r\n")] == '\0')
         return SSN_EMPTY;
-    if (strcmp(ssn, SSN_NOBODY_NAME) == 0 || strcmp(ssn, SSN_QUORUM_NOBODY) == 0)
+    if (strcmp(value, SSN_NOBODY_NAME) == 0 || strcmp(value, SSN_QUORUM_NOBODY) == 0)
         return SSN_NOBODY;
 
-    const char *list = strchr(ssn, '(');
-    if (!take_names(list == NULL || ssn[0] == '"' ? ssn : list + 1, &names))
+    const char *list = strchr(value, '(');
+    if (!parse_standby_names(list == NULL || value[0] == '"' ? value : list + 1, &names))
         return SSN_FOREIGN;
     long any = 0;
-    if (strncmp(ssn, any_word, sizeof(any_word) - 1) == 0)
-        any = strtol(ssn + sizeof(any_word) - 1, NULL, 10);
+    if (strncmp(value, any_keyword, sizeof(any_keyword) - 1) == 0)
+        any = strtol(value + sizeof(any_keyword) - 1, NULL, 10);
     if (any < 0 || any > (long)names.n)
         return SSN_FOREIGN;
-    /* Only what we would write ourselves is ours: with a smaller count or a repeated name, commits
-     * would wait for fewer standbys than we think (S1). */
-    ssn_format(&names, (int)any, again);
-    if (strcmp(again, ssn) != 0)
+    /* Accept only a value that pgvigil would write itself. With a smaller count or a repeated name,
+     * commits would wait for fewer standbys than assumed (S1). */
+    ssn_format(&names, (int)any, reformatted);
+    if (strcmp(reformatted, value) != 0)
         return SSN_FOREIGN;
     for (size_t i = 0; i < names.n; i++)
         if (ssn_is_reserved(names.name[i]))

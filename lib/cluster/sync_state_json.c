@@ -6,7 +6,7 @@
 #include "cluster/keys.h"
 #include "json/json.h"
 
-/* A name that does not fit is an error and not a name left out (S1). */
+/* A name that does not fit is an error, because omitting it would be unsafe (S1). */
 static enum err_code add_voter(struct names *names, const char *name, size_t len, struct err *err)
 {
     char voter[LIMIT_NAME] = "";

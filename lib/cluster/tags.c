@@ -9,7 +9,7 @@ struct tags tags_default(void)
     return (struct tags){ .failover_priority = 1, .sync_priority = 1 };
 }
 
-static struct tag *tag_named(struct tags *tags, const char *name)
+static struct tag *find_or_add_tag(struct tags *tags, const char *name)
 {
     for (size_t i = 0; i < tags->n; i++)
         if (strcmp(tags->all[i].name, name) == 0)
@@ -21,7 +21,7 @@ static struct tag *tag_named(struct tags *tags, const char *name)
 
 void tags_forbid_failover(struct tags *tags)
 {
-    struct tag *tag = tag_named(tags, "nofailover");
+    struct tag *tag = find_or_add_tag(tags, "nofailover");
     text_copy(tag->value, sizeof(tag->value), "true");
     tags->nofailover = true;
     tags->failover_priority = 0;

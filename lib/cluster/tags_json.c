@@ -9,31 +9,31 @@
 #include "json_kind.h"
 #include "json/json.h"
 
-/* A value as Patroni's clients may have written it. False: it is no truth value. */
-static bool read_truth(const json_t *value, bool *ret_truth)
+/* Parses a boolean in any form that Patroni's clients may write. Returns false if it is not one. */
+static bool parse_bool(const json_t *value, bool *ret_bool)
 {
-    static const char *const words[] = { "false", "true", "off", "on", "no", "yes", "0", "1" };
-    for (size_t i = 0; is_text(value) && i < sizeof(words) / sizeof(words[0]); i++)
-        if (strcasecmp(json_string_value(value), words[i]) == 0) {
-            *ret_truth = i % 2 == 1;
+    static const char *const spellings[] = { "false", "true", "off", "on", "no", "yes", "0", "1" };
+    for (size_t i = 0; is_text(value) && i < sizeof(spellings) / sizeof(spellings[0]); i++)
+        if (strcasecmp(json_string_value(value), spellings[i]) == 0) {
+            *ret_bool = i % 2 == 1;
             return true;
         }
     if (!json_is_boolean(value) && !is_kind(value, JSON_INTEGER))
         return false;
-    *ret_truth = is_kind(value, JSON_TRUE) || json_integer_value(value) != 0;
+    *ret_bool = is_kind(value, JSON_TRUE) || json_integer_value(value) != 0;
     return true;
 }
 
-static bool truth(const json_t *value)
+static bool is_true_value(const json_t *value)
 {
     bool is_true = false;
-    return read_truth(value, &is_true) && is_true;
+    return parse_bool(value, &is_true) && is_true;
 }
 
-static bool is_truth(const json_t *value)
+static bool is_bool_value(const json_t *value)
 {
     bool ignored;
-    return read_truth(value, &ignored);
+    return parse_bool(value, &ignored);
 }
 
 static bool is_priority(const json_t *value)
@@ -44,7 +44,7 @@ static bool is_priority(const json_t *value)
     return text[0] != '\0' && strspn(text, "0123456789") == strlen(text);
 }
 
-static int priority(const json_t *value)
+static int parse_priority(const json_t *value)
 {
     long long number = 1;
     if (is_kind(value, JSON_INTEGER))
@@ -54,21 +54,21 @@ static int priority(const json_t *value)
     return number < 0 ? 0 : number > 1000000 ? 1000000 : (int)number;
 }
 
-/* "Bool wins" over the priority (patroni-compat 1.8). */
-static void read_priority(const json_t *object, const char *no_name, const char *priority_name,
-                          bool *ret_no, int *ret_priority)
+/* As in Patroni, the boolean tag overrides the priority. */
+static void read_priority(const json_t *object, const char *flag_name, const char *priority_name,
+                          bool *ret_flag, int *ret_priority)
 {
-    const json_t *no = json_object_get(object, no_name);
-    int said = priority(json_object_get(object, priority_name));
-    bool is_said = no != NULL && !is_kind(no, JSON_NULL);
-    *ret_no = is_said ? truth(no) : said <= 0;
-    if (*ret_no)
+    const json_t *flag = json_object_get(object, flag_name);
+    int configured = parse_priority(json_object_get(object, priority_name));
+    bool flag_is_set = flag != NULL && !is_kind(flag, JSON_NULL);
+    *ret_flag = flag_is_set ? is_true_value(flag) : configured <= 0;
+    if (*ret_flag)
         *ret_priority = 0;
     else
-        *ret_priority = said > 0 ? said : 1;
+        *ret_priority = configured > 0 ? configured : 1;
 }
 
-/* False built-ins are not published, except beside the priority that they overrule. */
+/* A built-in tag that is false is published only if it overrides a priority tag. */
 static bool is_published(const json_t *object, const char *name, const json_t *value)
 {
     static const struct {
@@ -80,8 +80,8 @@ static bool is_published(const json_t *object, const char *name, const json_t *v
     };
     for (size_t i = 0; i < sizeof(built_in) / sizeof(built_in[0]); i++)
         if (strcmp(built_in[i].name, name) == 0)
-            return truth(value) || (built_in[i].priority != NULL &&
-                                    json_object_get(object, built_in[i].priority) != NULL);
+            return is_true_value(value) || (built_in[i].priority != NULL &&
+                                            json_object_get(object, built_in[i].priority) != NULL);
     return true;
 }
 
@@ -132,16 +132,17 @@ enum err_code tags_from_json(const json_t *object, struct tags *ret_tags, struct
     read_priority(object, "nofailover", "failover_priority", &tags.nofailover,
                   &tags.failover_priority);
     read_priority(object, "nosync", "sync_priority", &tags.nosync, &tags.sync_priority);
-    tags.clonefrom = truth(json_object_get(object, "clonefrom"));
-    tags.noloadbalance = truth(json_object_get(object, "noloadbalance"));
-    tags.nostream = truth(json_object_get(object, "nostream"));
+    tags.clonefrom = is_true_value(json_object_get(object, "clonefrom"));
+    tags.noloadbalance = is_true_value(json_object_get(object, "noloadbalance"));
+    tags.nostream = is_true_value(json_object_get(object, "nostream"));
     read_name(json_object_get(object, "replicatefrom"), tags.replicatefrom);
     *ret_tags = tags;
     return ERR_OK;
 }
 
-static enum err_code check_kind(const json_t *object, const char *name,
-                                bool (*fits)(const json_t *), const char *wanted, struct err *err)
+static enum err_code check_tag_type(const json_t *object, const char *name,
+                                    bool (*fits)(const json_t *), const char *wanted,
+                                    struct err *err)
 {
     const json_t *value = json_object_get(object, name);
     if (value == NULL || is_kind(value, JSON_NULL) || fits(value))
@@ -158,21 +159,22 @@ enum err_code tags_check(const json_t *object, struct err *err)
     static const char *const priorities[] = { "failover_priority", "sync_priority" };
     enum err_code code = ERR_OK;
     for (size_t i = 0; code == ERR_OK && i < sizeof(switches) / sizeof(switches[0]); i++)
-        code = check_kind(object, switches[i], is_truth, "true or false", err);
+        code = check_tag_type(object, switches[i], is_bool_value, "true or false", err);
     for (size_t i = 0; code == ERR_OK && i < sizeof(priorities) / sizeof(priorities[0]); i++)
-        code = check_kind(object, priorities[i], is_priority, "a non-negative integer", err);
+        code = check_tag_type(object, priorities[i], is_priority, "a non-negative integer", err);
     return code;
 }
 
-static void warn_conflict(const json_t *object, const char *no_name, const char *priority_name,
+static void warn_conflict(const json_t *object, const char *flag_name, const char *priority_name,
                           struct text *warnings)
 {
-    const json_t *no = json_object_get(object, no_name);
-    const json_t *said = json_object_get(object, priority_name);
-    if (!is_truth(no) || !is_priority(said) || truth(no) == (priority(said) == 0))
+    const json_t *flag = json_object_get(object, flag_name);
+    const json_t *configured = json_object_get(object, priority_name);
+    if (!is_bool_value(flag) || !is_priority(configured) ||
+        is_true_value(flag) == (parse_priority(configured) == 0))
         return;
-    text_addf(warnings, "tags.%s: %d is ignored, because %s is %s\n", priority_name, priority(said),
-              no_name, truth(no) ? "true" : "false");
+    text_addf(warnings, "tags.%s: %d is ignored, because %s is %s\n", priority_name,
+              parse_priority(configured), flag_name, is_true_value(flag) ? "true" : "false");
 }
 
 void tags_warn_conflicts(const json_t *object, struct text *warnings)

@@ -12,8 +12,8 @@ static const char *skip_blanks(const char *at)
     return at + strspn(at, " \t\r");
 }
 
-/* A position that ends at white space or at the end of the text. */
-static bool take_lsn(const char *at, lsn_t *ret_lsn)
+/* Parses an LSN that ends at white space or at the end of the text. */
+static bool parse_switch_point(const char *at, lsn_t *ret_lsn)
 {
     char text[LSN_TEXT_MAX];
     size_t len = strcspn(at, " \t\r\n");
@@ -21,11 +21,11 @@ static bool take_lsn(const char *at, lsn_t *ret_lsn)
         return false;
     memcpy(text, at, len);
     text[len] = '\0';
-    /* Further than integers of JSON go (and 8 EiB of WAL) is no position. */
+    /* Reject positions that do not fit in a JSON integer; they would require 8 EiB of WAL. */
     return lsn_parse(text, ret_lsn) && *ret_lsn <= INT64_MAX;
 }
 
-/* `<tli> <lsn> <reason>`, the reason is free text. */
+/* The format is `<tli> <lsn> <reason>`, where the reason is free text. */
 bool timeline_parse_line(const char *line, struct timeline_entry *ret)
 {
     char *end;
@@ -36,14 +36,14 @@ bool timeline_parse_line(const char *line, struct timeline_entry *ret)
     if (tli == 0 || tli > UINT32_MAX || (*end != ' ' && *end != '\t'))
         return false;
     lsn_t lsn;
-    if (!take_lsn(skip_blanks(end), &lsn))
+    if (!parse_switch_point(skip_blanks(end), &lsn))
         return false;
     *ret = (struct timeline_entry){ .tli = (uint32_t)tli, .switch_at = lsn };
     return true;
 }
 
-/* Timelines only ever grow, and the file is about the timelines before its own. */
-static bool follows(const struct timeline *so_far, const struct timeline_entry *entry)
+/* Timeline IDs must increase, and be lower than the ID of the file's own timeline. */
+static bool entry_is_in_order(const struct timeline *so_far, const struct timeline_entry *entry)
 {
     if (entry->tli >= so_far->tli)
         return false;
@@ -60,7 +60,7 @@ void timeline_settle(struct timeline_entry *entries, size_t n)
 }
 
 /* The reasons are those of getRecoveryStopReason(), which are not translated. */
-static bool names_target(const char *line)
+static bool reason_is_recovery_target(const char *line)
 {
     static const char *const reasons[] = { "before ", "after ", "at restore point ",
                                            "reached consistency" };
@@ -81,14 +81,14 @@ static enum err_code add_line(struct timeline *timeline, const char *line, struc
     if (!timeline_parse_line(line, &entry))
         return err_set(err, ERR_PROTOCOL, "history of timeline %u: invalid entry: %.60s",
                        timeline->tli, line);
-    if (!follows(timeline, &entry))
+    if (!entry_is_in_order(timeline, &entry))
         return err_set(err, ERR_PROTOCOL, "history of timeline %u: timeline %u is out of order",
                        timeline->tli, entry.tli);
     if (timeline->n == LIMIT_TIMELINES)
         memmove(&timeline->entries[0], &timeline->entries[1],
                 --timeline->n * sizeof(timeline->entries[0]));
     timeline->entries[timeline->n++] = entry;
-    timeline->targeted = names_target(line);
+    timeline->targeted = reason_is_recovery_target(line);
     return ERR_OK;
 }
 
@@ -117,13 +117,14 @@ static bool entry_equal(const struct timeline_entry *a, const struct timeline_en
     return a->tli == b->tli && a->switch_at == b->switch_at;
 }
 
-/* What two histories have in common: where it ends in each, and how long it is. Either may have lost its
- * oldest entries, so that the older beginning is looked for in the other one. */
+/* The entries that two histories share: the index after them in each history, and their number.
+ * Either history may have dropped its oldest entries, so each one's first entry is searched for in
+ * the other. */
 struct common {
     uint32_t a, b, n;
 };
 
-static uint32_t find_entry(const struct timeline *in, const struct timeline *first_of)
+static uint32_t find_first_entry_of(const struct timeline *in, const struct timeline *first_of)
 {
     for (uint32_t i = 0; first_of->n > 0 && i < in->n; i++)
         if (entry_equal(&in->entries[i], &first_of->entries[0]))
@@ -133,7 +134,7 @@ static uint32_t find_entry(const struct timeline *in, const struct timeline *fir
 
 static struct common common_entries(const struct timeline *a, const struct timeline *b)
 {
-    struct common common = { .a = find_entry(a, b), .b = find_entry(b, a) };
+    struct common common = { .a = find_first_entry_of(a, b), .b = find_first_entry_of(b, a) };
     while (common.a < a->n && common.b < b->n &&
            entry_equal(&a->entries[common.a], &b->entries[common.b])) {
         common.a++;
@@ -167,8 +168,8 @@ bool timeline_contains(const struct timeline *timeline, const struct timeline *p
     return left->tli == point->tli && left->switch_at >= lsn;
 }
 
-/* The leg of the way after `i` switches: its timeline, and where it was left. */
-static struct timeline_entry leg(const struct timeline *timeline, uint32_t i)
+/* Returns entry `i` of the history or, past the last entry, the current timeline with no end. */
+static struct timeline_entry entry_or_current(const struct timeline *timeline, uint32_t i)
 {
     if (i < timeline->n)
         return timeline->entries[i];
@@ -180,30 +181,30 @@ lsn_t timeline_divergence(const struct timeline *a, const struct timeline *b)
     if (a->tli == 0 || b->tli == 0)
         return LSN_NONE;
     struct common common = common_entries(a, b);
-    struct timeline_entry leg_a = leg(a, common.a);
-    struct timeline_entry leg_b = leg(b, common.b);
-    if (leg_a.tli == leg_b.tli)
-        return leg_a.switch_at < leg_b.switch_at ? leg_a.switch_at : leg_b.switch_at;
+    struct timeline_entry next_a = entry_or_current(a, common.a);
+    struct timeline_entry next_b = entry_or_current(b, common.b);
+    if (next_a.tli == next_b.tli)
+        return next_a.switch_at < next_b.switch_at ? next_a.switch_at : next_b.switch_at;
     return common.n == 0 ? LSN_NONE : a->entries[common.a - 1].switch_at;
 }
 
-static int prefer_larger(uint64_t a, uint64_t b)
+static int compare_uint64(uint64_t a, uint64_t b)
 {
     return a == b ? 0 : a > b ? 1 : -1;
 }
 
-/* A descendant always has the larger number (timeline_parse sees to it), so that comparing numbers
- * first also prefers the history that contains the other's fork; mixing the two would not be
- * transitive. */
+/* A descendant always has the higher number, as timeline_parse enforces. Comparing numbers first
+ * therefore also prefers a history that contains the other's fork. Mixing both criteria would not
+ * be transitive. */
 int timeline_cmp(const struct timeline *a, const struct timeline *b)
 {
-    int order = prefer_larger(a->tli, b->tli); /* 1. the larger number */
+    int order = compare_uint64(a->tli, b->tli); /* 1. the larger number */
     for (uint32_t i = 1; order == 0 && i <= a->n && i <= b->n; i++) {
         const struct timeline_entry *last_a = &a->entries[a->n - i];
         const struct timeline_entry *last_b = &b->entries[b->n - i];
-        order = prefer_larger(last_a->switch_at, last_b->switch_at); /* 2. the later last switch */
+        order = compare_uint64(last_a->switch_at, last_b->switch_at); /* 2. the later last switch */
         if (order == 0)
-            order = prefer_larger(last_a->tli, last_b->tli); /* 3. from the later timeline */
+            order = compare_uint64(last_a->tli, last_b->tli); /* 3. the later parent timeline */
     }
-    return order != 0 ? order : prefer_larger(a->n, b->n); /* 4. the longer history */
+    return order != 0 ? order : compare_uint64(a->n, b->n); /* 4. the longer history */
 }

@@ -18,7 +18,7 @@ void tls_report_to_json(const struct tls_report *report, json_t *key)
                                       report->ca, "rest", report->rest));
 }
 
-static const char *text_at(const json_t *object, const char *key)
+static const char *get_string(const json_t *object, const char *key)
 {
     const char *text = json_string_value(json_object_get(object, key));
     return text != NULL ? text : "";
@@ -30,11 +30,11 @@ struct tls_report tls_report_from_json(const char *value)
     (void)json_parse(value, strlen(value), "member", &key, NULL);
     const json_t *tls = json_object_get(key, "tls");
     struct tls_report report = { .rest = json_equal(json_object_get(tls, "rest"), json_true()) != 0,
-                                 .https = text_starts_with(text_at(key, "api_url"), "https:") };
+                                 .https = text_starts_with(get_string(key, "api_url"), "https:") };
     for (enum tls_stage stage = TLS_STAGE_NONE; stage <= TLS_STAGE_ON; stage++)
-        if (strcmp(text_at(tls, "stage"), stage_names[stage]) == 0)
+        if (strcmp(get_string(tls, "stage"), stage_names[stage]) == 0)
             report.stage = stage;
-    (void)text_copy(report.ca, sizeof(report.ca), text_at(tls, "ca"));
+    (void)text_copy(report.ca, sizeof(report.ca), get_string(tls, "ca"));
     json_decref(key);
     return report;
 }
