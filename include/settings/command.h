@@ -1,11 +1,11 @@
 #pragma once
-/* A command in the configuration, split into words as Patroni does it: by the shell's quoting rules, with no
- * expansion, redirection or comment. */
+/* A command in the configuration, split into words as Patroni does it: by the shell's quoting
+ * rules, with no expansion, redirection or comment. */
 #include "base/err.h"
 #include "settings/option.h"
 
 enum { COMMAND_WORDS_MAX = 48 };
 
-/* Appends to `words`, which the caller frees also after an error. The message does not quote the command.
- * Errors: ERR_INVALID. */
+/* Appends to `words`, which the caller frees also after an error. The message does not quote the
+ * command. Errors: ERR_INVALID. */
 enum err_code command_split(const char *command, struct text_list *words, struct err *err);

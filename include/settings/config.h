@@ -1,8 +1,10 @@
 #pragma once
-/* The local configuration: one YAML file (or a directory of *.yml, merged in the order of their
- * names), then environment overrides, PGVIGIL_X before PATRONI_X. Patroni's sections and keys; ours
- * lie under `pgvigil:`. Everything is owned by the struct; texts are NULL when not set, unless the
- * comment names a default. A loaded config is never changed: reload makes a new one. */
+/* The local configuration: one YAML file (or a directory of *.yml files, merged in name order),
+ * overridden by the environment, where PGVIGIL_X takes precedence over PATRONI_X. It has Patroni's
+ * sections and keys; pgvigil's own are under `pgvigil:`.
+ *
+ * The struct owns all of its data. Strings are NULL when not set, unless the comment names a
+ * default. A reload creates a new struct and does not modify the old one. */
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -37,16 +39,18 @@ struct config_restapi {
     int verify_client; /* enum config_verify */
     struct text_list allowlist;
     bool allowlist_include_members;
-    json_t *http_extra_headers, *https_extra_headers; /* as written; NULL: none */
-    struct text_list headers;  /* "Name: value" of both, the latter only with TLS; they win */
-    char *server_tokens;       /* "original" (default), "minimal", "productonly" */
-    char *username, *password; /* restapi.authentication */
+    json_t *http_extra_headers, *https_extra_headers; /* as configured, or NULL */
+    /* "Name: value" lines from both settings above. The https ones apply only with TLS, and then
+     * take precedence. */
+    struct text_list headers;
+    char *server_tokens;                     /* "original" (default), "minimal", "productonly" */
+    char *username, *password;               /* restapi.authentication */
     char *password_file, *previous_password; /* as in config_login */
     struct mono previous_until;              /* previous_password is accepted until then */
     bool authenticate_config;
 };
 
-/* How we (and pgvigilctl) call other members' REST API. */
+/* How the sidecar and pgvigilctl call other members' REST APIs. */
 struct config_ctl {
     char *cacert, *certfile, *keyfile, *keyfile_password;
     bool insecure;
@@ -54,9 +58,10 @@ struct config_ctl {
     char *password_file, *previous_password; /* as in config_login */
 };
 
-/* How to reach etcd, whoever runs it: for managed etcd, endpoints and TLS files are the members'. */
+/* How to connect to etcd. For managed etcd, the endpoints and TLS files are derived from
+ * pgvigil.etcd. */
 struct config_etcd {
-    bool external;               /* etcd3 is there: none of it is managed */
+    bool external;               /* the etcd3 section is set, so etcd is not managed */
     struct text_list endpoints;  /* "http://host:port"; at least one once loaded, or `srv` */
     char *host, *url, *protocol; /* as they were written */
     struct text_list hosts;
@@ -65,19 +70,20 @@ struct config_etcd {
     char *username, *password, *cacert, *cert, *key;
 };
 
-/* The etcd member that we manage (design part 7). */
+/* One member of the managed etcd cluster; see "Managed etcd" in docs/design.md. */
 struct config_member {
     char *name, *peer_url, *client_url, *api_url;
 };
 struct config_managed_etcd {
-    char *name; /* of our own member (default: `name`); NULL: we run none (external etcd, or a data
-                   node that is none of the members) */
-    size_t n;   /* the first is the founder (E1); 0: external */
+    /* Name of the local etcd member (default: `name`). NULL if this node runs none, because etcd is
+     * external or the node is not in the member list. */
+    char *name;
+    size_t n; /* 0 if external; the first member bootstraps etcd (E1) */
     struct config_member members[LIMIT_MEMBERS];
     char *data_dir;
-    char *mark_dir;          /* of mark.json; NULL until state_dir_claim has run */
+    char *mark_dir;          /* directory of mark.json; NULL until state_dir_claim has run */
     char *bin;               /* default "etcd" */
-    int64_t stop_patience_s; /* 0: it stops at once; else see the option */
+    int64_t stop_patience_s; /* longest shutdown delay while the quorum needs this member */
     char *cert, *key, *ca;
     json_t *tree; /* pgvigil.etcd.members as written */
 };
@@ -85,7 +91,7 @@ struct config_managed_etcd {
 /* pgvigil.tls.mode */
 enum config_tls_mode { CONFIG_TLS_OFF, CONFIG_TLS_AUTO, CONFIG_TLS_REQUIRE };
 
-/* What the cluster's progress allows at the moment. */
+/* The TLS features that the cluster's current TLS stage allows (E6). */
 struct config_tls_use {
     bool offer;   /* PostgreSQL has ssl on, with these files */
     bool verify;  /* replication and rewind connect with verify-full */
@@ -98,15 +104,15 @@ struct config_tls {
     int mode; /* enum config_tls_mode; unless it is OFF, the managed members' etcd URLs are https */
     char *cert, *key, *ca;
     bool sets_replication, sets_rewind; /* the login has no sslmode of its own */
-    struct config_tls_use use;          /* the one part that changes, by config_use_tls */
+    struct config_tls_use use;          /* the only mutable part; set by config_use_tls */
 };
 
 struct config_postgresql {
     char *listen;          /* "host[,host]:port" */
     char *connect_address; /* "host:port"; never NULL on a data node once loaded */
-    char *proxy_address;   /* of a pooler, for others to read; NULL: none */
+    char *proxy_address;   /* a pooler's address to publish, or NULL */
     char *data_dir;
-    char *bin_dir;     /* NULL: PATH of the container that runs Postgres */
+    char *bin_dir;     /* NULL: search PATH in PostgreSQL's container */
     char *config_dir;  /* NULL: data_dir */
     char *pgpass;      /* default: "<state_dir>/pgpass" */
     char *database;    /* default "postgres" */
@@ -115,9 +121,10 @@ struct config_postgresql {
     struct {
         char *postgres, *initdb, *pg_controldata, *pg_basebackup, *pg_rewind;
     } bin_name;                                         /* NULL: the standard name */
-    struct config_login superuser, replication, rewind; /* rewind: default superuser's */
-    struct config_login remote, remote_rewind; /* of a standby cluster; username NULL: the above */
-    struct text_list create_replica_methods;   /* default: basebackup */
+    struct config_login superuser, replication, rewind; /* rewind defaults to superuser */
+    /* Logins for a standby cluster's remote server. If username is NULL, those above apply. */
+    struct config_login remote, remote_rewind;
+    struct text_list create_replica_methods; /* default: basebackup */
     json_t *basebackup; /* array or object of pg_basebackup's options, or NULL */
     json_t *tree;       /* the whole section: <method> sections are read from here */
 };
@@ -144,12 +151,12 @@ struct config_watchdog {
 };
 
 struct config_bootstrap {
-    json_t *dcs;             /* the first `config`; NULL: settings_default_config() */
+    json_t *dcs;             /* initial /config; NULL for the defaults */
     json_t *initdb;          /* array or object, or NULL */
-    json_t *initdb_extra;    /* the same */
+    json_t *initdb_extra;    /* array or object, or NULL */
     char *method;            /* default "initdb" */
     char *post_bootstrap;    /* or post_init */
-    struct text_list pg_hba; /* added to initdb's pg_hba.conf where nothing replaces it */
+    struct text_list pg_hba; /* added to initdb's pg_hba.conf unless postgresql.pg_hba is set */
     json_t *tree;            /* the whole section, or NULL: <method> sections are read from here */
 };
 
@@ -166,7 +173,7 @@ struct config {
     char *name;               /* the member's name; checked: fits LIMIT_NAME, no '/', not "*" */
     char *scope;              /* the cluster's name */
     char *namespace_;         /* with slashes at both ends: "/service/" */
-    char *prefix;             /* "/service/<scope>/": before every key */
+    char *prefix;             /* prefix of every etcd key: "/service/<scope>/" */
     char *log_level;          /* debug, info, warn, error */
     int log_type;             /* enum config_log_type */
     char *log_dir, *log_mode; /* as they were written */
@@ -193,16 +200,17 @@ struct config {
     json_t *tree;          /* everything as read, secrets included: never print it */
 };
 
-/* Reads file (or directory) and environment. `path` NULL: the environment alone, where
- * PGVIGIL_CONFIGURATION may hold YAML itself. `witness`: nothing of postgresql is required.
- * Variables that were read are removed from the environment when `unset`.
- * `warnings` gets one line for each key that is unknown or that we ignore.
- * Errors: ERR_INVALID, ERR_NOT_FOUND, ERR_SYSTEM: file, path of the key, what to do. */
+/* Reads the file or directory at `path`, and the environment. If `path` is NULL, only the
+ * environment is read, where PGVIGIL_CONFIGURATION may hold the YAML. With `witness`, the
+ * postgresql section is not required. With `unset`, variables that were read are removed from the
+ * environment. `warnings` gets one line for each unknown or ignored key.
+ *
+ * Errors: ERR_INVALID, ERR_NOT_FOUND, ERR_SYSTEM. The message names the file, key and remedy. */
 enum err_code config_load(const char *path, bool witness, bool unset, struct config **ret_config,
                           struct text *warnings, struct err *err);
-/* For who only calls the cluster: of a member's file, a witness's, or patronictl's, which has no more than
- * that, it needs a store and looks at `scope` (NULL: not said), `namespace`, `ctl` and what lies behind it
- * in `restapi`. */
+/* Loads what a client of the cluster needs from a member's, a witness's or patronictl's file: the
+ * etcd settings (required), `scope` (may be NULL), `namespace`, and `ctl` with its defaults from
+ * `restapi`. */
 enum err_code config_load_ctl(const char *path, struct config **ret_config, struct err *err);
 /* For pgvigil-backup, which requires nothing but the section `backup`. */
 enum err_code config_load_backup(const char *path, struct config **ret_config, struct err *err);
@@ -210,24 +218,26 @@ struct config *config_free(struct config *config);
 
 /* Sets tls.use and the logins that follow it. True if PostgreSQL's files must be written again. */
 bool config_use_tls(struct config *config, const struct config_tls_use *use);
-/* "https" or "http": how others are told to reach this member's REST API. */
+/* Returns the scheme that this member publishes for its REST API, "https" or "http". */
 const char *config_rest_scheme(const struct config *config);
 
-/* Is something else in `config` that is built into the sidecar's parts at their start: what lies under
- * `pgvigil` and `etcd3`? */
+/* True if the section `pgvigil` or `etcd3` has changed. The sidecar reads those only at startup. */
 bool config_needs_restart(const struct config *former, const struct config *config);
 
-/* The key by which `config` is of another member, cluster or volume than `former`; NULL: of the same.
- * A running sidecar cannot become that: its key, slot, name in /sync and Postgres are the former's. */
+/* Returns the setting that makes `config` describe a different member, cluster or volume than
+ * `former`, or NULL if there is none. A running sidecar cannot apply such a change, because its
+ * member key, slot, name in /sync and PostgreSQL belong to the former identity. */
 const char *config_other_identity(const struct config *former, const struct config *config);
 
-/* "host:port", "[::1]:port", "a,b:port" or a host alone, which has `default_port`. Brackets are taken
- * off. False when it is none of these. */
+/* Splits "host:port", "[::1]:port", "a,b:port", or a bare host, which gets `default_port`. Brackets
+ * are removed. Returns false for any other format. */
 bool config_split_address(const char *address, int default_port, char ret_host[LIMIT_URL],
                           int *ret_port);
 
-/* Where a server that listens on these hosts ("a,b"; "" and "*": everywhere) is reached from its own machine:
- * localhost if possible, else the first address (patroni-compat 1.3). False when there are only names. */
+/* Finds a local address for a server that listens on `hosts` ("a,b"; "" and "*" mean all
+ * addresses). As in Patroni, loopback is preferred, then the first IP address. Returns false if the
+ * list has only host names. */
 bool config_local_address(const char *hosts, char ret_host[LIMIT_URL]);
-/* The first host of postgresql.listen, if it has only names. False: it has an address, which needs no DNS. */
+/* Returns the first host of postgresql.listen if it lists only host names. Returns false if it has
+ * an IP address, which needs no DNS. */
 bool config_listen_name(const char *listen, char ret_name[LIMIT_URL]);

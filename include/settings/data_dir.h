@@ -1,14 +1,16 @@
 #pragma once
-/* What the file system allows to be done with postgresql.data_dir. Everything here blocks. */
+/* File system checks for postgresql.data_dir. All of these functions block. */
 #include <stdbool.h>
 
 /* Follows symbolic links. */
 bool path_is_mount_point(const char *path);
-/* May entries be created beside it? Missing parents count as the nearest one that exists. */
+/* True if entries can be created beside `path`. If its parent is missing, the nearest existing
+ * ancestor is checked. */
 bool path_has_writable_parent(const char *path);
 
-/* It cannot be created or replaced by a rename: a mount point, a symbolic link, or a directory whose
- * parent is not writable. */
+/* True if the directory cannot be replaced by a rename, because it is a mount point or a symbolic
+ * link, or its parent is not writable. */
 bool data_dir_is_fixed(const char *data_dir);
-/* Why no data can be put there, to be read after its path; NULL: nothing is in the way. */
+/* Returns why the directory is unusable, as a phrase to print after its path, or NULL if it is
+ * usable. */
 const char *data_dir_obstacle(const char *data_dir);

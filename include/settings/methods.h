@@ -5,12 +5,12 @@
 /* Borrows from the configuration. */
 struct method {
     const char *name;
-    const json_t *section; /* NULL: there is none */
+    const json_t *section; /* NULL if the section is missing */
     const char *command;   /* NULL: not set */
     bool basebackup;       /* the built-in replica method, which has no flags */
     bool no_params;        /* no --scope, --datadir, --role or --connstring */
-    bool keep_data;        /* it starts from the files that are there */
-    bool no_leader;        /* it needs no running source */
+    bool keep_data;        /* the command reuses the existing files */
+    bool no_leader;        /* the command needs no running source server */
 };
 
 struct method method_for_replica(const struct config *config, const char *name);
@@ -19,5 +19,5 @@ struct method method_for_bootstrap(const struct config *config);
 /* Does one of these replica methods need no running source? */
 bool methods_work_without_leader(const struct config *config, const struct text_list *names);
 
-/* A boolean as people write it: true, 1, "1", "on". */
+/* Reads a boolean key that may be written as true, 1, "1" or "on". */
 bool method_flag(const json_t *section, const char *key);

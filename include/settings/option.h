@@ -1,6 +1,6 @@
 #pragma once
-/* The one table of options (style A19). Parsing, checking, environment overrides, --help and
- * docs/configuration.md all come from it; a new option is one row and one field. */
+/* The table of all options. Parsing, validation, environment overrides, --help and
+ * docs/configuration.md are all derived from it, so a new option needs one row and one field. */
 #include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -19,22 +19,22 @@ enum option_type {
     OPTION_BYTES,    /* int64_t; "16MB" is understood */
     OPTION_CHOICE,   /* int: position in `choices` */
     OPTION_LIST,     /* struct text_list; a text is split at commas */
-    OPTION_TREE,     /* json_t *, kept as it stands; NULL when not set; `shape` is checked */
+    OPTION_TREE,     /* json_t *, unparsed; NULL when not set; `shape` is checked */
 };
 
 enum option_where {
     OPTION_FILE = 1,  /* the local YAML file */
     OPTION_ENV = 2,   /* PGVIGIL_<env>, PATRONI_<env> */
-    OPTION_STORE = 4, /* the key `config` */
+    OPTION_STORE = 4, /* the /config key in etcd */
 };
 
 enum option_apply {
-    OPTION_LIVE,    /* takes effect at once when the store changes, or at SIGHUP */
+    OPTION_LIVE,    /* takes effect as soon as /config changes, or at SIGHUP */
     OPTION_RELOAD,  /* reloads PostgreSQL */
     OPTION_RESTART, /* needs a restart of the sidecar (file) or of PostgreSQL (parameters) */
 };
 
-/* What an OPTION_TREE must be. */
+/* The required JSON shape of an option's value. */
 enum option_shape {
     OPTION_ANY,
     OPTION_OBJECT,
@@ -45,25 +45,25 @@ enum option_shape {
 struct option {
     const char *path; /* "restapi.listen" */
     enum option_type type;
-    size_t offset;        /* of the field in struct config or struct settings */
+    size_t offset;        /* offset of the field in struct config or struct settings */
     const char *fallback; /* default as text; NULL: not set */
-    int64_t min, max;     /* numbers; a setting of the store below min is raised to it */
+    int64_t min, max;     /* limits of a number; a /config value below min is raised to it */
     const char *choices;  /* "off|on|quorum" */
     enum option_shape shape;
     unsigned where; /* set of option_where */
     enum option_apply apply;
-    bool required;    /* --check-config misses it (data nodes) */
-    bool unsupported; /* Patroni knows it, we do not: a warning with `help` as the reason */
+    bool required;    /* must be set on data members */
+    bool unsupported; /* a Patroni option that is ignored; `help` gives the reason */
     const char *env;  /* "RESTAPI_LISTEN"; NULL: none */
     const char *help; /* one line */
 };
 
-/* Strings of the heap. */
+/* A list of heap-allocated strings. */
 struct text_list {
     size_t n;
     char **item;
 };
-/* Takes the string. */
+/* Takes ownership of the string. */
 void text_list_add(struct text_list *list, char *item);
 void text_list_done(struct text_list *list);
 
@@ -72,8 +72,9 @@ struct option_table {
     size_t n;
 };
 
-/* The whole table: the rows of struct config (file, environment), then those of struct settings
- * (store; under `postgresql` the file too). The other two are its parts. */
+/* option_table() returns all rows: those of struct config (file and environment), then those of
+ * struct settings (/config, and also the file under `postgresql`). The other two functions return
+ * these parts. */
 struct option_table option_table(void);
 struct option_table config_options(void);
 struct option_table settings_options(void);
@@ -83,8 +84,9 @@ const struct option *option_find(struct option_table table, const char *path);
 
 /* Gives every field of `base` its default. */
 void option_set_defaults(struct option_table table, void *base);
-/* Reads one value into its field, whose former content is freed. ERR_INVALID says what was expected
- * and what is there, without the place; the field is untouched then. JSON null: the default. */
+/* Parses one value into its field and frees the former content. JSON null selects the default. On
+ * ERR_INVALID the field is unchanged, and the message gives the expected and the actual value but
+ * not the key. */
 enum err_code option_set(const struct option *option, void *base, const json_t *value,
                          struct err *err);
 /* Frees what the fields own. */
@@ -93,15 +95,15 @@ void option_done(struct option_table table, void *base);
 /* The value at a dotted path in a tree; NULL when it is absent. Borrowed. */
 json_t *option_get(json_t *tree, const char *path);
 
-/* One warning line for each key of `tree` that no row knows: "<name>: <path>: unknown, ignored".
- * `where`: rows that may not be set there are reported too. */
+/* Adds the warning "<name>: <path>: unknown, ignored" for each key of `tree` that is not in the
+ * table. Also warns about options that may not be set in the source `where`. */
 void option_check_unknown(struct option_table table, const json_t *tree, unsigned where,
                           const char *name, struct text *warnings);
 
-/* "30min" to seconds, "16MB" to bytes, by PostgreSQL's units; plain numbers are in `base_unit`
- * ("s", "ms", "B", "kB", "MB"). False when it is no such text. */
+/* Converts a value with a PostgreSQL unit, such as "30min" or "16MB", to `base_unit` ("s", "ms",
+ * "B", "kB" or "MB"). A plain number is already in `base_unit`. Returns false for invalid text. */
 bool option_parse_unit(const char *text, const char *base_unit, int64_t *ret_value);
-/* on/off, true/false, yes/no, 1/0 and unambiguous prefixes, as PostgreSQL reads booleans. */
+/* Parses a boolean as PostgreSQL does: on/off, true/false, yes/no, 1/0 and unambiguous prefixes. */
 bool option_parse_bool(const char *text, bool *ret_value);
-/* The same as a JSON string, or a JSON boolean, 0 or 1. */
+/* Reads a JSON boolean, 0, 1, or a string that option_parse_bool() accepts. */
 bool option_read_bool(const json_t *value, bool *ret_truth);

@@ -1,6 +1,7 @@
 #pragma once
-/* The settings `slots` and `ignore_slots` (docs/replication-slots.md). Earlier versions stored any value
- * there, so a bad entry costs only itself when /config is read. A request that writes one is refused. */
+/* The settings `slots` and `ignore_slots` (docs/replication-slots.md). Earlier versions stored any
+ * value there, so an invalid entry in /config is skipped without affecting the others. A request
+ * that writes one is refused. */
 #include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -9,7 +10,7 @@
 #include "base/limits.h"
 #include "base/text.h"
 
-/* pgvigil's own slots begin with it. */
+/* Name prefix of pgvigil's own slots. */
 #define SLOT_RESERVED_PREFIX "pgvigil_"
 
 enum slot_cluster { SLOT_ANY_CLUSTER, SLOT_PRIMARY_CLUSTER, SLOT_STANDBY_CLUSTER };
@@ -22,7 +23,7 @@ struct slot_spec {
     enum slot_cluster cluster;
 };
 
-/* Owns its list; all zero is empty. */
+/* Owns its list. A zeroed struct is an empty list. */
 struct slot_specs {
     size_t n, room;
     struct slot_spec *item; /* sorted by name */
@@ -30,13 +31,15 @@ struct slot_specs {
     bool incomplete;        /* an entry was left out, so a missing name may still be declared */
 };
 
-/* Replaces the content of `specs`. `slots` may be NULL. `warnings` (may be NULL) gets a line for each invalid
- * entry, and one for the excess. */
+/* Replaces the content of `specs`. `slots` may be NULL. `warnings` (may be NULL) gets a line for
+ * each invalid entry, and one for the excess. */
 void slot_specs_read(const json_t *slots, struct slot_specs *specs, struct text *warnings);
 void slot_specs_done(struct slot_specs *specs);
 
-/* Whether an entry of `ignore_slots` (may be NULL) matches the slot in every attribute that it names. */
+/* Whether an entry of `ignore_slots` (may be NULL) matches the slot in every attribute that it
+ * names. */
 bool slot_is_ignored(const json_t *ignore_slots, const struct slot_spec *slot);
 
-/* Checks the entries of `config` that `written` (a patch, or the same tree) names. Errors: ERR_INVALID. */
+/* Checks the entries of `config` that `written` (a patch, or the same tree) names. Errors:
+ * ERR_INVALID. */
 enum err_code slot_settings_check(const json_t *config, const json_t *written, struct err *err);

@@ -16,10 +16,10 @@ struct standby_cluster {
     struct text_list create_replica_methods;
 
     bool active;
-    char host[LIMIT_URL]; /* for libpq, with commas; "": the source is only an archive */
+    char host[LIMIT_URL]; /* comma-separated for libpq; "" if WAL comes only from an archive */
 };
 
-/* Whether `config`, the parsed key, has a host, a port or a restore_command there. */
+/* True if standby_cluster in the parsed /config has a host, a port or a restore_command. */
 bool standby_cluster_is_set(const json_t *config);
 /* Checks the fields that the option table has filled, and derives the rest. Errors: ERR_INVALID. */
 enum err_code standby_cluster_complete(struct standby_cluster *standby, struct err *err);

@@ -1,8 +1,8 @@
 #pragma once
-/* YAML to a JSON tree, so that everything behind works on one kind of tree. Plain scalars are typed
- * as PyYAML does it (YAML 1.1: on, off, yes, no are booleans, ~ is null, 010 is octal); quoted ones are
- * texts. Anchors and aliases are followed; "<<" merges. One document;
- * a key that a mapping has twice is an error: the one that is read last would win in silence. */
+/* Converts YAML to a JSON tree, so that the rest of the code handles only one kind of tree. Plain
+ * scalars are typed as in PyYAML (YAML 1.1: on, off, yes and no are booleans, and ~ is null; see
+ * yaml_scalar.h), and quoted ones are strings. Aliases and "<<" merges are resolved. Only one
+ * document is allowed. A duplicate key is an error, because the last one would silently win. */
 #include <jansson.h>
 #include <stddef.h>
 
@@ -13,10 +13,11 @@
  * Errors: ERR_INVALID with line and column, ERR_LIMIT (nesting, size). */
 enum err_code yaml_parse(const char *bytes, size_t len, const char *name, json_t **ret_tree,
                          struct err *err);
-/* The same for a file that people edit. A non-breaking space, a typographic quote or the like is an error
- * where it stands in for syntax, and gets a line in `warnings` (may be NULL) inside an unquoted value. */
+/* Like yaml_parse(), for a file that is edited by hand. A non-breaking space, typographic quote or
+ * similar character is an error where YAML syntax was meant, and adds a line to `warnings` (may be
+ * NULL) inside an unquoted value. */
 enum err_code yaml_parse_written(const char *bytes, size_t len, const char *name, json_t **ret_tree,
                                  struct text *warnings, struct err *err);
 
-/* A block-style document, keys in their order: what `pgvigilctl show-config` prints. */
+/* Writes a block-style document that preserves key order, as `pgvigilctl show-config` prints it. */
 void yaml_write(struct text *to, const json_t *tree);

@@ -1,8 +1,8 @@
 #pragma once
-/* What a plain YAML scalar means. */
+/* Resolves the type of an unquoted YAML scalar. */
 #include <jansson.h>
 
-/* New reference: null, boolean, number or text, as PyYAML resolves it, with two differences that lose
- * nothing: numbers with a leading zero (file modes, passwords) and base-60 numbers stay texts.
- * NULL: not UTF-8. */
+/* Returns a new reference to null, a boolean, a number or a string, as PyYAML resolves it, except
+ * that numbers with a leading zero (file modes, passwords) and base-60 numbers stay strings.
+ * Returns NULL if the text is not UTF-8. */
 json_t *yaml_scalar(const char *text);

@@ -13,7 +13,8 @@ static bool is_stanza(const char *name)
            name[strspn(name, allowed)] == '\0';
 }
 
-/* The paths of PostgreSQL's data directory are compared without a trailing slash. */
+/* Returns the length without trailing slashes, because data directory paths are compared as
+ * text. */
 static size_t path_length(const char *path)
 {
     size_t len = strlen(path);
@@ -46,8 +47,8 @@ enum err_code config_complete_backup(struct config *config, struct err *err)
     return ERR_OK;
 }
 
-/* One shell word, in a command where PostgreSQL replaces percent signs. */
-static void add_word(struct text *to, const char *prefix, const char *word, size_t len)
+/* Appends a quoted shell word. Percent signs are doubled, because PostgreSQL expands them. */
+static void add_shell_word(struct text *to, const char *prefix, const char *word, size_t len)
 {
     text_addf(to, "%s'", prefix);
     for (size_t i = 0; i < len; i++)
@@ -62,9 +63,10 @@ static void add_word(struct text *to, const char *prefix, const char *word, size
 
 static void add_repository(struct text *to, const struct config_backup *backup)
 {
-    add_word(to, "", backup->bin, strlen(backup->bin));
+    add_shell_word(to, "", backup->bin, strlen(backup->bin));
     if (backup->config_path != NULL)
-        add_word(to, " --config-path=", backup->config_path, path_length(backup->config_path));
+        add_shell_word(to, " --config-path=", backup->config_path,
+                       path_length(backup->config_path));
     text_addf(to, " --stanza=%s", backup->stanza);
 }
 
@@ -72,14 +74,15 @@ static void add_pgbackrest(struct text *to, const struct config *config)
 {
     const char *data_dir = config->postgresql.data_dir;
     add_repository(to, &config->backup);
-    add_word(to, " --pg1-path=", data_dir, path_length(data_dir));
+    add_shell_word(to, " --pg1-path=", data_dir, path_length(data_dir));
 }
 
-/* A restored cluster has its source's system identifier, so pgBackRest would accept its WAL there. */
+/* Makes archiving fail if the cluster was restored from this repository. It has its source's system
+ * identifier, so pgBackRest would accept its WAL. */
 static void add_source_check(struct text *to, const struct config *config)
 {
     const char *data_dir = config->postgresql.data_dir;
-    add_word(to, "f=", data_dir, path_length(data_dir));
+    add_shell_word(to, "f=", data_dir, path_length(data_dir));
     text_add(to, "/" RESTORED_FILE "; if [ -e \"$f\" ]; then found=$(");
     add_repository(to, &config->backup);
     text_addf(

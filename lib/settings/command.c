@@ -6,8 +6,9 @@
 
 static const char blanks[] = " \t\r\n";
 
-/* Returns what follows the word; NULL if the command ends inside a quotation or after a backslash. */
-static const char *take_word(const char *at, struct text *word)
+/* Returns what follows the word; NULL if the command ends inside a quotation or after a
+ * backslash. */
+static const char *parse_shell_word(const char *at, struct text *word)
 {
     char quote = '\0';
     for (; *at != '\0' && (quote != '\0' || strchr(blanks, *at) == NULL); at++) {
@@ -33,7 +34,7 @@ enum err_code command_split(const char *command, struct text_list *words, struct
     const char *at = command + strspn(command, blanks);
     while (*at != '\0') {
         auto_text struct text word = text_new(strlen(command));
-        at = take_word(at, &word);
+        at = parse_shell_word(at, &word);
         if (at == NULL)
             return err_set(err, ERR_INVALID,
                            "the command ends inside quotes or after a backslash; complete it");

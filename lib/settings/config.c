@@ -46,7 +46,7 @@ static enum err_code set_fields(struct config *config, const char *name, struct 
     return ERR_OK;
 }
 
-/* Sections that the user names himself are nobody's typing error. */
+/* Sections of custom bootstrap and replica methods have user-defined names and get no warning. */
 static void warn_unknown(const struct config *config, const char *name, struct text *warnings)
 {
     auto_json json_t *tree = json_deep_copy(config->tree);
@@ -151,7 +151,7 @@ struct config *config_free(struct config *config)
     return NULL;
 }
 
-/* A section that neither of them has is the same; jansson calls two missing values different. */
+/* A section that is missing from both is equal; json_equal() would report it as different. */
 static bool same_section(const struct config *former, const struct config *config, const char *path)
 {
     const json_t *one = option_get(former->tree, path);

@@ -40,12 +40,12 @@ bool config_split_address(const char *address, int default_port, char ret_host[L
     return true;
 }
 
-/* Where to reach a server that listens on this; NULL: not by localhost. */
+/* Returns the loopback address of a server that listens on `host`, or NULL if it has none. */
 static const char *loopback_of(const char *host)
 {
-    static const char *const everywhere[] = { "*", "0.0.0.0", "localhost" };
-    for (size_t i = 0; i < sizeof(everywhere) / sizeof(everywhere[0]); i++)
-        if (strcasecmp(host, everywhere[i]) == 0)
+    static const char *const includes_loopback[] = { "*", "0.0.0.0", "localhost" };
+    for (size_t i = 0; i < sizeof(includes_loopback) / sizeof(includes_loopback[0]); i++)
+        if (strcasecmp(host, includes_loopback[i]) == 0)
             return "127.0.0.1";
     return text_starts_with(host, "127.") ? host : NULL;
 }

@@ -34,9 +34,9 @@ static enum err_code check_name(const char *what, const char *name, struct err *
     return ERR_OK;
 }
 
-/* PostgreSQL keeps other bytes of an application_name as "\xc3": no standby's is that of
+/* PostgreSQL escapes non-ASCII bytes in application_name, so such a name would never match
  * synchronous_standby_names. */
-static void warn_name(const char *name, struct text *warnings)
+static void warn_non_ascii_name(const char *name, struct text *warnings)
 {
     const char *c = name;
     while (*c != '\0' && (unsigned char)*c < 0x80)
@@ -48,7 +48,7 @@ static void warn_name(const char *name, struct text *warnings)
                   name);
 }
 
-/* "/service/scope/": one slash between and around, however many were written. */
+/* Builds the key prefix, such as "/service/scope/", and normalizes its slashes. */
 static enum err_code complete_prefix(struct config *config, struct err *err)
 {
     if (strlen(config->namespace_) >= LIMIT_PATH / 2)
@@ -69,19 +69,19 @@ static enum err_code complete_prefix(struct config *config, struct err *err)
     return ERR_OK;
 }
 
-/* Python's words for the levels are what Patroni's files have. */
+/* Also accepts Python's level names, which Patroni's configuration files use. */
 static enum err_code complete_log(struct config *config, struct err *err)
 {
     static const struct {
-        const char *word, *level;
-    } words[] = {
+        const char *name, *level;
+    } levels[] = {
         { "debug", "debug" }, { "info", "info" },   { "warn", "warn" },      { "warning", "warn" },
         { "error", "error" }, { "fatal", "error" }, { "critical", "error" },
     };
-    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
-        if (strcasecmp(words[i].word, config->log_level) == 0) {
+    for (size_t i = 0; i < sizeof(levels) / sizeof(levels[0]); i++)
+        if (strcasecmp(levels[i].name, config->log_level) == 0) {
             free(config->log_level);
-            config->log_level = mem_strdup(words[i].level);
+            config->log_level = mem_strdup(levels[i].level);
             return config_complete_log_file(config, err);
         }
     return err_set(err, ERR_INVALID, "log.level: expected debug, info, warn or error, not %s",
@@ -102,7 +102,7 @@ static enum err_code check_address(const char *what, const char *address, bool r
         return err_set(err, ERR_INVALID,
                        "%s: %s: must be one address that other members can connect to", what,
                        address);
-    /* "fd00::1:5432" is an address as well. */
+    /* Without brackets, "fd00::1:5432" is ambiguous: it is also a valid IPv6 address. */
     if (strchr(host, ':') != NULL && strchr(address, '[') == NULL)
         return err_set(err, ERR_INVALID,
                        "%s: %s: enclose an IPv6 address in brackets, as in [::1]:port", what,
@@ -110,7 +110,7 @@ static enum err_code check_address(const char *what, const char *address, bool r
     return ERR_OK;
 }
 
-/* Others are told it as it is: a port has to be there. */
+/* The address is published as written, so it must include a port. */
 static enum err_code check_api_address(const char *what, const char *address, bool reachable,
                                        struct err *err)
 {
@@ -125,8 +125,8 @@ static enum err_code check_api_address(const char *what, const char *address, bo
 
 /* ---- sections ----------------------------------------------------------------------- */
 
-static enum err_code check_pair(const char *section, const char *username, const char *password,
-                                struct err *err)
+static enum err_code check_credentials_pair(const char *section, const char *username,
+                                            const char *password, struct err *err)
 {
     if ((username == NULL) != (password == NULL))
         return err_set(err, ERR_INVALID,
@@ -140,7 +140,7 @@ static void set_default(char **field, const char *value)
         *field = mem_strdup(value);
 }
 
-/* A header is one line, whoever writes it. */
+/* Rejects names and values that would break the HTTP header line. */
 static enum err_code check_header(const char *name, const char *value, struct err *err)
 {
     static const char token[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
@@ -174,7 +174,7 @@ static enum err_code add_header(struct text_list *headers, const char *name, con
     return ERR_OK;
 }
 
-/* https_extra_headers replace equal ones of http_extra_headers, and need TLS. */
+/* https_extra_headers apply only with TLS, and override http_extra_headers of the same name. */
 static enum err_code complete_headers(struct config_restapi *api, struct err *err)
 {
     enum err_code code = ERR_OK;
@@ -192,14 +192,14 @@ static enum err_code complete_headers(struct config_restapi *api, struct err *er
     return code;
 }
 
-/* Who says nothing of how to call the others calls them as they call him. */
-static enum err_code complete_calls(struct config *config, struct err *err)
+/* The credentials and CA for calling other members default to those of the local REST API. */
+static enum err_code complete_client_auth(struct config *config, struct err *err)
 {
     const struct config_restapi *api = &config->restapi;
     struct config_ctl *ctl = &config->ctl;
-    enum err_code code = check_pair("restapi", api->username, api->password, err);
+    enum err_code code = check_credentials_pair("restapi", api->username, api->password, err);
     if (code == ERR_OK)
-        code = check_pair("ctl", ctl->username, ctl->password, err);
+        code = check_credentials_pair("ctl", ctl->username, ctl->password, err);
     if (code != ERR_OK)
         return code;
     if (ctl->username == NULL) {
@@ -217,7 +217,7 @@ static enum err_code complete_api(struct config *config, struct err *err)
     if (code == ERR_OK)
         code = check_api_address("restapi.connect_address", api->connect_address, true, err);
     if (code == ERR_OK)
-        code = complete_calls(config, err);
+        code = complete_client_auth(config, err);
     if (code != ERR_OK)
         return code;
     if (api->verify_client != CONFIG_VERIFY_NONE && (api->certfile == NULL || api->cafile == NULL))
@@ -249,7 +249,8 @@ static void strip_slashes(char *path)
         path[--len] = '\0';
 }
 
-/* Every field of a login is a text: the rewind role is the superuser where nothing is said. */
+/* Copies a login unless `to` has a user name; the rewind role defaults to the superuser in this
+ * way. Relies on every field of the struct being a string. */
 static void copy_login(struct config_login *to, const struct config_login *from)
 {
     char **target = (char **)to;
@@ -262,7 +263,7 @@ static void copy_login(struct config_login *to, const struct config_login *from)
     }
 }
 
-/* Others connect to what the member key says. */
+/* Appends the default port, because other members connect to the address in the member key. */
 static void complete_port(char **address)
 {
     char host[LIMIT_URL];
@@ -296,7 +297,8 @@ static enum err_code complete_postgresql(struct config *config, struct err *err)
     return ERR_OK;
 }
 
-/* Our state lies beside the data, never inside (design part 6). */
+/* The state directory defaults to a sibling of the data directory, so that a clone or rewind does
+ * not replace it. */
 static enum err_code complete_state(struct config *config, struct err *err)
 {
     const char *data = config->postgresql.data_dir;
@@ -334,7 +336,8 @@ static enum err_code check_required(struct config *config, bool witness, struct 
     return ERR_OK;
 }
 
-/* Whoever reaches the port may then switch over, restart, reinitialize and change the settings. */
+/* Without access control, any client can switch over, restart, reinitialize and change the
+ * settings. */
 static void warn_open_api(const struct config_restapi *api, struct text *warnings)
 {
     char host[LIMIT_URL];
@@ -404,7 +407,7 @@ enum err_code config_complete(struct config *config, bool witness, struct text *
     warn_tags(config, &tags, warnings);
     if (!witness) {
         config_warn_methods(config, warnings);
-        warn_name(config->name, warnings);
+        warn_non_ascii_name(config->name, warnings);
     }
     code = complete_prefix(config, err);
     return code == ERR_OK ? config_complete_scripts(&config->scripts, err) : code;
@@ -412,14 +415,14 @@ enum err_code config_complete(struct config *config, bool witness, struct text *
 
 enum err_code config_complete_ctl(struct config *config, struct err *err)
 {
-    auto_text struct text unsaid = text_new(LIMIT_FILE); /* the member itself says it */
+    auto_text struct text ignored_warnings = text_new(LIMIT_FILE); /* the sidecar reports these */
     enum err_code code = config->scope != NULL ? check_name("scope", config->scope, err) : ERR_OK;
     if (code == ERR_OK)
         code = config_read_passwords(config, false, err);
     if (code == ERR_OK)
-        code = complete_calls(config, err);
+        code = complete_client_auth(config, err);
     if (code == ERR_OK)
-        code = config_complete_etcd(config, &unsaid, err);
+        code = config_complete_etcd(config, &ignored_warnings, err);
     if (code == ERR_OK)
         code = complete_prefix(config, err);
     return code;

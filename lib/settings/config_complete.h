@@ -1,13 +1,12 @@
 #pragma once
-/* What the rows of the option table cannot say: what follows from several values, and what is wrong
- * with them together. */
+/* Defaults and checks that involve several options, which the option table cannot express. */
 #include <stdbool.h>
 
 #include "settings/config.h"
 
-/* Fills defaults that depend on other values and checks everything. Errors: ERR_INVALID, with the
- * path of the key and what to do. */
+/* Fills in defaults that depend on other values, and validates the configuration. Returns
+ * ERR_INVALID with the key and the remedy in the message. */
 enum err_code config_complete(struct config *config, bool witness, struct text *warnings,
                               struct err *err);
-/* Only what pgvigilctl needs: how to reach the store and the members. */
+/* Completes only what pgvigilctl needs to connect to etcd and to the members. */
 enum err_code config_complete_ctl(struct config *config, struct err *err);

@@ -45,7 +45,7 @@ static enum err_code read_member(struct config_managed_etcd *managed, const json
     return code;
 }
 
-/* A name or an address that two members share would make two of them one. */
+/* etcd could not distinguish two members that share a name or a URL. */
 static enum err_code check_unique(const struct config_managed_etcd *managed, struct err *err)
 {
     for (size_t i = 0; i < managed->n; i++)
@@ -60,7 +60,8 @@ static enum err_code check_unique(const struct config_managed_etcd *managed, str
     return ERR_OK;
 }
 
-/* A data node beyond the three has no member of its own, unless it says that it has. */
+/* Finds the local etcd member. A node that is not listed runs none, which is an error only if
+ * pgvigil.etcd.name is set. */
 static enum err_code find_self(struct config *config, struct err *err)
 {
     struct config_managed_etcd *managed = &config->managed;
@@ -141,7 +142,7 @@ static bool is_dns_text(const char *text, size_t max)
 
 static enum err_code check_srv(struct config_etcd *etcd, struct err *err)
 {
-    enum { DOMAIN_MAX = 200, SUFFIX_MAX = 46 }; /* with the service's labels, within DNS's limits */
+    enum { DOMAIN_MAX = 200, SUFFIX_MAX = 46 }; /* these keep the SRV name within DNS limits */
     if (etcd->srv != NULL && etcd->srv[0] == '\0')
         free(take(etcd->srv));
     if (etcd->srv == NULL)
@@ -185,7 +186,7 @@ static enum err_code read_external(struct config_etcd *etcd, struct err *err)
     return code;
 }
 
-static void use_members(struct config *config)
+static void set_endpoints_from_members(struct config *config)
 {
     struct config_etcd *etcd = &config->etcd;
     const struct config_managed_etcd *managed = &config->managed;
@@ -220,6 +221,6 @@ enum err_code config_complete_etcd(struct config *config, struct text *warnings,
     if (code == ERR_OK)
         code = config_complete_tls(config, err);
     if (code == ERR_OK)
-        use_members(config);
+        set_endpoints_from_members(config);
     return code;
 }

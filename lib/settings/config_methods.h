@@ -2,5 +2,6 @@
 /* Checks of the commands that bootstrap a cluster or create a standby. */
 #include "settings/config.h"
 
-/* One line for what Patroni's commands of these sections would do elsewhere, or not at all. */
+/* Warns about each replica method that has no section, because its name is then run as a
+ * command. */
 void config_warn_methods(const struct config *config, struct text *warnings);

@@ -5,8 +5,8 @@
 
 #include "settings/password.h"
 
-static enum err_code read_one(const char *section, const char *path, char **password,
-                              struct err *err)
+static enum err_code load_password_file(const char *section, const char *path, char **password,
+                                        struct err *err)
 {
     char *content;
     if (path == NULL)
@@ -46,6 +46,6 @@ enum err_code config_read_passwords(struct config *config, bool postgresql, stru
     enum err_code code = ERR_OK;
     for (size_t i = 0; code == ERR_OK && i < sizeof(files) / sizeof(files[0]); i++)
         if (files[i].wanted)
-            code = read_one(files[i].section, files[i].path, files[i].password, err);
+            code = load_password_file(files[i].section, files[i].path, files[i].password, err);
     return code;
 }

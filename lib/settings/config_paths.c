@@ -13,7 +13,7 @@ static bool is_relative(const char *path)
 }
 
 /* The working directory has no symbolic links in it, so a leading ".." removes its last name. */
-static char *joined(const char *directory, const char *path)
+static char *join_paths(const char *directory, const char *path)
 {
     struct text text = text_new(4 * LIMIT_PATH);
     size_t kept = strcmp(directory, "/") == 0 ? 0 : strlen(directory);
@@ -31,7 +31,7 @@ static char *joined(const char *directory, const char *path)
     return text_take(&text);
 }
 
-static enum err_code resolve(char **field, struct err *err)
+static enum err_code make_absolute(char **field, struct err *err)
 {
     char directory[LIMIT_PATH];
     if (!is_relative(*field))
@@ -39,29 +39,30 @@ static enum err_code resolve(char **field, struct err *err)
     if (getcwd(directory, sizeof(directory)) == NULL)
         return err_errno(err, errno, "%s: could not determine the working directory", *field);
     auto_free char *relative = *field;
-    *field = joined(directory, relative);
+    *field = join_paths(directory, relative);
     return ERR_OK;
 }
 
 /* A name without a slash is searched in PATH. */
-static char **if_path(char **program)
+static char **field_if_has_slash(char **program)
 {
     return *program != NULL && strchr(*program, '/') != NULL ? program : NULL;
 }
 
-/* PostgreSQL looks for any other in its own directories, and "system" is a word of libpq's. */
-static char **if_here(char **file)
+/* Selects a relative path only if the file exists in the working directory; PostgreSQL looks for
+ * others in its own directories. "system" is a special value of libpq's sslrootcert. */
+static char **field_if_exists_in_cwd(char **file)
 {
     return is_relative(*file) && strcmp(*file, "system") != 0 && access(*file, F_OK) == 0 ? file
                                                                                           : NULL;
 }
 
-/* An include is relative to the file that has it, so a file of that name there comes first. */
-static char **if_not_beside_conf(struct config_postgresql *pg)
+/* PostgreSQL resolves an include relative to postgresql.conf, so a file there takes precedence. */
+static char **custom_conf_if_only_in_cwd(struct config_postgresql *pg)
 {
     const char *directory = pg->config_dir != NULL ? pg->config_dir : pg->data_dir;
     auto_text struct text path = text_new(2 * LIMIT_PATH);
-    if (directory == NULL || if_here(&pg->custom_conf) == NULL)
+    if (directory == NULL || field_if_exists_in_cwd(&pg->custom_conf) == NULL)
         return NULL;
     text_addf(&path, "%s/%s", directory, pg->custom_conf);
     return access(text_str(&path), F_OK) == 0 ? NULL : &pg->custom_conf;
@@ -72,20 +73,22 @@ static enum err_code resolve_each(char **const *fields, size_t n, struct err *er
     enum err_code code = ERR_OK;
     for (size_t i = 0; i < n && code == ERR_OK; i++)
         if (fields[i] != NULL)
-            code = resolve(fields[i], err);
+            code = make_absolute(fields[i], err);
     return code;
 }
 
 static enum err_code resolve_login(struct config_login *login, struct err *err)
 {
-    char **const fields[] = { if_here(&login->sslkey), if_here(&login->sslcert),
-                              if_here(&login->sslrootcert), if_here(&login->sslcrl),
-                              if_here(&login->sslcrldir) };
+    char **const fields[] = { field_if_exists_in_cwd(&login->sslkey),
+                              field_if_exists_in_cwd(&login->sslcert),
+                              field_if_exists_in_cwd(&login->sslrootcert),
+                              field_if_exists_in_cwd(&login->sslcrl),
+                              field_if_exists_in_cwd(&login->sslcrldir) };
     return resolve_each(fields, sizeof(fields) / sizeof(fields[0]), err);
 }
 
-/* Templates write an empty string for what is not set. */
-static char **unless_empty(char **field)
+/* Templates often write an empty string for a value that is not set. */
+static char **clear_if_empty(char **field)
 {
     if (*field != NULL && (*field)[0] == '\0')
         free(take(*field));
@@ -97,25 +100,25 @@ enum err_code config_resolve_paths(struct config *config, struct err *err)
     struct config_postgresql *pg = &config->postgresql;
     char **const fields[] = {
         &pg->data_dir,
-        unless_empty(&pg->config_dir),
-        unless_empty(&pg->bin_dir),
-        unless_empty(&pg->pgpass),
+        clear_if_empty(&pg->config_dir),
+        clear_if_empty(&pg->bin_dir),
+        clear_if_empty(&pg->pgpass),
         &config->state_dir,
         &config->managed.data_dir,
         &config->managed.cert,
         &config->managed.key,
         &config->managed.ca,
-        if_path(&config->managed.bin),
+        field_if_has_slash(&config->managed.bin),
         &config->tls.cert,
         &config->tls.key,
         &config->tls.ca,
         &config->backup.state_dir,
         &config->backup.config_path,
-        if_path(&config->backup.bin),
+        field_if_has_slash(&config->backup.bin),
     };
     enum err_code code = resolve_each(fields, sizeof(fields) / sizeof(fields[0]), err);
-    if (code == ERR_OK && if_not_beside_conf(pg) != NULL)
-        code = resolve(&pg->custom_conf, err);
+    if (code == ERR_OK && custom_conf_if_only_in_cwd(pg) != NULL)
+        code = make_absolute(&pg->custom_conf, err);
     if (code == ERR_OK)
         code = resolve_login(&pg->superuser, err);
     if (code == ERR_OK)

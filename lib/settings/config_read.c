@@ -40,7 +40,7 @@ static int is_yaml(const struct dirent *entry)
            (strcmp(dot, ".yml") == 0 || strcmp(dot, ".yaml") == 0);
 }
 
-static int by_name(const struct dirent **a, const struct dirent **b)
+static int compare_by_name(const struct dirent **a, const struct dirent **b)
 {
     return strcmp((*a)->d_name, (*b)->d_name);
 }
@@ -63,7 +63,7 @@ static enum err_code read_directory(const char *path, json_t **ret_tree, struct 
     struct dirent **entries;
     auto_json json_t *tree = json_object();
     enum err_code code = ERR_OK;
-    int n = scandir(path, &entries, is_yaml, by_name);
+    int n = scandir(path, &entries, is_yaml, compare_by_name);
     if (n < 0)
         return err_errno(err, errno, "could not read directory %s", path);
     for (int i = 0; i < n; i++) {
@@ -125,7 +125,8 @@ void config_rename_aliases(json_t *tree)
     }
 }
 
-/* "user:password" in one text is how Patroni's older files say it: left out, the API would be open. */
+/* Older Patroni files use one "user:password" string. Ignoring it would leave the API
+ * unprotected. */
 static enum err_code split_auth(json_t *tree, const char *section_name, struct err *err)
 {
     json_t *section = json_object_get(tree, section_name);
@@ -157,8 +158,9 @@ enum err_code config_split_auth(json_t *tree, struct err *err)
 static const char *const prefixes[] = { "PGVIGIL_", "PATRONI_" };
 enum { PREFIXES = 2 };
 
-/* The first prefix that is set wins; both are removed. New text, or NULL. */
-static char *take_variable(const char *name, int n_prefixes, bool unset)
+/* Returns a copy of the value under the first prefix that is set, or NULL. `unset` removes the
+ * variable under every prefix. */
+static char *read_variable(const char *name, int n_prefixes, bool unset)
 {
     char *found = NULL;
     for (int i = 0; i < n_prefixes; i++) {
@@ -177,7 +179,7 @@ static char *take_variable(const char *name, int n_prefixes, bool unset)
 
 enum err_code config_read_variable(bool unset, json_t **ret_tree, struct err *err)
 {
-    auto_free char *yaml = take_variable("CONFIGURATION", PREFIXES, unset);
+    auto_free char *yaml = read_variable("CONFIGURATION", PREFIXES, unset);
     auto_json json_t *tree = NULL;
     if (yaml == NULL) {
         *ret_tree = json_object();
@@ -192,8 +194,9 @@ enum err_code config_read_variable(bool unset, json_t **ret_tree, struct err *er
     return code;
 }
 
-/* Lists and mappings are YAML (patroni-compat 1.1), where the outer brackets may be left out: 'a:1','b:2'
- * and A: b, C: d. Returns the pair that is missing, "" for none; NULL: it is no YAML, but a text or a,b,c. */
+/* As in Patroni, lists and mappings are YAML whose outer brackets are optional, as in 'a:1','b:2'
+ * or A: b, C: d. Returns the brackets to add, or "" if none are needed. Returns NULL if the value
+ * is not YAML but a string or a plain list such as a,b,c. */
 static const char *missing_brackets(const struct option *option, const char *text)
 {
     if (option->type == OPTION_LIST)
@@ -204,8 +207,8 @@ static const char *missing_brackets(const struct option *option, const char *tex
     return bare ? "{}" : "";
 }
 
-static enum err_code as_value(const struct option *option, const char *text, json_t **ret_value,
-                              struct err *err)
+static enum err_code parse_variable(const struct option *option, const char *text,
+                                    json_t **ret_value, struct err *err)
 {
     const char *brackets = missing_brackets(option, text);
     if (brackets != NULL) {
@@ -219,7 +222,8 @@ static enum err_code as_value(const struct option *option, const char *text, jso
     return ERR_OK;
 }
 
-static enum err_code put(json_t *tree, const struct option *option, json_t *value, struct err *err)
+static enum err_code set_at_option_path(json_t *tree, const struct option *option, json_t *value,
+                                        struct err *err)
 {
     const char *path = option->path;
     size_t len = strcspn(path, ".");
@@ -236,7 +240,8 @@ static enum err_code put(json_t *tree, const struct option *option, json_t *valu
     return ERR_OK;
 }
 
-/* PATRONI_ETCD_… is a section of Patroni's that is not ours. */
+/* Options under `pgvigil` have no PATRONI_ form, because PATRONI_ETCD_* means Patroni's etcd v2
+ * section. */
 static int count_prefixes(const struct option *option)
 {
     return text_starts_with(option->path, "pgvigil.") ? 1 : PREFIXES;
@@ -249,13 +254,13 @@ enum err_code config_read_environment(json_t *tree, bool unset, struct err *err)
         const struct option *option = &table.rows[i];
         if (option->env == NULL)
             continue;
-        auto_free char *text = take_variable(option->env, count_prefixes(option), unset);
+        auto_free char *text = read_variable(option->env, count_prefixes(option), unset);
         json_t *value;
         if (text == NULL)
             continue;
-        enum err_code code = as_value(option, text, &value, err);
+        enum err_code code = parse_variable(option, text, &value, err);
         if (code == ERR_OK)
-            code = put(tree, option, value, err);
+            code = set_at_option_path(tree, option, value, err);
         if (code != ERR_OK)
             return code;
     }
@@ -263,11 +268,10 @@ enum err_code config_read_environment(json_t *tree, bool unset, struct err *err)
 }
 
 /* `name` is what follows the prefix. */
-static bool is_known(int prefix, const char *name)
+static bool is_known_variable(int prefix, const char *name)
 {
     struct option_table table = config_options();
-    if (strcmp(name, "CONFIGURATION") == 0 ||
-        strcmp(name, "GRACE") == 0) /* the latter is the guard's */
+    if (strcmp(name, "CONFIGURATION") == 0 || strcmp(name, "GRACE") == 0) /* read by the guard */
         return true;
     for (size_t i = 0; i < table.n; i++)
         if (table.rows[i].env != NULL && strcmp(table.rows[i].env, name) == 0 &&
@@ -286,7 +290,7 @@ void config_warn_environment(struct text *warnings)
                 continue;
             memcpy(name, *variable, len);
             name[len] = '\0';
-            if (!is_known(i, name + strlen(prefixes[i])))
+            if (!is_known_variable(i, name + strlen(prefixes[i])))
                 text_addf(warnings, "environment: %s: unknown, ignored\n", name);
         }
 }

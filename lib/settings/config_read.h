@@ -1,27 +1,27 @@
 #pragma once
-/* Where a configuration comes from: files and the environment, as one JSON tree. */
+/* Reads the configuration from files and the environment into one JSON tree. */
 #include <jansson.h>
 #include <stdbool.h>
 
 #include "base/err.h"
 #include "base/text.h"
 
-/* A file, or a directory whose *.yml and *.yaml are merged in the order of their names. New
- * reference. `warnings` may be NULL. Errors: ERR_NOT_FOUND, ERR_SYSTEM, ERR_INVALID, ERR_LIMIT. */
+/* Reads a file, or merges a directory's *.yml and *.yaml files in name order. Sets a new reference.
+ * `warnings` may be NULL. Errors: ERR_NOT_FOUND, ERR_SYSTEM, ERR_INVALID, ERR_LIMIT. */
 enum err_code config_read_files(const char *path, json_t **ret_tree, struct text *warnings,
                                 struct err *err);
 /* YAML from PGVIGIL_CONFIGURATION or PATRONI_CONFIGURATION; an empty object when neither is set. */
 enum err_code config_read_variable(bool unset, json_t **ret_tree, struct err *err);
-/* Puts the variables of the option table over the tree; `unset` removes them. */
+/* Overrides the tree with the options' environment variables. `unset` then removes the
+ * variables. */
 enum err_code config_read_environment(json_t *tree, bool unset, struct err *err);
-/* One line for each variable that begins as ours do and is none of the option table: its name, never its
- * value. */
+/* Warns about each unknown PGVIGIL_ or PATRONI_ variable. Prints its name, never its value. */
 void config_warn_environment(struct text *warnings);
-/* Gives keys their present names where an older one is used. */
+/* Renames deprecated keys to their current names. */
 void config_rename_aliases(json_t *tree);
-/* `auth: user:password` of restapi and ctl becomes `authentication`, which goes before it where both are
- * there. ERR_INVALID: it is no such text. */
+/* Converts `auth: user:password` in restapi and ctl to an `authentication` section, unless that is
+ * already set. Returns ERR_INVALID if the value has another format. */
 enum err_code config_split_auth(json_t *tree, struct err *err);
-/* An object section of the tree, made when it is missing or null; NULL when it is something else.
- * Borrowed. */
+/* Returns a section of the tree (borrowed), and creates it if it is missing or null. Returns NULL
+ * if the value is not an object. */
 json_t *config_section(json_t *parent, const char *key, size_t key_len);

@@ -6,7 +6,7 @@
 
 #include "base/mem.h"
 
-static void replace(char **field, const char *value)
+static void replace_string(char **field, const char *value)
 {
     free(*field);
     *field = mem_strdup(value);
@@ -31,9 +31,9 @@ static enum err_code apply_to_etcd(struct config *config, struct err *err)
     if (managed->cert != NULL || managed->key != NULL || managed->ca != NULL)
         return err_set(err, ERR_INVALID,
                        "pgvigil.tls replaces pgvigil.etcd.cert, key and ca; remove those");
-    replace(&managed->cert, config->tls.cert);
-    replace(&managed->key, config->tls.key);
-    replace(&managed->ca, config->tls.ca);
+    replace_string(&managed->cert, config->tls.cert);
+    replace_string(&managed->key, config->tls.key);
+    replace_string(&managed->ca, config->tls.ca);
     for (size_t i = 0; i < managed->n; i++)
         if (make_https(&managed->members[i].peer_url, err) != ERR_OK ||
             make_https(&managed->members[i].client_url, err) != ERR_OK)
@@ -72,8 +72,8 @@ enum err_code config_complete_tls(struct config *config, struct err *err)
 
 static void set_verification(struct config_login *login, const struct config_tls *tls)
 {
-    replace(&login->sslmode, tls->use.verify ? "verify-full" : NULL);
-    replace(&login->sslrootcert, tls->use.verify ? tls->ca : NULL);
+    replace_string(&login->sslmode, tls->use.verify ? "verify-full" : NULL);
+    replace_string(&login->sslrootcert, tls->use.verify ? tls->ca : NULL);
 }
 
 bool config_use_tls(struct config *config, const struct config_tls_use *use)

@@ -7,8 +7,8 @@
 
 #include "base/clean.h"
 
-/* Patroni is automatic even without the section. Here an upgrade would then begin to reset machines whose
- * administrators never asked for it. */
+/* Patroni defaults to automatic even without the section. pgvigil does not, because an upgrade
+ * could then start resetting machines whose administrators never enabled a watchdog. */
 void config_spell_watchdog_mode(json_t *tree)
 {
     static const char *const spellings[][2] = { { "auto", "automatic" },

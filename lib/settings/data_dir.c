@@ -48,7 +48,8 @@ bool path_has_writable_parent(const char *path)
     return parent_error(path) == 0;
 }
 
-/* A volume that is read-only is a fault that passes, and must not change the layout. */
+/* EROFS is ignored: a read-only volume is a temporary fault and must not change the directory
+ * layout. */
 bool data_dir_is_fixed(const char *data_dir)
 {
     struct stat info;

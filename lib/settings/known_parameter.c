@@ -7,12 +7,12 @@
 
 #include "settings/option.h"
 
-static bool has_word(const char *words, const char *word)
+static bool has_choice(const char *words, const char *choice)
 {
-    size_t len = strlen(word);
+    size_t len = strlen(choice);
     while (*words != '\0') {
         size_t next = strcspn(words, "|");
-        if (next == len && strncasecmp(words, word, len) == 0)
+        if (next == len && strncasecmp(words, choice, len) == 0)
             return true;
         words += next;
         words += *words == '|';
@@ -20,31 +20,31 @@ static bool has_word(const char *words, const char *word)
     return false;
 }
 
-/* pg_settings hides some spellings: booleans where on and off are words, and of the log levels the
- * oldest. */
-static enum err_code check_word(const struct known_parameter *parameter, const char *value,
+/* PostgreSQL accepts some values that pg_settings does not list: all boolean spellings if "on" is a
+ * choice, and the log levels "debug" and "info". */
+static enum err_code check_enum(const struct known_parameter *parameter, const char *value,
                                 struct err *err)
 {
     bool truth;
-    bool hidden_bool = has_word(parameter->words, "on") && option_parse_bool(value, &truth);
-    bool hidden_level = has_word(parameter->words, "debug1") &&
+    bool hidden_bool = has_choice(parameter->words, "on") && option_parse_bool(value, &truth);
+    bool hidden_level = has_choice(parameter->words, "debug1") &&
                         (strcasecmp(value, "debug") == 0 || strcasecmp(value, "info") == 0);
-    if (has_word(parameter->words, value) || hidden_bool || hidden_level)
+    if (has_choice(parameter->words, value) || hidden_bool || hidden_level)
         return ERR_OK;
     return err_set(err, ERR_INVALID, "expected one of %s, not %s", parameter->words, value);
 }
 
-/* "8kB" and "16MB" are units of several: blocks, segments. */
-static bool in_unit(const char *value, const char *unit, double *ret_number)
+/* Converts `value` to `unit`, which may have a multiplier, as in "8kB" for blocks. */
+static bool convert_to_unit(const char *value, const char *unit, double *ret_number)
 {
-    static const char fine[] = "B", fine_time[] = "us";
+    static const char byte_unit[] = "B", time_unit[] = "us";
     char *rest;
-    double several = strtod(unit, &rest);
+    double multiplier = strtod(unit, &rest);
     bool size = rest[strlen(rest) - 1] == 'B';
     int64_t base, number;
     char *end;
 
-    /* A number alone counts in the parameter's own unit. */
+    /* A number without a unit is in the parameter's own unit. */
     *ret_number = strtod(value, &end);
     if (end == value)
         return false;
@@ -52,10 +52,10 @@ static bool in_unit(const char *value, const char *unit, double *ret_number)
         return true;
     char one[16] = "1";
     strncat(one, rest, sizeof(one) - 2);
-    if (!option_parse_unit(one, size ? fine : fine_time, &base) ||
-        !option_parse_unit(value, size ? fine : fine_time, &number))
+    if (!option_parse_unit(one, size ? byte_unit : time_unit, &base) ||
+        !option_parse_unit(value, size ? byte_unit : time_unit, &number))
         return false;
-    *ret_number = (double)number / ((double)base * (several > 0 ? several : 1));
+    *ret_number = (double)number / ((double)base * (multiplier > 0 ? multiplier : 1));
     return true;
 }
 
@@ -65,7 +65,7 @@ static enum err_code check_number(const struct known_parameter *parameter, const
     double number;
     char *end;
     if (parameter->unit != NULL) {
-        if (!in_unit(value, parameter->unit, &number))
+        if (!convert_to_unit(value, parameter->unit, &number))
             return err_set(err, ERR_INVALID, "expected a number with a unit such as %s, not %s",
                            parameter->unit, value);
     } else {
@@ -75,7 +75,7 @@ static enum err_code check_number(const struct known_parameter *parameter, const
         if (end == value || *end != '\0')
             return err_set(err, ERR_INVALID, "expected a number, not %s", value);
     }
-    /* The server rounds to whole numbers: half a step is allowed for. */
+    /* The server rounds to an integer, so allow 0.5 beyond each limit. */
     double slack = parameter->kind == PARAMETER_INTEGER ? 0.5 : 0;
     if (!(number >= parameter->min - slack && number <= parameter->max + slack))
         return err_set(err, ERR_INVALID, "%s is outside the range of %.15g to %.15g%s%s", value,
@@ -99,7 +99,7 @@ enum err_code known_parameter_check(const struct known_parameter *parameter, con
     case PARAMETER_REAL:
         return check_number(parameter, value, err);
     case PARAMETER_WORD:
-        return check_word(parameter, value, err);
+        return check_enum(parameter, value, err);
     }
     return ERR_OK;
 }
@@ -111,14 +111,14 @@ bool known_parameter_show(const struct known_parameter *parameter, const char *v
                                          "h",  "min", "s",  "ms", "us" };
     double number;
     if (parameter->kind != PARAMETER_INTEGER || parameter->unit == NULL ||
-        !in_unit(value, parameter->unit, &number) || number < 1 || number > INT32_MAX)
+        !convert_to_unit(value, parameter->unit, &number) || number < 1 || number > INT32_MAX)
         return false;
     char *unit, whole[48];
-    long several = strtol(parameter->unit, &unit, 10);
+    long multiplier = strtol(parameter->unit, &unit, 10);
     (void)snprintf(whole, sizeof(whole), "%lld%s",
-                   (long long)(number + 0.5) * (several > 0 ? several : 1), unit);
+                   (long long)(number + 0.5) * (multiplier > 0 ? multiplier : 1), unit);
     for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++)
-        if (in_unit(whole, units[i], &number) && number == (double)(int64_t)number) {
+        if (convert_to_unit(whole, units[i], &number) && number == (double)(int64_t)number) {
             text_addf(to, "%lld%s", (long long)number, units[i]);
             return true;
         }

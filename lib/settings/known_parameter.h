@@ -1,6 +1,6 @@
 #pragma once
-/* PostgreSQL's own parameters, so that a typing error in `config` is said at once, and does not keep
- * every server of the cluster from starting at the next restart. */
+/* A catalog of PostgreSQL's built-in parameters. It lets a typo in /config be reported at once,
+ * instead of preventing every server in the cluster from starting at its next restart. */
 #include <stdbool.h>
 
 #include "base/err.h"
@@ -11,24 +11,25 @@ enum parameter_kind {
     PARAMETER_BOOL,
     PARAMETER_INTEGER,
     PARAMETER_REAL,
-    PARAMETER_WORD, /* one of `words` */
+    PARAMETER_WORD, /* an enum; its values are listed in the row */
 };
 
 struct known_parameter {
     const char *name;
     enum parameter_kind kind;
     bool restart;      /* a change needs a restart */
-    const char *unit;  /* of numbers: "8kB", "ms"; NULL: none */
-    double min, max;   /* in that unit, as of 17 */
-    const char *words; /* "a|b|c" */
-    int since, until; /* first version that knows it and first that does not; 0: all that we know */
+    const char *unit;  /* unit of a number, such as "8kB" or "ms"; or NULL */
+    double min, max;   /* in that unit, as of PostgreSQL 17 */
+    const char *words; /* values of an enum, as "a|b|c" */
+    int since, until;  /* first version with and first version without it; 0 for no limit */
 };
 
-/* NULL: not one of PostgreSQL's. Case does not matter. */
+/* Looks up a name case-insensitively. Returns NULL unless it is a built-in parameter. */
 const struct known_parameter *known_parameter(const char *name);
-/* Would a server of 17 accept this value? Errors: ERR_INVALID: "expected …". */
+/* Checks that PostgreSQL 17 would accept the value. Errors: ERR_INVALID. */
 enum err_code known_parameter_check(const struct known_parameter *parameter, const char *value,
                                     struct err *err);
-/* As SHOW writes it; false: it is no whole number of a unit, nothing was written. */
+/* Formats the value as SHOW does. Returns false and writes nothing unless it is a positive integer
+ * setting that has a unit. */
 bool known_parameter_show(const struct known_parameter *parameter, const char *value,
                           struct text *to);

@@ -1,5 +1,6 @@
-/* PostgreSQL's own parameters: what pg_settings of 17 says, with the names that came and went since
- * 15. Sorted by the name in lower case. A name with a dot belongs to an extension and is not here. */
+/* PostgreSQL's built-in parameters: pg_settings of version 17, plus the names that other versions
+ * since 15 have. Sorted by lower-case name. Names with a dot belong to extensions and are not
+ * listed. */
 #include "known_parameter.h"
 
 #include <stdlib.h>
@@ -439,12 +440,13 @@ static const struct known_parameter known[] = {
     { "zero_damaged_pages", PARAMETER_BOOL },
 };
 
-static int by_name(const void *name, const void *row)
+static int compare_by_name(const void *name, const void *row)
 {
     return strcasecmp(name, ((const struct known_parameter *)row)->name);
 }
 
 const struct known_parameter *known_parameter(const char *name)
 {
-    return bsearch(name, known, sizeof(known) / sizeof(known[0]), sizeof(known[0]), by_name);
+    return bsearch(name, known, sizeof(known) / sizeof(known[0]), sizeof(known[0]),
+                   compare_by_name);
 }

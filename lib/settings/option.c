@@ -19,7 +19,7 @@ void option_set_defaults(struct option_table table, void *base)
 {
     for (size_t i = 0; i < table.n; i++) {
         enum err_code code = option_set(&table.rows[i], base, NULL, NULL);
-        assert(code == ERR_OK); /* the table's own defaults are good */
+        assert(code == ERR_OK); /* the table's defaults are valid */
         (void)code;
     }
 }
@@ -59,7 +59,7 @@ static void check_key(const struct check *check, const char *path, const char *k
                       const json_t *value)
 {
     const struct option *option = option_find(check->table, path);
-    /* "restapi.listen" as one key is no section with a key in it. */
+    /* A literal key "restapi.listen" is not the key "listen" in the section "restapi". */
     if (strchr(key, '.') != NULL)
         text_addf(check->warnings, "%s: %s: unknown, ignored\n", check->name, path);
     else if (option != NULL && option->unsupported)

@@ -8,7 +8,7 @@
 #include "settings/option.h"
 #include "json/json.h"
 
-/* ---- texts -------------------------------------------------------------------------- */
+/* ---- parsing strings ------------------------------------------------------------------------- */
 
 static const struct {
     const char *unit;
@@ -70,8 +70,8 @@ bool option_parse_bool(const char *text, bool *ret_value)
 
 /* ---- one value ---------------------------------------------------------------------- */
 
-static enum err_code expected(const struct option *option, const char *what, const json_t *value,
-                              struct err *err)
+static enum err_code report_expected(const struct option *option, const char *what,
+                                     const json_t *value, struct err *err)
 {
     auto_text struct text shown = text_new(60);
     if (option->type == OPTION_SECRET)
@@ -80,7 +80,8 @@ static enum err_code expected(const struct option *option, const char *what, con
     return err_set(err, ERR_INVALID, "expected %s, not %s", what, text_str(&shown));
 }
 
-/* Numbers are texts to PostgreSQL and to us; on, off, yes and no must be quoted to be one. */
+/* Converts a string or number to text. YAML booleans such as on and yes must be quoted to be
+ * strings. */
 static char *scalar_text(const json_t *value)
 {
     if (json_is_string(value))
@@ -97,14 +98,13 @@ static enum err_code set_text(const struct option *option, char **field, const j
 {
     char *text = scalar_text(value);
     if (text == NULL)
-        return expected(option, json_is_boolean(value) ? "a string (quote it)" : "a string", value,
-                        err);
+        return report_expected(option, json_is_boolean(value) ? "a string (quote it)" : "a string",
+                               value, err);
     free(*field);
     *field = text;
     return ERR_OK;
 }
 
-/* true, 1, "on", "yes" … */
 bool option_read_bool(const json_t *value, bool *ret_truth)
 {
     json_int_t number = json_integer_value(value);
@@ -119,7 +119,8 @@ bool option_read_bool(const json_t *value, bool *ret_truth)
 static enum err_code set_bool(const struct option *option, bool *field, const json_t *value,
                               struct err *err)
 {
-    return option_read_bool(value, field) ? ERR_OK : expected(option, "true or false", value, err);
+    return option_read_bool(value, field) ? ERR_OK
+                                          : report_expected(option, "true or false", value, err);
 }
 
 static enum err_code set_number(const struct option *option, int64_t *field, const json_t *value,
@@ -137,12 +138,12 @@ static enum err_code set_number(const struct option *option, int64_t *field, con
         errno = 0;
         number = strtoll(text, &end, 10);
         if (errno != 0 || end == text || *end != '\0')
-            return expected(option, what, value, err);
+            return report_expected(option, what, value, err);
     } else if (json_is_string(value)) {
         if (!option_parse_unit(json_string_value(value), seconds ? "s" : "B", &number))
-            return expected(option, what, value, err);
+            return report_expected(option, what, value, err);
     } else if (!json_is_integer(value)) {
-        return expected(option, what, value, err);
+        return report_expected(option, what, value, err);
     }
     if (number < option->min)
         return err_set(err, ERR_INVALID, "%lld is less than the minimum of %lld", (long long)number,
@@ -154,7 +155,7 @@ static enum err_code set_number(const struct option *option, int64_t *field, con
     return ERR_OK;
 }
 
-/* The number of the word among "a|b|c"; -1: it is none of them. */
+/* Returns the index of `word` in "a|b|c", or -1. */
 static int find_choice(const char *choice, const char *word)
 {
     for (int i = 0; word != NULL; i++) {
@@ -168,7 +169,7 @@ static int find_choice(const char *choice, const char *word)
     return -1;
 }
 
-/* A choice that has on and off takes every word for them. */
+/* An option with the choices on and off accepts every boolean spelling for them. */
 static enum err_code set_choice(const struct option *option, int *field, const json_t *value,
                                 struct err *err)
 {
@@ -182,7 +183,7 @@ static enum err_code set_choice(const struct option *option, int *field, const j
     }
     char what[128];
     snprintf(what, sizeof(what), "one of %s", option->choices);
-    return expected(option, what, value, err);
+    return report_expected(option, what, value, err);
 }
 
 /* ---- lists -------------------------------------------------------------------------- */
@@ -201,7 +202,7 @@ void text_list_add(struct text_list *list, char *item)
     list->item[list->n++] = item;
 }
 
-static struct text_list split(const char *text, const char *separators)
+static struct text_list split_list(const char *text, const char *separators)
 {
     struct text_list list = { .n = 0 };
     while (*text != '\0') {
@@ -226,16 +227,16 @@ static enum err_code set_list(const struct option *option, struct text_list *fie
     size_t i;
 
     if (json_is_string(value)) {
-        /* Lines of pg_hba have commas of their own. */
-        list = split(json_string_value(value), option->shape == OPTION_TEXTS ? "\n" : ",");
+        /* Lines of pg_hba may contain commas, so they are split at newlines. */
+        list = split_list(json_string_value(value), option->shape == OPTION_TEXTS ? "\n" : ",");
     } else if (!json_is_array(value)) {
-        return expected(option, "a list of strings", value, err);
+        return report_expected(option, "a list of strings", value, err);
     }
     json_array_foreach (value, i, item) {
         char *text = scalar_text(item);
         if (text == NULL) {
             text_list_done(&list);
-            return expected(option, "a string as list item", item, err);
+            return report_expected(option, "a string as list item", item, err);
         }
         text_list_add(&list, text);
     }
@@ -252,11 +253,11 @@ static enum err_code set_tree(const struct option *option, json_t **field, const
                               struct err *err)
 {
     if (option->shape == OPTION_OBJECT && !json_is_object(value))
-        return expected(option, "a mapping of keys to values", value, err);
+        return report_expected(option, "a mapping of keys to values", value, err);
     if (option->shape == OPTION_ARRAY && !json_is_array(value))
-        return expected(option, "a list", value, err);
+        return report_expected(option, "a list", value, err);
     if (option->shape == OPTION_ANY && !json_is_object(value) && !json_is_array(value))
-        return expected(option, "a list or a mapping", value, err);
+        return report_expected(option, "a list or a mapping", value, err);
     json_decref(*field);
     *field = json_deep_copy(value);
     return ERR_OK;
@@ -269,7 +270,7 @@ static void *field_of(const struct option *option, void *base)
     return (char *)base + option->offset;
 }
 
-static void clear(const struct option *option, void *field)
+static void clear_field(const struct option *option, void *field)
 {
     switch (option->type) {
     case OPTION_TEXT:
@@ -307,7 +308,7 @@ enum err_code option_set(const struct option *option, void *base, const json_t *
     if (option->unsupported)
         return ERR_OK;
     if (value == NULL || json_is_null(value)) {
-        clear(option, field);
+        clear_field(option, field);
         if (option->fallback == NULL)
             return ERR_OK;
         fallback = json_string(option->fallback);
@@ -337,5 +338,5 @@ void option_done(struct option_table table, void *base)
 {
     for (size_t i = 0; i < table.n; i++)
         if (!table.rows[i].unsupported)
-            clear(&table.rows[i], field_of(&table.rows[i], base));
+            clear_field(&table.rows[i], field_of(&table.rows[i], base));
 }

@@ -1,4 +1,4 @@
-/* The option table. Order: as the reference shows it; all rows of struct config come first. */
+/* The option table, in the order of docs/configuration.md. All rows of struct config come first. */
 #include "settings/config.h"
 #include "settings/option.h"
 #include "settings/settings.h"
@@ -17,14 +17,14 @@
 #define ENV_ROW(path_, type_, field_, env_, ...)                                                   \
     ROW(path_, type_, config, field_, OPTION_FILE | OPTION_ENV, .apply = OPTION_RESTART,           \
         .env = env_, __VA_ARGS__)
-#define STORE_ROW(path_, type_, field_, ...)                                                       \
+#define DCS_ROW(path_, type_, field_, ...)                                                         \
     ROW(path_, type_, settings, field_, OPTION_STORE, .apply = OPTION_LIVE, __VA_ARGS__)
 #define BOTH_ROW(path_, type_, field_, ...)                                                        \
     ROW(path_, type_, settings, field_, OPTION_STORE | OPTION_FILE, __VA_ARGS__)
 
 #define IGNORED(path_, help_)                                                                      \
     { .path = (path_), .where = OPTION_FILE, .unsupported = true, .help = (help_) }
-#define IGNORED_STORE(path_, help_)                                                                \
+#define IGNORED_DCS(path_, help_)                                                                  \
     { .path = (path_), .where = OPTION_STORE, .unsupported = true, .help = (help_) }
 
 #define BIN_NAME(name_, NAME_)                                                                     \
@@ -358,85 +358,83 @@ static const struct option rows[] = {
     IGNORED("thread_pool_size", "threads are not configurable"),
     IGNORED("thread_stack_size", "threads are not configurable"),
 
-    STORE_ROW("ttl", OPTION_DURATION, ttl_s, .min = 3, .max = 3600, .fallback = "30",
-              .help = "time to live of the leader lease, from 3 to 3600 seconds; 10 in a new "
-                      "cluster"),
-    STORE_ROW("loop_wait", OPTION_DURATION, loop_wait_s, .min = 1, .fallback = "10",
-              .help = "accepted for compatibility with Patroni's tools; not used"),
-    STORE_ROW("retry_timeout", OPTION_DURATION, retry_timeout_s, .min = 3, .fallback = "10",
-              .help = "accepted for compatibility with Patroni's tools; not used"),
-    STORE_ROW("maximum_lag_on_failover", OPTION_BYTES, maximum_lag_on_failover,
-              .fallback = "1048576",
-              .help = "maximum lag of a failover candidate when synchronous mode is off"),
-    STORE_ROW("maximum_lag_on_syncnode", OPTION_BYTES, maximum_lag_on_syncnode, .min = -1,
-              .fallback = "-1",
-              .help = "a synchronous standby that exceeds this lag is replaced; -1 disables "
-                      "the check"),
-    IGNORED_STORE("check_timeline", "timeline histories are always compared"),
-    STORE_ROW("max_timelines_history", OPTION_INT, max_timelines_history, .fallback = "0",
-              .help = "number of entries kept in /history; 0 keeps all"),
-    STORE_ROW("primary_start_timeout", OPTION_DURATION, primary_start_timeout_s, .fallback = "300",
-              .help = "time allowed for a crashed primary to recover before failover; 0 fails "
-                      "over immediately"),
-    STORE_ROW("primary_stop_timeout", OPTION_DURATION, primary_stop_timeout_s, .max = 86400,
-              .fallback = "0",
-              .help = "time allowed for before_stop and, in synchronous mode, for the primary's "
-                      "shutdown in a handover; 0 means 10 and 20 seconds"),
-    STORE_ROW("primary_stall_timeout", OPTION_DURATION, primary_stall_timeout_s, .min = -1,
-              .max = 86400, .fallback = "-1",
-              .help = "time within which a synchronous standby replaces a primary that runs but "
-                      "makes no progress; -1 means three times ttl, and 0 only raises the alarm"),
-    STORE_ROW("synchronous_mode", OPTION_CHOICE, synchronous_mode, .choices = "off|on|quorum",
-              .fallback = "off",
-              .help = "whether commits wait for a synchronous standby; on in a new cluster; "
-                      "with quorum, any synchronous_node_count of the standbys confirm a commit"),
-    STORE_ROW("synchronous_mode_strict", OPTION_BOOL, synchronous_mode_strict, .fallback = "false",
-              .help = "block commits while no synchronous standby is available"),
-    STORE_ROW("synchronous_node_count", OPTION_INT, synchronous_node_count, .min = 1,
-              .max = LIMIT_MEMBERS - 1, .fallback = "1", .help = "number of synchronous standbys"),
-    STORE_ROW("isolated", OPTION_BOOL, isolated, .fallback = "false",
-              .help = "turn off WAL archiving, `restore_command`, backups, subscriptions and "
-                      "`standby_cluster`. `pgvigilctl relocate copy` sets it"),
-    STORE_ROW("failsafe_mode", OPTION_BOOL, failsafe_mode, .fallback = "false",
-              .help = "keep the primary running during an etcd outage as long as every member "
-                      "acknowledges it"),
-    STORE_ROW("pause", OPTION_BOOL, pause, .fallback = "false",
-              .help = "maintenance mode: no automatic promotion, demotion or start; the "
-                      "primary keeps running without etcd"),
-    STORE_ROW("pooler_pause_timeout", OPTION_DURATION, pooler_pause_timeout_s, .min = 1, .max = 20,
-              .fallback = "2",
-              .help = "how long a planned stop of the primary waits for the poolers' running "
-                      "transactions, from 1 to 20 seconds"),
-    STORE_ROW("member_slots_ttl", OPTION_DURATION, member_slots_ttl_s, .fallback = "30min",
-              .help = "how long the slot of an absent member is kept"),
-    STORE_ROW("slots", OPTION_TREE, slots,
-              .help = "permanent replication slots by name, with type, database, plugin and "
-                      "cluster_type"),
-    STORE_ROW("ignore_slots", OPTION_TREE, ignore_slots,
-              .help = "slots that are never dropped: a list of mappings with name, type, database "
-                      "or plugin"),
-    STORE_ROW(
+    DCS_ROW("ttl", OPTION_DURATION, ttl_s, .min = 3, .max = 3600, .fallback = "30",
+            .help = "time to live of the leader lease, from 3 to 3600 seconds; 10 in a new "
+                    "cluster"),
+    DCS_ROW("loop_wait", OPTION_DURATION, loop_wait_s, .min = 1, .fallback = "10",
+            .help = "accepted for compatibility with Patroni's tools; not used"),
+    DCS_ROW("retry_timeout", OPTION_DURATION, retry_timeout_s, .min = 3, .fallback = "10",
+            .help = "accepted for compatibility with Patroni's tools; not used"),
+    DCS_ROW("maximum_lag_on_failover", OPTION_BYTES, maximum_lag_on_failover, .fallback = "1048576",
+            .help = "maximum lag of a failover candidate when synchronous mode is off"),
+    DCS_ROW("maximum_lag_on_syncnode", OPTION_BYTES, maximum_lag_on_syncnode, .min = -1,
+            .fallback = "-1",
+            .help = "a synchronous standby that exceeds this lag is replaced; -1 disables "
+                    "the check"),
+    IGNORED_DCS("check_timeline", "timeline histories are always compared"),
+    DCS_ROW("max_timelines_history", OPTION_INT, max_timelines_history, .fallback = "0",
+            .help = "number of entries kept in /history; 0 keeps all"),
+    DCS_ROW("primary_start_timeout", OPTION_DURATION, primary_start_timeout_s, .fallback = "300",
+            .help = "time allowed for a crashed primary to recover before failover; 0 fails "
+                    "over immediately"),
+    DCS_ROW("primary_stop_timeout", OPTION_DURATION, primary_stop_timeout_s, .max = 86400,
+            .fallback = "0",
+            .help = "time allowed for before_stop and, in synchronous mode, for the primary's "
+                    "shutdown in a handover; 0 means 10 and 20 seconds"),
+    DCS_ROW("primary_stall_timeout", OPTION_DURATION, primary_stall_timeout_s, .min = -1,
+            .max = 86400, .fallback = "-1",
+            .help = "time within which a synchronous standby replaces a primary that runs but "
+                    "makes no progress; -1 means three times ttl, and 0 only raises the alarm"),
+    DCS_ROW("synchronous_mode", OPTION_CHOICE, synchronous_mode, .choices = "off|on|quorum",
+            .fallback = "off",
+            .help = "whether commits wait for a synchronous standby; on in a new cluster; "
+                    "with quorum, any synchronous_node_count of the standbys confirm a commit"),
+    DCS_ROW("synchronous_mode_strict", OPTION_BOOL, synchronous_mode_strict, .fallback = "false",
+            .help = "block commits while no synchronous standby is available"),
+    DCS_ROW("synchronous_node_count", OPTION_INT, synchronous_node_count, .min = 1,
+            .max = LIMIT_MEMBERS - 1, .fallback = "1", .help = "number of synchronous standbys"),
+    DCS_ROW("isolated", OPTION_BOOL, isolated, .fallback = "false",
+            .help = "turn off WAL archiving, `restore_command`, backups, subscriptions and "
+                    "`standby_cluster`. `pgvigilctl relocate copy` sets it"),
+    DCS_ROW("failsafe_mode", OPTION_BOOL, failsafe_mode, .fallback = "false",
+            .help = "keep the primary running during an etcd outage as long as every member "
+                    "acknowledges it"),
+    DCS_ROW("pause", OPTION_BOOL, pause, .fallback = "false",
+            .help = "maintenance mode: no automatic promotion, demotion or start; the "
+                    "primary keeps running without etcd"),
+    DCS_ROW("pooler_pause_timeout", OPTION_DURATION, pooler_pause_timeout_s, .min = 1, .max = 20,
+            .fallback = "2",
+            .help = "how long a planned stop of the primary waits for the poolers' running "
+                    "transactions, from 1 to 20 seconds"),
+    DCS_ROW("member_slots_ttl", OPTION_DURATION, member_slots_ttl_s, .fallback = "30min",
+            .help = "how long the slot of an absent member is kept"),
+    DCS_ROW("slots", OPTION_TREE, slots,
+            .help = "permanent replication slots by name, with type, database, plugin and "
+                    "cluster_type"),
+    DCS_ROW("ignore_slots", OPTION_TREE, ignore_slots,
+            .help = "slots that are never dropped: a list of mappings with name, type, database "
+                    "or plugin"),
+    DCS_ROW(
         "archive_ignore_before", OPTION_TEXT, archive_ignore_before,
         .help =
             "a WAL file name; earlier files of former primaries need not be archived (clears the alarm archive-gap)"),
-    STORE_ROW("standby_cluster.host", OPTION_LIST, standby.hosts,
-              .help = "makes this a standby cluster of the server at this address; of several "
-                      "addresses, separated by commas, the primary is used"),
-    STORE_ROW("standby_cluster.port", OPTION_INT, standby.port, .max = 65535,
-              .help = "port of the remote server; default: 5432"),
-    STORE_ROW("standby_cluster.primary_slot_name", OPTION_TEXT, standby.primary_slot_name,
-              .help = "existing physical slot on the remote server"),
-    STORE_ROW("standby_cluster.restore_command", OPTION_TEXT, standby.restore_command,
-              .help = "makes this a standby cluster that reads WAL from an archive"),
-    STORE_ROW("standby_cluster.archive_cleanup_command", OPTION_TEXT,
-              standby.archive_cleanup_command,
-              .help = "the standby leader's archive_cleanup_command"),
-    STORE_ROW("standby_cluster.recovery_min_apply_delay", OPTION_TEXT,
-              standby.recovery_min_apply_delay,
-              .help = "the standby leader's recovery_min_apply_delay"),
-    STORE_ROW("standby_cluster.create_replica_methods", OPTION_LIST, standby.create_replica_methods,
-              .help = "methods that copy the remote's data; default: basebackup"),
-    IGNORED_STORE("primary_race_backoff", "not needed; candidates compare their WAL positions"),
+    DCS_ROW("standby_cluster.host", OPTION_LIST, standby.hosts,
+            .help = "makes this a standby cluster of the server at this address; of several "
+                    "addresses, separated by commas, the primary is used"),
+    DCS_ROW("standby_cluster.port", OPTION_INT, standby.port, .max = 65535,
+            .help = "port of the remote server; default: 5432"),
+    DCS_ROW("standby_cluster.primary_slot_name", OPTION_TEXT, standby.primary_slot_name,
+            .help = "existing physical slot on the remote server"),
+    DCS_ROW("standby_cluster.restore_command", OPTION_TEXT, standby.restore_command,
+            .help = "makes this a standby cluster that reads WAL from an archive"),
+    DCS_ROW("standby_cluster.archive_cleanup_command", OPTION_TEXT, standby.archive_cleanup_command,
+            .help = "the standby leader's archive_cleanup_command"),
+    DCS_ROW("standby_cluster.recovery_min_apply_delay", OPTION_TEXT,
+            standby.recovery_min_apply_delay,
+            .help = "the standby leader's recovery_min_apply_delay"),
+    DCS_ROW("standby_cluster.create_replica_methods", OPTION_LIST, standby.create_replica_methods,
+            .help = "methods that copy the remote's data; default: basebackup"),
+    IGNORED_DCS("primary_race_backoff", "not needed; candidates compare their WAL positions"),
 
     BOTH_ROW("postgresql.use_slots", OPTION_BOOL, use_slots, .fallback = "true",
              .apply = OPTION_RELOAD, .help = "keep a physical replication slot for each member"),

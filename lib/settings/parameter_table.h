@@ -1,5 +1,5 @@
 #pragma once
-/* What we know of PostgreSQL's parameters without asking a server. */
+/* The PostgreSQL parameters that pgvigil enforces or restricts. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -11,8 +11,8 @@ enum command_line_kind {
     COMMAND_LINE_FORCED, /* always the default */
 };
 
-/* A parameter that the postmaster gets on its command line, so that ALTER SYSTEM cannot win and every
- * member has the same (patroni-compat 1.3). */
+/* A parameter that is passed on the postmaster's command line, as in Patroni, so that ALTER SYSTEM
+ * cannot override it and all members use the same value. */
 struct command_line {
     const char *name;
     enum command_line_kind kind;
@@ -20,11 +20,12 @@ struct command_line {
     int64_t min, max;
 };
 
-/* The whole list; returns how many. */
+/* Returns the number of command-line parameters, and the table in `ret_rows`. */
 size_t parameter_command_lines(const struct command_line **ret_rows);
-/* NULL when it is not one. */
+/* Returns NULL unless `name` is a command-line parameter. */
 const struct command_line *parameter_command_line(const char *name);
-/* It counts in the store's settings only: the command line's, and how much WAL is kept. */
+/* True if the parameter can be set only in /config, not in the local file. These are the
+ * command-line parameters, wal_keep_size and wal_keep_segments. */
 bool parameter_is_stores(const char *name);
-/* Why a user may not set it; NULL when he may. */
+/* Returns why users may not set the parameter, or NULL if they may. */
 const char *parameter_refused(const char *name);

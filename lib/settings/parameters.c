@@ -14,29 +14,29 @@
 #include "settings/backup.h"
 #include "json/json.h"
 
-struct building {
+struct builder {
     const struct settings *settings;
     const struct parameter_node *node;
     int version;
-    json_t *values; /* name to text */
-    size_t n_users; /* accepted entries of postgresql.parameters */
+    json_t *values;           /* name to text */
+    size_t n_user_parameters; /* accepted entries of postgresql.parameters */
     struct text *warnings;
 };
 
-static void warn(struct building *building, const char *name, const char *what)
+static void warn(struct builder *builder, const char *name, const char *what)
 {
-    if (building->warnings != NULL)
-        text_addf(building->warnings, "postgresql.parameters: %s: %s\n", name, what);
+    if (builder->warnings != NULL)
+        text_addf(builder->warnings, "postgresql.parameters: %s: %s\n", name, what);
 }
 
-static void put(struct building *building, const char *name, const char *value)
+static void put_parameter(struct builder *builder, const char *name, const char *value)
 {
-    json_object_set_new(building->values, name, json_string(value));
+    json_object_set_new(builder->values, name, json_string(value));
 }
 
-/* ---- what the user says ----------------------------------------------------------------- */
+/* ---- user parameters ------------------------------------------------------------------------- */
 
-/* A parameter's value as text; NULL for what is none. New. */
+/* Returns a parameter's value as a new string, or NULL if it is not a scalar. */
 static char *value_text(const json_t *value)
 {
     if (json_is_string(value))
@@ -87,96 +87,97 @@ static bool lower_name(const char *name, char ret_name[LIMIT_NAME])
     return true;
 }
 
-static const char *last_valid(const struct building *building, const char *name)
+static const char *last_valid(const struct builder *builder, const char *name)
 {
-    return json_string_value(json_object_get(building->node->last_valid, name));
+    return json_string_value(json_object_get(builder->node->last_valid, name));
 }
 
-/* In synchronous mode the name of who is waited for is ours alone (S2). */
-static const char *refusal(const struct building *building, const char *name)
+/* In synchronous mode, only pgvigil may set synchronous_standby_names (S2). */
+static const char *refusal_reason(const struct builder *builder, const char *name)
 {
     if (strcmp(name, "synchronous_standby_names") == 0)
-        return building->settings->synchronous_mode == SYNC_OFF
+        return builder->settings->synchronous_mode == SYNC_OFF
                    ? NULL
                    : "ignored: managed by pgvigil while synchronous_mode is on";
     return parameter_refused(name);
 }
 
-/* A name that the server does not know keeps it from starting. Dots are for extensions; of versions
- * after ours we do not know every name. */
-static bool is_known(const struct building *building, const char *name)
+/* An unknown name prevents the server from starting. Names with a dot belong to extensions, and the
+ * catalog is incomplete for PostgreSQL 18 and later, so those are accepted. */
+static bool is_known_to_server(const struct builder *builder, const char *name)
 {
     const struct known_parameter *known = known_parameter(name);
     if (known == NULL)
-        return strchr(name, '.') != NULL || building->version >= 180000;
-    return known->since <= building->version &&
-           (known->until == 0 || building->version < known->until);
+        return strchr(name, '.') != NULL || builder->version >= 180000;
+    return known->since <= builder->version &&
+           (known->until == 0 || builder->version < known->until);
 }
 
-/* So does a value that it does not accept. */
-static bool is_acceptable(struct building *building, const char *name, const char *value)
+/* An invalid value prevents the server from starting. If so, this warns and sets the last valid
+ * value, if there is one. */
+static bool is_acceptable(struct builder *builder, const char *name, const char *value)
 {
     const struct known_parameter *known = known_parameter(name);
     struct err err;
-    if (known == NULL || building->version >= 180000 ||
+    if (known == NULL || builder->version >= 180000 ||
         known_parameter_check(known, value, &err) == ERR_OK)
         return true;
     auto_text struct text what = text_new(ERR_TEXT_MAX);
     text_addf(&what, "ignored: %s", err.text);
-    warn(building, name, text_str(&what));
-    if (last_valid(building, name) != NULL)
-        put(building, name, last_valid(building, name));
+    warn(builder, name, text_str(&what));
+    if (last_valid(builder, name) != NULL)
+        put_parameter(builder, name, last_valid(builder, name));
     return false;
 }
 
-static void put_user(struct building *building, const char *raw_name, const json_t *value)
+static void put_user_parameter(struct builder *builder, const char *raw_name, const json_t *value)
 {
     char name[LIMIT_NAME];
     if (json_is_null(value))
         return;
     if (!lower_name(raw_name, name)) {
-        warn(building, raw_name, "ignored: invalid parameter name");
+        warn(builder, raw_name, "ignored: invalid parameter name");
         return;
     }
     if (parameter_is_stores(name))
-        return; /* checked: see put_fixed */
-    const char *refused = refusal(building, name);
+        return; /* handled by put_enforced() */
+    const char *refused = refusal_reason(builder, name);
     auto_free char *text = value_text(value);
     if (refused != NULL)
-        warn(building, name, refused);
+        warn(builder, name, refused);
     else if (text == NULL)
-        warn(building, name, "ignored: expected a string or a number");
-    else if (!is_known(building, name))
-        warn(building, name, "ignored: not recognized by this version of PostgreSQL");
-    else if (!is_acceptable(building, name, text))
+        warn(builder, name, "ignored: expected a string or a number");
+    else if (!is_known_to_server(builder, name))
+        warn(builder, name, "ignored: not recognized by this version of PostgreSQL");
+    else if (!is_acceptable(builder, name, text))
         return;
-    else if (++building->n_users > LIMIT_PARAMETERS)
-        warn(building, name, "ignored: too many parameters");
+    else if (++builder->n_user_parameters > LIMIT_PARAMETERS)
+        warn(builder, name, "ignored: too many parameters");
     else
-        put(building, name, text);
+        put_parameter(builder, name, text);
 }
 
-static void put_users(struct building *building, const json_t *parameters)
+static void put_user_parameters(struct builder *builder, const json_t *parameters)
 {
     const char *name;
     json_t *value;
     json_object_foreach ((json_t *)(uintptr_t)parameters, name, value)
-        put_user(building, name, value);
+        put_user_parameter(builder, name, value);
 }
 
-/* restore_command and its like are parameters since PostgreSQL 12. */
-static void put_recovery(struct building *building, const json_t *recovery)
+/* Since PostgreSQL 12, recovery settings such as restore_command are ordinary parameters. */
+static void put_recovery(struct builder *builder, const json_t *recovery)
 {
     static const char *const known[] = { "restore_command", "archive_cleanup_command",
                                          "recovery_end_command", "recovery_min_apply_delay" };
     for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
         auto_free char *text = value_text(json_object_get(recovery, known[i]));
         if (text != NULL)
-            put(building, known[i], text);
+            put_parameter(builder, known[i], text);
     }
 }
 
-/* ---- the command line (patroni-compat 1.3) ---------------------------------------------- */
+/* ---- command-line parameters ----------------------------------------------------------------- */
 
 const json_t *parameters_find(const json_t *parameters, const char *name)
 {
@@ -189,10 +190,10 @@ const json_t *parameters_find(const json_t *parameters, const char *name)
     return NULL;
 }
 
-/* A standby with less than its primary had does not start, or pauses replay. */
-static int64_t at_least_floor(const struct building *building, const char *name, int64_t value)
+/* A standby with a lower value than its primary refuses to start, or pauses replay. */
+static int64_t at_least_floor(const struct builder *builder, const char *name, int64_t value)
 {
-    const struct parameter_floors *floors = &building->node->floors;
+    const struct parameter_floors *floors = &builder->node->floors;
     const struct {
         const char *name;
         int64_t floor;
@@ -204,25 +205,26 @@ static int64_t at_least_floor(const struct building *building, const char *name,
         { "max_locks_per_transaction", floors->max_locks_per_transaction },
     };
     for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++)
-        if (!building->node->primary && strcmp(known[i].name, name) == 0 && known[i].floor > value)
+        if (!builder->node->primary && strcmp(known[i].name, name) == 0 && known[i].floor > value)
             return known[i].floor;
     return value;
 }
 
-/* For an invalid value. The default might be too low for the data, or for logical slots. */
-static const char *replacement(struct building *building, const struct command_line *row)
+/* Prefers the last valid value, because the default might be too low for the data or for logical
+ * slots. */
+static const char *replace_invalid_value(struct builder *builder, const struct command_line *row)
 {
-    const char *last = last_valid(building, row->name);
+    const char *last = last_valid(builder, row->name);
     auto_text struct text what = text_new(ERR_TEXT_MAX);
     text_addf(&what, "%s; using %s",
               row->kind == COMMAND_LINE_INT ? "not a number in the valid range"
                                             : "unsupported value",
               last != NULL ? "the last valid value" : "the default");
-    warn(building, row->name, text_str(&what));
+    warn(builder, row->name, text_str(&what));
     return last != NULL ? last : row->fallback;
 }
 
-static void put_integer(struct building *building, const struct command_line *row, const char *text)
+static void put_integer(struct builder *builder, const struct command_line *row, const char *text)
 {
     char number[24];
     char *end;
@@ -230,23 +232,25 @@ static void put_integer(struct building *building, const struct command_line *ro
     bool good =
         text != NULL && end != text && *end == '\0' && value >= row->min && value <= row->max;
     if (!good)
-        value = strtoll(text == NULL ? row->fallback : replacement(building, row), NULL, 10);
-    value = at_least_floor(building, row->name, value);
+        value =
+            strtoll(text == NULL ? row->fallback : replace_invalid_value(builder, row), NULL, 10);
+    value = at_least_floor(builder, row->name, value);
     snprintf(number, sizeof(number), "%lld", value);
-    put(building, row->name, number);
+    put_parameter(builder, row->name, number);
 }
 
-static void put_word(struct building *building, const struct command_line *row, const char *text)
+static void put_non_integer(struct builder *builder, const struct command_line *row,
+                            const char *text)
 {
     bool truth;
     if (text == NULL) {
-        put(building, row->name, row->fallback);
+        put_parameter(builder, row->name, row->fallback);
         return;
     }
     switch (row->kind) {
     case COMMAND_LINE_BOOL:
         if (option_parse_bool(text, &truth)) {
-            put(building, row->name, truth ? "on" : "off");
+            put_parameter(builder, row->name, truth ? "on" : "off");
             return;
         }
         break;
@@ -254,120 +258,123 @@ static void put_word(struct building *building, const struct command_line *row, 
         /* PostgreSQL reads the two old names as replica. */
         if (strcasecmp(text, "replica") == 0 || strcasecmp(text, "logical") == 0 ||
             strcasecmp(text, "hot_standby") == 0 || strcasecmp(text, "archive") == 0) {
-            put(building, row->name, strcasecmp(text, "logical") == 0 ? "logical" : "replica");
+            put_parameter(builder, row->name,
+                          strcasecmp(text, "logical") == 0 ? "logical" : "replica");
             return;
         }
         break;
     case COMMAND_LINE_FORCED:
         if (option_parse_bool(text, &truth) && truth) {
-            put(building, row->name, row->fallback);
+            put_parameter(builder, row->name, row->fallback);
             return;
         }
         break;
     case COMMAND_LINE_INT:
         break;
     }
-    put(building, row->name, replacement(building, row));
+    put_parameter(builder, row->name, replace_invalid_value(builder, row));
 }
 
-static void put_command_line(struct building *building)
+static void put_command_line(struct builder *builder)
 {
     const struct command_line *rows;
     size_t n = parameter_command_lines(&rows);
     for (size_t i = 0; i < n; i++) {
-        const json_t *said = parameters_find(building->settings->store_parameters, rows[i].name);
-        auto_free char *text = value_text(said);
+        const json_t *configured =
+            parameters_find(builder->settings->store_parameters, rows[i].name);
+        auto_free char *text = value_text(configured);
         if (rows[i].kind == COMMAND_LINE_INT)
-            put_integer(building, &rows[i], text);
+            put_integer(builder, &rows[i], text);
         else
-            put_word(building, &rows[i], text);
+            put_non_integer(builder, &rows[i], text);
     }
 }
 
-/* wal_keep_size, or the segments of 16 MB of which it was made before PostgreSQL 13. */
-static void put_wal_keep(struct building *building)
+/* Sets wal_keep_size, or derives it from wal_keep_segments (16 MB each), its name before PostgreSQL
+ * 13. */
+static void put_wal_keep(struct builder *builder)
 {
-    const json_t *store = building->settings->store_parameters;
-    auto_free char *size = value_text(parameters_find(store, "wal_keep_size"));
-    auto_free char *segments = value_text(parameters_find(store, "wal_keep_segments"));
+    const json_t *dcs_parameters = builder->settings->store_parameters;
+    auto_free char *size = value_text(parameters_find(dcs_parameters, "wal_keep_size"));
+    auto_free char *segments = value_text(parameters_find(dcs_parameters, "wal_keep_segments"));
     int64_t mb = 0;
     char text[32];
     if (size != NULL && (!option_parse_unit(size, "MB", &mb) || mb < 16)) {
-        const char *last = last_valid(building, "wal_keep_size");
+        const char *last = last_valid(builder, "wal_keep_size");
         bool known = last != NULL && option_parse_unit(last, "MB", &mb);
-        warn(building, "wal_keep_size",
+        warn(builder, "wal_keep_size",
              known ? "must be a size of at least 16MB; using the last valid value"
                    : "must be a size of at least 16MB; using 128MB");
     }
     if (size == NULL && segments != NULL)
         mb = strtoll(segments, NULL, 10) * 16;
     snprintf(text, sizeof(text), "%lldMB", mb < 16 || mb > 1 << 30 ? 128LL : (long long)mb);
-    put(building, "wal_keep_size", text);
+    put_parameter(builder, "wal_keep_size", text);
 }
 
-/* ---- what is ours ----------------------------------------------------------------------- */
+/* ---- pgvigil's defaults and enforced values -------------------------------------------------- */
 
-static void put_defaults(struct building *building, const struct config *config)
+static void put_defaults(struct builder *builder, const struct config *config)
 {
     struct tags tags;
     bool nostream = tags_from_json(config->tags, &tags, NULL) == ERR_OK && tags.nostream;
-    /* A standby looks again for WAL after this long; 5 s would be lost after each failover. With
-     * nostream, each attempt runs restore_command. */
-    put(building, "wal_retrieve_retry_interval", nostream ? "2s" : "200ms");
-    if (building->version >= 170000)
-        put(building, "allow_alter_system", "off");
+    /* A standby retries fetching WAL after this interval; PostgreSQL's default would add 5 s to
+     * each failover. With nostream, each attempt runs restore_command. */
+    put_parameter(builder, "wal_retrieve_retry_interval", nostream ? "2s" : "200ms");
+    if (builder->version >= 170000)
+        put_parameter(builder, "allow_alter_system", "off");
 }
 
-/* Defaults, so that an archive that the user has set up is never replaced silently. */
-static void put_backup(struct building *building, const struct config *config)
+/* These are only defaults, so that the user's own archive settings are never silently replaced. */
+static void put_backup(struct builder *builder, const struct config *config)
 {
     if (!config->backup.enabled)
         return;
     auto_free char *archive = backup_archive_command(config);
-    auto_free char *restore = backup_restore_command(config, building->node->needs_archive,
-                                                     building->node->newest_timeline);
-    put(building, "archive_mode", "on");
-    put(building, "archive_timeout", "60s");
-    if (parameters_find(building->settings->parameters, "archive_library") == NULL)
-        put(building, "archive_command", archive);
-    put(building, "restore_command", restore);
+    auto_free char *restore = backup_restore_command(config, builder->node->needs_archive,
+                                                     builder->node->newest_timeline);
+    put_parameter(builder, "archive_mode", "on");
+    put_parameter(builder, "archive_timeout", "60s");
+    if (parameters_find(builder->settings->parameters, "archive_library") == NULL)
+        put_parameter(builder, "archive_command", archive);
+    put_parameter(builder, "restore_command", restore);
 }
 
 /* E7: a copy has the original's system identifier, archive and subscription slots. */
-static void put_isolation(struct building *building)
+static void put_isolation(struct builder *builder)
 {
     static const char *const commands[] = { "archive_command", "restore_command",
                                             "archive_cleanup_command", "recovery_end_command" };
-    if (!building->settings->isolated)
+    if (!builder->settings->isolated)
         return;
     for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++)
-        put(building, commands[i], "");
-    put(building, "archive_mode", "off");
-    put(building, "max_logical_replication_workers", "0");
+        put_parameter(builder, commands[i], "");
+    put_parameter(builder, "archive_mode", "off");
+    put_parameter(builder, "max_logical_replication_workers", "0");
 }
 
-static void put_fixed(struct building *building, const struct config *config)
+static void put_enforced(struct builder *builder, const struct config *config)
 {
     char seconds[32], host[LIMIT_URL], number[16];
     int port = 5432;
     /* A fast stop waits for walsenders up to wal_sender_timeout (L2). */
-    snprintf(seconds, sizeof(seconds), "%llds", (long long)building->settings->ttl_s);
-    put(building, "wal_sender_timeout", seconds);
-    put(building, "wal_receiver_timeout", seconds);
-    put(building, "cluster_name", config->scope);
-    put_wal_keep(building);
-    put_command_line(building);
+    snprintf(seconds, sizeof(seconds), "%llds", (long long)builder->settings->ttl_s);
+    put_parameter(builder, "wal_sender_timeout", seconds);
+    put_parameter(builder, "wal_receiver_timeout", seconds);
+    put_parameter(builder, "cluster_name", config->scope);
+    put_wal_keep(builder);
+    put_command_line(builder);
     if (config->postgresql.listen == NULL ||
         !config_split_address(config->postgresql.listen, 5432, host, &port))
         return;
     snprintf(number, sizeof(number), "%d", port);
-    put(building, "listen_addresses", host[0] == '\0' ? "*" : host);
-    put(building, "port", number);
+    put_parameter(builder, "listen_addresses", host[0] == '\0' ? "*" : host);
+    put_parameter(builder, "port", number);
 }
 
 /* ---- the list --------------------------------------------------------------------------- */
 
-static int by_name(const void *a, const void *b)
+static int compare_by_name(const void *a, const void *b)
 {
     return strcmp(((const struct parameter *)a)->name, ((const struct parameter *)b)->name);
 }
@@ -383,7 +390,7 @@ void parameters_build(const struct settings *settings, const struct config *conf
                       struct text *warnings)
 {
     auto_json json_t *values = json_object();
-    struct building building = {
+    struct builder builder = {
         .settings = settings,
         .node = node,
         .version = node->server_version == 0 ? 170000 : node->server_version,
@@ -394,15 +401,15 @@ void parameters_build(const struct settings *settings, const struct config *conf
     json_t *value;
     size_t i = 0;
 
-    put_defaults(&building, config);
-    put_backup(&building, config);
-    if (json_object_get(node->remote, "restore_command") != NULL) /* each attempt runs it */
-        put(&building, "wal_retrieve_retry_interval", "2s");
-    put_users(&building, settings->parameters);
-    put_recovery(&building, settings->recovery_conf);
-    put_recovery(&building, node->remote);
-    put_isolation(&building);
-    put_fixed(&building, config);
+    put_defaults(&builder, config);
+    put_backup(&builder, config);
+    if (json_object_get(node->remote, "restore_command") != NULL) /* run on each retry */
+        put_parameter(&builder, "wal_retrieve_retry_interval", "2s");
+    put_user_parameters(&builder, settings->parameters);
+    put_recovery(&builder, settings->recovery_conf);
+    put_recovery(&builder, node->remote);
+    put_isolation(&builder);
+    put_enforced(&builder, config);
 
     ret_parameters->n = json_object_size(values);
     ret_parameters->item = mem_array(ret_parameters->n, sizeof(struct parameter));
@@ -413,7 +420,7 @@ void parameters_build(const struct settings *settings, const struct config *conf
             .command_line = is_command_line(name),
         };
     }
-    qsort(ret_parameters->item, ret_parameters->n, sizeof(struct parameter), by_name);
+    qsort(ret_parameters->item, ret_parameters->n, sizeof(struct parameter), compare_by_name);
 }
 
 void parameters_done(struct parameters *parameters)

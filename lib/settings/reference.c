@@ -1,4 +1,4 @@
-/* docs/configuration.md and --help, out of the option table. */
+/* Generates docs/configuration.md and --help from the option table. */
 #include <stdlib.h>
 #include <string.h>
 

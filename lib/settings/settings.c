@@ -12,7 +12,7 @@
 #include "settings/slots.h"
 #include "json/json.h"
 
-/* ---- one tree out of store and file --------------------------------------------------- */
+/* ---- merging /config and the local file ------------------------------------------------------ */
 
 static bool is_empty(const json_t *value)
 {
@@ -20,7 +20,7 @@ static bool is_empty(const json_t *value)
            (json_is_object(value) && json_object_size(value) == 0);
 }
 
-/* Older names; where there are several, the first that says something is used. */
+/* Renames deprecated keys. If several spellings are set, the first non-empty one is used. */
 static void rename_aliases(json_t *tree)
 {
     static const struct {
@@ -39,8 +39,8 @@ static void rename_aliases(json_t *tree)
         }
 }
 
-/* "default < store < file" (patroni-compat 1.1), for the rows that the file may have. */
-static void lay_file_over(json_t *tree, json_t *file)
+/* As in Patroni, the local file overrides /config, but only for options that it may set. */
+static void apply_local_overrides(json_t *tree, json_t *file)
 {
     struct option_table table = settings_options();
     json_t *section = json_object_get(tree, "postgresql");
@@ -50,15 +50,15 @@ static void lay_file_over(json_t *tree, json_t *file)
     }
     for (size_t i = 0; i < table.n; i++) {
         const struct option *option = &table.rows[i];
-        json_t *said = option->where & OPTION_FILE ? option_get(file, option->path) : NULL;
-        if (said == NULL || json_is_null(said))
+        json_t *local_value = option->where & OPTION_FILE ? option_get(file, option->path) : NULL;
+        if (local_value == NULL || json_is_null(local_value))
             continue;
         const char *key = strchr(option->path, '.') + 1;
         json_t *value = json_object_get(section, key);
-        if (json_is_object(value) && json_is_object(said))
-            json_object_update_recursive(value, said);
+        if (json_is_object(value) && json_is_object(local_value))
+            json_object_update_recursive(value, local_value);
         else
-            json_object_set_new(section, key, json_deep_copy(said));
+            json_object_set_new(section, key, json_deep_copy(local_value));
     }
 }
 
@@ -70,7 +70,7 @@ static bool is_number(const struct option *option)
            option->type == OPTION_BYTES;
 }
 
-/* "Values below the floors are replaced by the floor, with a warning." (patroni-compat 1.1) */
+/* As in Patroni, a value below the minimum is raised to it, with a warning. */
 static enum err_code set_number(const struct option *option, struct settings *settings,
                                 const json_t *value, struct text *warnings, struct err *err)
 {
@@ -86,7 +86,7 @@ static enum err_code set_number(const struct option *option, struct settings *se
     return code;
 }
 
-static enum err_code set_fields(struct settings *settings, json_t *tree, const char *whose,
+static enum err_code set_fields(struct settings *settings, json_t *tree, const char *source,
                                 struct text *warnings, struct err *err)
 {
     struct option_table table = settings_options();
@@ -97,17 +97,18 @@ static enum err_code set_fields(struct settings *settings, json_t *tree, const c
                                  ? set_number(option, settings, value, warnings, err)
                                  : option_set(option, settings, value, err);
         if (code != ERR_OK)
-            return err_wrap(err, "%s: %s", whose, option->path);
+            return err_wrap(err, "%s: %s", source, option->path);
     }
     return ERR_OK;
 }
 
-/* Also what the file of this very member hides: it would be wrong on the others. */
-static enum err_code check_store(json_t *tree, struct err *err)
+/* Validates /config without local overrides, because a value that this member overrides still
+ * applies to the other members. */
+static enum err_code check_dcs_config(json_t *tree, struct err *err)
 {
     struct settings *alone = mem_struct(struct settings);
-    auto_text struct text unsaid = text_new(LIMIT_FILE); /* set_fields() says it of the whole */
-    enum err_code code = set_fields(alone, tree, "config", &unsaid, err);
+    auto_text struct text ignored_warnings = text_new(LIMIT_FILE); /* reported after the merge */
+    enum err_code code = set_fields(alone, tree, "config", &ignored_warnings, err);
     settings_free(alone);
     return code;
 }
@@ -129,7 +130,7 @@ static enum err_code check_lines(const char *name, const struct text_list *lines
                    SETTINGS_LINES_BYTES_MAX);
 }
 
-static enum err_code check(const struct settings *settings, struct err *err)
+static enum err_code validate_settings(const struct settings *settings, struct err *err)
 {
     struct wal_file file;
     if (check_lines("pg_hba", &settings->pg_hba, err) != ERR_OK ||
@@ -177,10 +178,10 @@ static bool parameter_is(const json_t *parameters, const char *name, const char 
     return set != NULL && strcasecmp(set, value) == 0;
 }
 
-static enum err_code build(struct settings *settings, const json_t *store, json_t *file,
-                           struct text *warnings, struct err *err)
+static enum err_code build_settings(struct settings *settings, const json_t *dcs_config,
+                                    json_t *file, struct text *warnings, struct err *err)
 {
-    auto_json json_t *tree = store == NULL ? json_object() : json_deep_copy(store);
+    auto_json json_t *tree = dcs_config == NULL ? json_object() : json_deep_copy(dcs_config);
     if (!json_is_object(tree))
         return err_set(err, ERR_INVALID, "config: expected a mapping of settings");
     rename_aliases(tree);
@@ -189,10 +190,10 @@ static enum err_code build(struct settings *settings, const json_t *store, json_
     option_check_unknown(option_table(), tree, OPTION_STORE, "config", warnings);
     settings->store_parameters = object_at(tree, "postgresql", "parameters");
     warn_local_parameters(file, warnings);
-    enum err_code code = check_store(tree, err);
+    enum err_code code = check_dcs_config(tree, err);
     if (code != ERR_OK)
         return code;
-    lay_file_over(tree, file);
+    apply_local_overrides(tree, file);
     settings->postgresql = json_deep_copy(json_object_get(tree, "postgresql"));
     code = set_fields(settings, tree, "local file", warnings, err);
     settings->remote_apply =
@@ -202,14 +203,14 @@ static enum err_code build(struct settings *settings, const json_t *store, json_
         code = standby_cluster_complete(&settings->standby, err);
     if (code == ERR_OK)
         warn_slots(settings, warnings);
-    return code == ERR_OK ? check(settings, err) : code;
+    return code == ERR_OK ? validate_settings(settings, err) : code;
 }
 
-enum err_code settings_new(const json_t *store, const struct config *config,
+enum err_code settings_new(const json_t *dcs_config, const struct config *config,
                            struct settings **ret_settings, struct text *warnings, struct err *err)
 {
     struct settings *settings = mem_struct(struct settings);
-    enum err_code code = build(settings, store, config->tree, warnings, err);
+    enum err_code code = build_settings(settings, dcs_config, config->tree, warnings, err);
     if (code != ERR_OK) {
         settings_free(settings);
         return code;

@@ -1,4 +1,4 @@
-/* --check-config. */
+/* Implements --check-config. */
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
@@ -11,7 +11,7 @@
 #include "settings/slots.h"
 #include "json/json.h"
 
-/* Which etcd, in the words of a person. */
+/* Describes the configured etcd for the report. */
 static void add_etcd(struct text *report, const struct config *config)
 {
     const struct config_managed_etcd *managed = &config->managed;
@@ -31,7 +31,7 @@ static void add_etcd(struct text *report, const struct config *config)
         text_add(report, " (none on this node)");
 }
 
-/* Right where certificates or trust let it in; else forgotten. */
+/* A missing password is correct with trust or similar authentication, but may be an oversight. */
 static void note_login(struct text *report, const char *role, const struct config_login *login)
 {
     if (login->password == NULL && login->sslcert == NULL)
@@ -48,7 +48,7 @@ static void note_data_dir(struct text *report, const char *data_dir)
         text_addf(report, "postgresql.data_dir: %s %s\n", data_dir, obstacle);
 }
 
-/* What PostgreSQL 17 would not take, as far as it is known without one. */
+/* Reports parameters that PostgreSQL 17 would reject, as far as the built-in catalog shows. */
 static void note_parameters(struct text *report, const struct settings *settings,
                             const struct config *config)
 {
@@ -87,7 +87,8 @@ static enum err_code check_settings(const struct config *config, bool witness, s
     return ERR_OK;
 }
 
-/* A file that is named can be read here: the same container and user will want it. */
+/* Checks that the TLS files are readable, assuming that the sidecar runs in this container as this
+ * user. */
 static enum err_code check_files(const struct config *config, struct err *err)
 {
     const struct {

@@ -7,7 +7,7 @@
 
 /* ---- PATCH ---------------------------------------------------------------------------- */
 
-/* As text, so that "5" does not replace 5 (patroni-compat part 7, trap 12). */
+/* Compares as text, as Patroni does, so that "5" does not replace 5. */
 static bool same_text(const json_t *a, const json_t *b)
 {
     auto_text struct text text_a = text_new(LIMIT_FILE);
@@ -23,7 +23,7 @@ static bool same_text(const json_t *a, const json_t *b)
     return strcmp(text_str(&text_a), text_str(&text_b)) == 0;
 }
 
-static bool apply(json_t *object, const json_t *patch)
+static bool apply_patch(json_t *object, const json_t *patch)
 {
     const char *key;
     json_t *value;
@@ -33,10 +33,10 @@ static bool apply(json_t *object, const json_t *patch)
         if (json_is_null(value)) {
             changed |= json_object_del(object, key) == 0;
         } else if (json_is_object(value)) {
-            bool fresh = !json_is_object(present);
-            if (fresh)
+            bool created = !json_is_object(present);
+            if (created)
                 json_object_set_new(object, key, json_object());
-            changed |= apply(json_object_get(object, key), value) || fresh;
+            changed |= apply_patch(json_object_get(object, key), value) || created;
         } else if (present == NULL || !same_text(present, value)) {
             json_object_set_new(object, key, json_deep_copy(value));
             changed = true;
@@ -50,7 +50,7 @@ static bool apply_config(json_t *config, const json_t *patch)
 {
     json_t *slots = json_object_get(patch, "slots");
     bool first_slots = json_is_object(slots) && !json_is_object(json_object_get(config, "slots"));
-    bool changed = apply(config, patch);
+    bool changed = apply_patch(config, patch);
     if (first_slots)
         json_object_update_missing(json_object_get(config, "slots"), slots);
     return changed;
@@ -63,11 +63,11 @@ json_t *settings_patch(const json_t *base, const json_t *patch, bool *ret_change
     return merged;
 }
 
-/* ---- the first config ----------------------------------------------------------------- */
+/* ---- the initial /config --------------------------------------------------------------------- */
 
 json_t *settings_default_config(const struct config *config)
 {
-    /* loop_wait + 2 * retry_timeout <= ttl, as Patroni and its tools want it. */
+    /* Patroni and its tools require loop_wait + 2 * retry_timeout <= ttl. */
     json_t *first = json_pack("{s:i, s:i, s:i, s:i, s:b, s:b, s:{s:b, s:b, s:b, s:{}}}", "ttl", 10,
                               "loop_wait", 4, "retry_timeout", 3, "maximum_lag_on_failover",
                               1048576, "synchronous_mode", 1, "failsafe_mode", 0, "postgresql",

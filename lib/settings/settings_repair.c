@@ -11,7 +11,8 @@
 
 static const struct config no_file;
 
-/* What applies if no valid value is known, where the default would promise less or remove something. */
+/* Conservative values for invalid entries that have no last valid value, used where the default
+ * would weaken durability or remove something. */
 static const struct {
     const char *path, *json, *outcome;
 } safe_values[] = {
@@ -110,7 +111,8 @@ static bool has_misspelled_source(const json_t *section)
 
 static enum err_code check_section(const char *path, const json_t *value, struct err *err)
 {
-    const char *text = json_string_value(value); /* "None": from patronictl edit-config -s */
+    /* "None" is written by patronictl edit-config -s. */
+    const char *text = json_string_value(value);
     bool blank = json_is_false(value) || text_equal(text, "") || text_equal(text, "None") ||
                  (json_is_array(value) && json_array_size(value) == 0);
     if (!json_is_object(value) && !blank)
@@ -156,8 +158,9 @@ enum settings_pause settings_read_pause(const json_t *stored)
     return pause ? SETTINGS_PAUSE_ON : SETTINGS_PAUSE_OFF;
 }
 
-/* An entry that `last` lacks had its default, unless its whole section was invalid. */
-static bool is_known(const json_t *last, const char *path)
+/* An entry that is missing from `last` had its default value, unless its whole section was
+ * invalid. */
+static bool has_last_valid_value(const json_t *last, const char *path)
 {
     char section[LIMIT_NAME];
     struct err err;
@@ -178,7 +181,7 @@ static void add_problem(struct settings_repair *repair, const char *path, const 
                                   json_deep_copy(value)));
 }
 
-static const char *take_safe_side(struct settings_repair *repair, const char *path)
+static const char *apply_safe_value(struct settings_repair *repair, const char *path)
 {
     repair->guessed = true;
     set_at(repair->usable, path, NULL);
@@ -207,19 +210,19 @@ static void repair_entry(struct settings_repair *repair, const char *path, const
     if (check_entry(path, value, &err) == ERR_OK)
         return;
     const char *outcome = kept;
-    if (is_known(last, path)) {
+    if (has_last_valid_value(last, path)) {
         set_at(repair->usable, path, value_at(last, path));
         set_at(repair->known, path, value_at(last, path));
     } else {
-        outcome = take_safe_side(repair, path);
+        outcome = apply_safe_value(repair, path);
     }
     add_problem(repair, path, value, err.text, outcome);
 }
 
 /* ---- parameters ---- */
 
-/* What no version of PostgreSQL could read. parameters_build() judges the rest. */
-static enum err_code check_parameter(const char *whose, const char *name, const json_t *value,
+/* Rejects entries that no PostgreSQL version could read. parameters_build() checks the rest. */
+static enum err_code check_parameter(const char *source, const char *name, const json_t *value,
                                      struct err *err)
 {
     if (value == NULL || json_is_null(value))
@@ -231,7 +234,7 @@ static enum err_code check_parameter(const char *whose, const char *name, const 
         wrong = "contains a NUL character";
     if (wrong == NULL)
         return ERR_OK;
-    return err_set(err, ERR_INVALID, "%s: " PARAMETERS ".%.100s: %s", whose, name, wrong);
+    return err_set(err, ERR_INVALID, "%s: " PARAMETERS ".%.100s: %s", source, name, wrong);
 }
 
 static void repair_parameters(struct settings_repair *repair, const json_t *last)
@@ -259,7 +262,7 @@ static void repair_parameters(struct settings_repair *repair, const json_t *last
     }
 }
 
-/* ---- the whole ---- */
+/* ---- the whole /config ----------------------------------------------------------------------- */
 
 /* The one rule that spans two entries: synchronous_mode needs use_slots. */
 static void repair_use_slots(struct settings_repair *repair)
@@ -312,7 +315,7 @@ void settings_repair_done(struct settings_repair *repair)
     *repair = (struct settings_repair){ 0 };
 }
 
-static const char *field(const json_t *problem, const char *key)
+static const char *problem_field(const json_t *problem, const char *key)
 {
     return json_string_value(json_object_get(problem, key));
 }
@@ -322,16 +325,16 @@ void settings_repair_describe(const struct settings_repair *repair, struct text 
     const char *path;
     json_t *problem;
     json_object_foreach (repair->problems, path, problem) {
-        const char *error = field(problem, "error");
+        const char *error = problem_field(problem, "error");
         const char *value = strstr(error, ", not ");
         text_addf(to, "%.*s (%s)\n", (int)(value != NULL ? (size_t)(value - error) : strlen(error)),
-                  error, field(problem, "outcome"));
+                  error, problem_field(problem, "outcome"));
     }
 }
 
 /* ---- requests ---- */
 
-static size_t size_of(const json_t *config)
+static size_t json_text_size(const json_t *config)
 {
     auto_text struct text text = text_new(LIMIT_HTTP_BODY);
     if (config != NULL)
@@ -347,7 +350,7 @@ static enum err_code find_new_problem(const struct settings_repair *before,
     json_object_foreach (after->problems, path, problem) {
         const json_t *former = json_object_get(before->problems, path);
         if (!json_equal(json_object_get(former, "value"), json_object_get(problem, "value")))
-            return err_set(err, ERR_INVALID, "%s", field(problem, "error"));
+            return err_set(err, ERR_INVALID, "%s", problem_field(problem, "error"));
     }
     return ERR_OK;
 }
@@ -359,7 +362,8 @@ enum err_code settings_check_change(const json_t *before, const json_t *after,
     struct settings_repair old, new;
     struct err ignored;
     auto_json json_t *empty = json_object();
-    if (size_of(after) > SETTINGS_BYTES_MAX && size_of(after) > size_of(before))
+    if (json_text_size(after) > SETTINGS_BYTES_MAX &&
+        json_text_size(after) > json_text_size(before))
         return err_set(err, ERR_INVALID, "config: larger than %d bytes as JSON",
                        SETTINGS_BYTES_MAX);
     settings_repair(json_is_object(before) ? before : empty, empty, &old);
@@ -367,7 +371,7 @@ enum err_code settings_check_change(const json_t *before, const json_t *after,
     enum err_code code = find_new_problem(&old, &new, err);
     if (code == ERR_OK && try_settings(old.usable, local, NULL, &ignored) != ERR_OK &&
         before != NULL)
-        local = &no_file; /* the change is not to blame */
+        local = &no_file; /* the local file was already invalid before the change */
     if (code == ERR_OK)
         code = try_settings(new.usable, local, warnings, err);
     if (code == ERR_OK && warnings != NULL)

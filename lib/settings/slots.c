@@ -14,7 +14,7 @@ static bool is_unset(const json_t *value)
     return value == NULL || json_is_null(value);
 }
 
-/* Patroni takes any value that is false in Python for a physical slot. */
+/* Patroni treats any value that is false in Python as a physical slot. */
 static bool is_blank(const json_t *value)
 {
     return is_unset(value) || json_is_false(value) ||
@@ -28,7 +28,7 @@ static bool read_name(const json_t *entry, const char *key, char ret_name[LIMIT_
     return name != NULL && name[0] != '\0' && text_copy(ret_name, LIMIT_NAME, name);
 }
 
-/* Returns what is wrong, or NULL. */
+/* Returns an error message, or NULL. */
 static const char *read_attributes(const json_t *entry, struct slot_spec *spec)
 {
     const json_t *type = json_object_get(entry, "type");

@@ -5,7 +5,7 @@
 #include "base/clean.h"
 #include "base/text.h"
 
-static bool says_something(const json_t *value)
+static bool is_nonempty(const json_t *value)
 {
     return json_string_length(value) > 0 || json_array_size(value) > 0 ||
            json_integer_value(value) > 0;
@@ -14,9 +14,9 @@ static bool says_something(const json_t *value)
 bool standby_cluster_is_set(const json_t *config)
 {
     const json_t *section = json_object_get(config, "standby_cluster");
-    return says_something(json_object_get(section, "host")) ||
-           says_something(json_object_get(section, "port")) ||
-           says_something(json_object_get(section, "restore_command"));
+    return is_nonempty(json_object_get(section, "host")) ||
+           is_nonempty(json_object_get(section, "port")) ||
+           is_nonempty(json_object_get(section, "restore_command"));
 }
 
 /* An IPv6 address has at least two colons. */

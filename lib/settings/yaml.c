@@ -13,30 +13,30 @@
 #include "yaml_limits.h"
 #include "json/json.h"
 
-struct reading {
+struct reader {
     yaml_document_t *document;
     const char *name;
     size_t nodes;
     size_t bytes; /* of keys and scalars, with aliases expanded */
 };
 
-static enum err_code convert(struct reading *reading, int index, int depth, json_t **ret,
-                             struct err *err);
+static enum err_code convert_node(struct reader *reader, int index, int depth, json_t **ret,
+                                  struct err *err);
 
-static enum err_code complain(const struct reading *reading, const yaml_node_t *node,
-                              enum err_code code, const char *what, struct err *err)
+static enum err_code report_node_error(const struct reader *reader, const yaml_node_t *node,
+                                       enum err_code code, const char *what, struct err *err)
 {
-    return err_set(err, code, "%s: line %zu, column %zu: %s", reading->name,
+    return err_set(err, code, "%s: line %zu, column %zu: %s", reader->name,
                    node->start_mark.line + 1, node->start_mark.column + 1, what);
 }
 
-static enum err_code convert_sequence(struct reading *reading, const yaml_node_t *node, int depth,
+static enum err_code convert_sequence(struct reader *reader, const yaml_node_t *node, int depth,
                                       json_t *array, struct err *err)
 {
     const yaml_node_item_t *item = node->data.sequence.items.start;
     for (; item < node->data.sequence.items.top; item++) {
         json_t *value = NULL;
-        enum err_code code = convert(reading, *item, depth + 1, &value, err);
+        enum err_code code = convert_node(reader, *item, depth + 1, &value, err);
         if (code != ERR_OK)
             return code;
         json_array_append_new(array, value);
@@ -44,9 +44,9 @@ static enum err_code convert_sequence(struct reading *reading, const yaml_node_t
     return ERR_OK;
 }
 
-/* "<<": what the mapping says itself goes over what it merges. */
-static enum err_code merge(const struct reading *reading, const yaml_node_t *node, json_t *object,
-                           json_t *value, struct err *err)
+/* Handles "<<". The mapping's own keys take precedence over the merged ones. */
+static enum err_code apply_merge_key(const struct reader *reader, const yaml_node_t *node,
+                                     json_t *object, json_t *value, struct err *err)
 {
     json_t *part;
     size_t i;
@@ -56,46 +56,46 @@ static enum err_code merge(const struct reading *reading, const yaml_node_t *nod
     }
     json_array_foreach (value, i, part) {
         if (!json_is_object(part))
-            return complain(reading, node, ERR_INVALID, "<< requires mappings", err);
+            return report_node_error(reader, node, ERR_INVALID, "<< requires mappings", err);
         json_object_update_missing(object, part);
     }
     if (!json_is_array(value))
-        return complain(reading, node, ERR_INVALID, "<< requires a mapping", err);
+        return report_node_error(reader, node, ERR_INVALID, "<< requires a mapping", err);
     return ERR_OK;
 }
 
-static enum err_code convert_pair(struct reading *reading, const yaml_node_pair_t *pair, int depth,
+static enum err_code convert_pair(struct reader *reader, const yaml_node_pair_t *pair, int depth,
                                   json_t *object, json_t *merged, struct err *err)
 {
-    const yaml_node_t *key = yaml_document_get_node(reading->document, pair->key);
+    const yaml_node_t *key = yaml_document_get_node(reader->document, pair->key);
     auto_json json_t *value = NULL;
 
     if (key->type != YAML_SCALAR_NODE)
-        return complain(reading, key, ERR_INVALID, "a key must be a string", err);
-    reading->bytes += key->data.scalar.length;
-    enum err_code code = convert(reading, pair->value, depth + 1, &value, err);
+        return report_node_error(reader, key, ERR_INVALID, "a key must be a string", err);
+    reader->bytes += key->data.scalar.length;
+    enum err_code code = convert_node(reader, pair->value, depth + 1, &value, err);
     if (code != ERR_OK)
         return code;
     const char *name = (const char *)key->data.scalar.value;
     if (strlen(name) != key->data.scalar.length)
-        return complain(reading, key, ERR_INVALID, "a key contains a zero byte", err);
+        return report_node_error(reader, key, ERR_INVALID, "a key contains a zero byte", err);
     if (strcmp(name, "<<") == 0 && key->data.scalar.style == YAML_PLAIN_SCALAR_STYLE)
-        return merge(reading, key, merged, value, err);
+        return apply_merge_key(reader, key, merged, value, err);
     if (json_object_get(object, name) != NULL)
         return err_set(
             err, ERR_INVALID, "%s: line %zu, column %zu: duplicate key %.*s; remove one occurrence",
-            reading->name, key->start_mark.line + 1, key->start_mark.column + 1, LIMIT_NAME, name);
+            reader->name, key->start_mark.line + 1, key->start_mark.column + 1, LIMIT_NAME, name);
     json_object_set(object, name, value);
     return ERR_OK;
 }
 
-static enum err_code convert_mapping(struct reading *reading, const yaml_node_t *node, int depth,
+static enum err_code convert_mapping(struct reader *reader, const yaml_node_t *node, int depth,
                                      json_t *object, struct err *err)
 {
     auto_json json_t *merged = json_object();
     const yaml_node_pair_t *pair = node->data.mapping.pairs.start;
     for (; pair < node->data.mapping.pairs.top; pair++) {
-        enum err_code code = convert_pair(reading, pair, depth, object, merged, err);
+        enum err_code code = convert_pair(reader, pair, depth, object, merged, err);
         if (code != ERR_OK)
             return code;
     }
@@ -103,7 +103,7 @@ static enum err_code convert_mapping(struct reading *reading, const yaml_node_t 
     return ERR_OK;
 }
 
-static enum err_code convert_scalar(const struct reading *reading, const yaml_node_t *node,
+static enum err_code convert_scalar(const struct reader *reader, const yaml_node_t *node,
                                     json_t **ret, struct err *err)
 {
     const char *text = (const char *)node->data.scalar.value;
@@ -112,38 +112,40 @@ static enum err_code convert_scalar(const struct reading *reading, const yaml_no
     json_t *value = plain ? yaml_scalar(text) : json_stringn(text, len);
     if (value == NULL || strlen(text) != len) {
         json_decref(value);
-        return complain(reading, node, ERR_INVALID, "a string contains a zero byte or is not UTF-8",
-                        err);
+        return report_node_error(reader, node, ERR_INVALID,
+                                 "a string contains a zero byte or is not UTF-8", err);
     }
     *ret = value;
     return ERR_OK;
 }
 
-static enum err_code convert(struct reading *reading, int index, int depth, json_t **ret,
-                             struct err *err)
+static enum err_code convert_node(struct reader *reader, int index, int depth, json_t **ret,
+                                  struct err *err)
 {
-    yaml_node_t *node = yaml_document_get_node(reading->document, index);
+    yaml_node_t *node = yaml_document_get_node(reader->document, index);
     auto_json json_t *value = NULL;
     enum err_code code = ERR_OK;
 
     if (depth > YAML_DEPTH)
-        return complain(reading, node, ERR_LIMIT, "nested too deeply", err);
-    if (++reading->nodes > YAML_NODES)
-        return complain(reading, node, ERR_LIMIT, "too many values once aliases are expanded", err);
+        return report_node_error(reader, node, ERR_LIMIT, "nested too deeply", err);
+    if (++reader->nodes > YAML_NODES)
+        return report_node_error(reader, node, ERR_LIMIT,
+                                 "too many values once aliases are expanded", err);
     if (node->type == YAML_SCALAR_NODE)
-        reading->bytes += node->data.scalar.length;
-    if (reading->bytes > YAML_BYTES)
-        return complain(reading, node, ERR_LIMIT, "too large once aliases are expanded", err);
+        reader->bytes += node->data.scalar.length;
+    if (reader->bytes > YAML_BYTES)
+        return report_node_error(reader, node, ERR_LIMIT, "too large once aliases are expanded",
+                                 err);
     switch (node->type) {
     case YAML_SCALAR_NODE:
-        return convert_scalar(reading, node, ret, err);
+        return convert_scalar(reader, node, ret, err);
     case YAML_SEQUENCE_NODE:
         value = json_array();
-        code = convert_sequence(reading, node, depth, value, err);
+        code = convert_sequence(reader, node, depth, value, err);
         break;
     case YAML_MAPPING_NODE:
         value = json_object();
-        code = convert_mapping(reading, node, depth, value, err);
+        code = convert_mapping(reader, node, depth, value, err);
         break;
     case YAML_NO_NODE:
         value = json_null();
@@ -157,16 +159,17 @@ static enum err_code convert(struct reading *reading, int index, int depth, json
 static enum err_code convert_document(yaml_document_t *document, const char *name,
                                       json_t **ret_tree, struct err *err)
 {
-    struct reading reading = { .document = document, .name = name };
+    struct reader reader = { .document = document, .name = name };
     if (yaml_document_get_root_node(document) == NULL) {
         *ret_tree = json_object();
         return ERR_OK;
     }
-    return convert(&reading, 1, 0, ret_tree, err); /* the root is node 1 */
+    return convert_node(&reader, 1, 0, ret_tree, err); /* the root is node 1 */
 }
 
-/* A byte that is no text at all: libyaml tells its offset and no line. */
-static size_t line_of(const yaml_parser_t *parser, const char *bytes, size_t len)
+/* For an encoding error, libyaml reports a byte offset but no line, so the lines are counted
+ * here. */
+static size_t error_line(const yaml_parser_t *parser, const char *bytes, size_t len)
 {
     size_t line = parser->problem_mark.line;
     for (size_t i = 0; parser->error == YAML_READER_ERROR && i < len && i < parser->problem_offset;
@@ -179,7 +182,7 @@ static enum err_code parser_error(const yaml_parser_t *parser, const struct yaml
                                   struct err *err)
 {
     const char *name = input->name;
-    size_t line = line_of(parser, input->bytes, input->len);
+    size_t line = error_line(parser, input->bytes, input->len);
     if (yaml_blame_character(input, parser, err))
         return ERR_INVALID;
     return err_set(
@@ -188,9 +191,9 @@ static enum err_code parser_error(const yaml_parser_t *parser, const struct yaml
         parser->context == NULL ? "" : " ", parser->context == NULL ? "" : parser->context);
 }
 
-/* What follows "---" would be read by nobody. */
-static enum err_code check_end(yaml_parser_t *parser, const struct yaml_input *input,
-                               struct err *err)
+/* A second document would be silently ignored, so it is an error. */
+static enum err_code check_single_document(yaml_parser_t *parser, const struct yaml_input *input,
+                                           struct err *err)
 {
     yaml_document_t next;
     enum err_code code = ERR_OK;
@@ -211,7 +214,8 @@ static enum err_code check_size(const struct yaml_input *input, struct err *err)
     return yaml_check_limits(input->bytes, input->len, input->name, err);
 }
 
-static enum err_code load(const struct yaml_input *input, json_t **ret_tree, struct err *err)
+static enum err_code load_document(const struct yaml_input *input, json_t **ret_tree,
+                                   struct err *err)
 {
     yaml_parser_t parser;
     yaml_document_t document;
@@ -221,7 +225,7 @@ static enum err_code load(const struct yaml_input *input, json_t **ret_tree, str
         return err_set(err, ERR_SYSTEM, "%s: could not initialize libyaml", input->name);
     yaml_parser_set_input_string(&parser, (const unsigned char *)input->bytes, input->len);
     if (yaml_parser_load(&parser, &document)) {
-        code = check_end(&parser, input, err);
+        code = check_single_document(&parser, input, err);
         if (code == ERR_OK)
             code = convert_document(&document, input->name, ret_tree, err);
         yaml_document_delete(&document);
@@ -237,7 +241,7 @@ enum err_code yaml_parse(const char *bytes, size_t len, const char *name, json_t
 {
     const struct yaml_input input = { bytes, len, name };
     enum err_code code = check_size(&input, err);
-    return code == ERR_OK ? load(&input, ret_tree, err) : code;
+    return code == ERR_OK ? load_document(&input, ret_tree, err) : code;
 }
 
 enum err_code yaml_parse_written(const char *bytes, size_t len, const char *name, json_t **ret_tree,
@@ -247,5 +251,5 @@ enum err_code yaml_parse_written(const char *bytes, size_t len, const char *name
     enum err_code code = check_size(&input, err);
     if (code == ERR_OK)
         code = yaml_check_characters(&input, warnings, err);
-    return code == ERR_OK ? load(&input, ret_tree, err) : code;
+    return code == ERR_OK ? load_document(&input, ret_tree, err) : code;
 }

@@ -50,9 +50,9 @@ static const struct lookalike *lookalike_of(uint32_t c)
     return NULL;
 }
 
-/* ---- the input as characters, indexed like libyaml's marks ---------------------------------------- */
+/* ---- the input as characters, indexed like libyaml's marks ----------------------------------- */
 
-enum { BAD_BYTE = 0x110000 }; /* plus the byte: it is not UTF-8 */
+enum { BAD_BYTE = 0x110000 }; /* a byte that is not UTF-8 is stored as BAD_BYTE + byte */
 
 struct characters {
     const char *name;
@@ -122,8 +122,8 @@ static size_t line_start(const struct characters *text, size_t index)
     return index;
 }
 
-/* Puts the place of the character before the text of `err`. */
-static enum err_code locate(const struct characters *text, size_t index, struct err *err)
+/* Prefixes the message in `err` with the character's line and column. */
+static enum err_code prefix_position(const struct characters *text, size_t index, struct err *err)
 {
     size_t line = 1;
     for (size_t i = 0; i < index; i++)
@@ -133,8 +133,8 @@ static enum err_code locate(const struct characters *text, size_t index, struct 
     return ERR_INVALID;
 }
 
-static enum err_code describe(const struct characters *text, size_t index, bool in_value,
-                              struct err *err)
+static enum err_code report_character(const struct characters *text, size_t index, bool in_value,
+                                      struct err *err)
 {
     uint32_t c = text->at[index];
     const struct lookalike *like = lookalike_of(c);
@@ -155,10 +155,10 @@ static enum err_code describe(const struct characters *text, size_t index, bool 
                 c == BAD_BYTE + 0xA0 ? " (a non-breaking space in Latin-1)" : "");
     else
         err_set(err, ERR_INVALID, "found a control character (U+%04X); delete it", c);
-    return locate(text, index, err);
+    return prefix_position(text, index, err);
 }
 
-/* ---- a document that parses ------------------------------------------------------------------- */
+/* ---- a document that parses ------------------------------------------------------------------ */
 
 enum { WARNINGS_MAX = 5 };
 
@@ -170,7 +170,7 @@ struct scan {
     bool password; /* the last key was that of a password */
 };
 
-/* Where the character stands, its ASCII twin would have been syntax and not text. */
+/* True if the ASCII equivalent at this position would be YAML syntax rather than text. */
 static bool stands_for_syntax(const struct scan *scan, size_t index, size_t start, size_t end)
 {
     const uint32_t *at = scan->text->at;
@@ -190,14 +190,15 @@ static enum err_code check_plain(struct scan *scan, size_t start, size_t end, st
     for (size_t i = start; i < end; i++) {
         if (lookalike_of(text->at[i]) == NULL)
             continue;
-        /* The role may have been created with this very password. */
+        /* Only warn for a password, because the role may have been created with exactly this
+         * one. */
         if ((scan->key || !scan->password) && stands_for_syntax(scan, i, start, end))
-            return describe(text, i, !scan->key && i != line_start(text, i), err);
+            return report_character(text, i, !scan->key && i != line_start(text, i), err);
         first = i < first ? i : first;
     }
     if (first < end && scan->warnings != NULL && scan->n_warnings++ < WARNINGS_MAX) {
         struct err warning;
-        describe(text, first, true, &warning);
+        report_character(text, first, true, &warning);
         text_addf(scan->warnings, "%s\n", warning.text);
     }
     return ERR_OK;
@@ -253,7 +254,7 @@ enum err_code yaml_check_characters(const struct yaml_input *input, struct text 
     return code;
 }
 
-/* ---- a document that does not ----------------------------------------------------------------- */
+/* ---- a document that fails to parse ---------------------------------------------------------- */
 
 static size_t find_unreadable(const struct characters *text)
 {
@@ -266,7 +267,8 @@ static size_t find_unreadable(const struct characters *text)
     return i;
 }
 
-/* The first suspect before the comment of the line at `index`; text->n: none. */
+/* Returns the first lookalike or indenting tab in the line at `index`, ignoring comments, or
+ * text->n if there is none. */
 static size_t find_in_line(const struct characters *text, size_t index)
 {
     bool indentation = true;
@@ -282,7 +284,7 @@ static size_t find_in_line(const struct characters *text, size_t index)
 }
 
 /* The parser notices a missing colon or quote only on a later line. */
-static size_t find_near(const struct characters *text, const yaml_parser_t *parser)
+static size_t find_near_error(const struct characters *text, const yaml_parser_t *parser)
 {
     size_t problem = parser->problem_mark.index < text->n ? parser->problem_mark.index : text->n;
     size_t found = text->at[problem] == '\t' ? problem : find_in_line(text, problem);
@@ -312,7 +314,7 @@ static bool blame_indicator(const struct characters *text, const yaml_parser_t *
                 "found %c, which cannot start an unquoted value; put the value in quotes", (char)c);
     else
         return false;
-    locate(text, index, err);
+    prefix_position(text, index, err);
     return true;
 }
 
@@ -322,13 +324,13 @@ bool yaml_blame_character(const struct yaml_input *input, const yaml_parser_t *p
     auto_characters struct characters text = decode(input);
     if (blame_indicator(&text, parser, err))
         return true;
-    size_t found =
-        parser->error == YAML_READER_ERROR ? find_unreadable(&text) : find_near(&text, parser);
+    size_t found = parser->error == YAML_READER_ERROR ? find_unreadable(&text)
+                                                      : find_near_error(&text, parser);
     if (found == text.n)
         return false;
-    describe(&text, found, false, err);
+    report_character(&text, found, false, err);
     if (err != NULL && lookalike_of(text.at[found]) != NULL && parser->problem != NULL) {
-        struct err cause = *err; /* it is a guess, so the parser has its say as well */
+        struct err cause = *err; /* a guess, so add the parser's message too */
         err_set(err, ERR_INVALID, "%s (line %zu: %s)", cause.text, parser->problem_mark.line + 1,
                 parser->problem);
     }

@@ -1,6 +1,6 @@
 #pragma once
-/* Characters that editors, word processors and web pages put into YAML, and that look like the ASCII
- * ones that were meant. Messages name the character and its place, and never quote the text. */
+/* Detects non-ASCII lookalikes of ASCII characters, which editors, word processors and web pages
+ * put into YAML. Messages name the character and its position, and never quote the text. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <yaml.h>
@@ -14,12 +14,14 @@ struct yaml_input {
     const char *name;
 };
 
-/* Of unquoted keys and values. ERR_INVALID where such a character stands in for syntax, which would be
- * misread in silence. Inside a value it may be meant, and gets a line in `warnings` (may be NULL). */
+/* Checks unquoted keys and values. Returns ERR_INVALID if a lookalike replaces YAML syntax, which
+ * would be silently misread. Inside a value it may be intended, and only adds a line to `warnings`
+ * (may be NULL). */
 enum err_code yaml_check_characters(const struct yaml_input *input, struct text *warnings,
                                     struct err *err);
 /* True, with `err` set, if such a character or a wrong encoding explains the parser's error. */
 bool yaml_blame_character(const struct yaml_input *input, const yaml_parser_t *parser,
                           struct err *err);
-/* The text must be quoted to pass yaml_check_characters. */
+/* True if the text contains a lookalike, so that it must be quoted to pass
+ * yaml_check_characters(). */
 bool yaml_has_lookalike(const char *text);

@@ -10,7 +10,7 @@ struct counts {
     size_t anchors, aliases, tag_bytes;
 };
 
-static void count(struct counts *counts, const yaml_token_t *token)
+static void count_token(struct counts *counts, const yaml_token_t *token)
 {
     yaml_token_type_t type = token->type;
     if (type == YAML_FLOW_SEQUENCE_START_TOKEN || type == YAML_FLOW_MAPPING_START_TOKEN)
@@ -29,7 +29,7 @@ static void count(struct counts *counts, const yaml_token_t *token)
         counts->tag_bytes += token->end_mark.index - token->start_mark.index;
 }
 
-static enum err_code check(const struct counts *counts, struct err *err)
+static enum err_code check_counts(const struct counts *counts, struct err *err)
 {
     if (counts->flow + counts->block > YAML_DEPTH + 1) /* the root has depth 0 */
         return err_set(err, ERR_LIMIT, "nested too deeply; the limit is %d levels", YAML_DEPTH);
@@ -54,8 +54,8 @@ enum err_code yaml_check_limits(const char *bytes, size_t len, const char *name,
         return err_set(err, ERR_SYSTEM, "%s: could not initialize libyaml", name);
     yaml_parser_set_input_string(&parser, (const unsigned char *)bytes, len);
     while (more && yaml_parser_scan(&parser, &token)) {
-        count(&counts, &token);
-        code = check(&counts, err);
+        count_token(&counts, &token);
+        code = check_counts(&counts, err);
         if (code != ERR_OK)
             err_wrap(err, "%s: line %zu, column %zu", name, token.start_mark.line + 1,
                      token.start_mark.column + 1);

@@ -5,9 +5,10 @@
 #include "base/err.h"
 #include "base/limits.h"
 
-/* With aliases expanded: they can make a small file mean a large tree. */
+/* These apply after aliases are expanded, because aliases can turn a small file into a large
+ * tree. */
 enum { YAML_DEPTH = 32, YAML_NODES = 20000, YAML_BYTES = 4 * LIMIT_FILE };
 
-/* Call before loading: libyaml needs quadratic time for nesting, anchors and %TAG directives. Stops at
- * the first token over a limit (ERR_LIMIT). Syntax errors are left to the loader. */
+/* Call before loading: libyaml needs quadratic time for nesting, anchors and %TAG directives. Stops
+ * at the first token over a limit (ERR_LIMIT). Syntax errors are left to the loader. */
 enum err_code yaml_check_limits(const char *bytes, size_t len, const char *name, struct err *err);

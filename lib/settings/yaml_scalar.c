@@ -25,7 +25,7 @@ static const char *const false_words[] = { "no",    "No",  "NO",  "false", "Fals
                                            "FALSE", "off", "Off", "OFF" };
 static const char *const null_words[] = { "", "~", "null", "Null", "NULL" };
 
-/* Digits with underscores between them, without those; false when there is anything else. */
+/* Copies digits without their separating underscores. Returns false for any other character. */
 static bool plain_digits(const char *text, size_t base, char *ret, size_t size)
 {
     size_t used = 0, digits = 0;
