@@ -1,4 +1,4 @@
-/* What is done: one operation at a time, on the disk, through the guard, or on etcd. */
+/* Carries out the decisions, one operation at a time: on disk, through the guard, or in etcd. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,17 +12,17 @@ enum {
     MOVE_MS = 3000,
     RETRY_MS = 400,
     RETRY_REFUSED_MS = 1000,
-    CAUGHT_UP = 200, /* entries of the log that an heir may lack (part 3) */
+    SUCCESSOR_LAG_MAX = 200, /* raft log entries that a new raft leader may lack */
 };
 
-static struct etcd_how at_home(const struct membership *membership, int64_t timeout_ms)
+static struct etcd_how via_local_member(const struct membership *membership, int64_t timeout_ms)
 {
     return (struct etcd_how){ timeout_ms, membership->endpoint };
 }
 
-/* --- how an operation ends --- */
+/* --- completing an operation --- */
 
-/* Whatever list of members is known is of before. */
+/* The cached member list predates the operation, so it must be read again. */
 static void forget_list(struct membership *membership)
 {
     membership->list.call = etcd_call_free(membership->list.call);
@@ -30,7 +30,7 @@ static void forget_list(struct membership *membership)
     membership->list.is_quorum = false;
 }
 
-static void finish(struct membership *membership, const struct etcd_outcome *outcome)
+static void finish_operation(struct membership *membership, const struct etcd_outcome *outcome)
 {
     struct operation *operation = &membership->operation;
     const char *what = member_action_name(operation->action);
@@ -42,9 +42,9 @@ static void finish(struct membership *membership, const struct etcd_outcome *out
         operation->failed = MEMBER_WAIT;
         membership->last_act[0] = '\0';
     } else {
-        /* The same refusal again and again is no news. */
-        bool news = operation->failed != operation->action;
-        log_with(news ? LOG_LEVEL_INFO : LOG_LEVEL_DEBUG,
+        /* Log a repeated failure of the same action only at debug level. */
+        bool is_new = operation->failed != operation->action;
+        log_with(is_new ? LOG_LEVEL_INFO : LOG_LEVEL_DEBUG,
                  (struct log_fields){ .action = what, .outcome = "failed" },
                  "etcd-member: could not %s: %s; will retry", what, outcome->error);
         operation->failed = operation->action;
@@ -54,28 +54,28 @@ static void finish(struct membership *membership, const struct etcd_outcome *out
         operation->pause_until = mono_add(now, refused ? RETRY_REFUSED_MS : RETRY_MS);
     }
     operation->action = MEMBER_WAIT;
-    operation->call = etcd_call_free(operation->call); /* the error's text goes with it */
+    operation->call = etcd_call_free(operation->call); /* This also frees the error text. */
     membership_soon(membership);
 }
 
 static void on_members(void *arg, const struct etcd_members_result *result)
 {
-    finish(arg, &result->outcome);
+    finish_operation(arg, &result->outcome);
 }
 
-static void on_plain(void *arg, const struct etcd_outcome *outcome)
+static void on_outcome(void *arg, const struct etcd_outcome *outcome)
 {
-    finish(arg, outcome);
+    finish_operation(arg, outcome);
 }
 
 static void on_alarms(void *arg, const struct etcd_alarms_result *result)
 {
-    finish(arg, &result->outcome);
+    finish_operation(arg, &result->outcome);
 }
 
-/* --- E5 --- */
+/* --- maintenance (E5) --- */
 
-/* Lifts the first alarm of its kind; the next cycle lifts the next. */
+/* Disarms the first NOSPACE alarm. The next cycle disarms the next one. */
 static void on_alarm_list(void *arg, const struct etcd_alarms_result *result)
 {
     struct membership *membership = arg;
@@ -85,14 +85,15 @@ static void on_alarm_list(void *arg, const struct etcd_alarms_result *result)
             continue;
         struct etcd_alarm alarm = result->alarms[at];
         operation->call = etcd_call_free(operation->call);
-        operation->call = etcd_alarm_disarm(
-            membership->spec.etcd, alarm, at_home(membership, OPERATION_MS), on_alarms, membership);
+        operation->call =
+            etcd_alarm_disarm(membership->spec.etcd, alarm,
+                              via_local_member(membership, OPERATION_MS), on_alarms, membership);
         return;
     }
-    finish(membership, &result->outcome);
+    finish_operation(membership, &result->outcome);
 }
 
-/* The endpoint of a listed member; ETCD_ANY: none of the configured. */
+/* The endpoint of a listed member, or ETCD_ANY if it is not a configured member. */
 static int endpoint_of(const struct membership *membership, uint64_t id)
 {
     const struct member_view *view = &membership->view;
@@ -108,10 +109,10 @@ static int endpoint_of(const struct membership *membership, uint64_t id)
     return ETCD_ANY;
 }
 
-/* --- part 3 --- */
+/* --- moving raft leadership --- */
 
-/* An heir that lags would stop writes until it has caught up: it is looked at before. */
-static void on_heir(void *arg, const struct etcd_status_result *result)
+/* A lagging successor would block writes until it has caught up, so its status is checked first. */
+static void on_successor_status(void *arg, const struct etcd_status_result *result)
 {
     struct membership *membership = arg;
     struct operation *operation = &membership->operation;
@@ -120,25 +121,26 @@ static void on_heir(void *arg, const struct etcd_status_result *result)
     if (outcome.code == ERR_OK &&
         (result->learner || outcome.header.member_id != operation->target ||
          result->leader != us->outcome.header.member_id ||
-         result->raft_applied + CAUGHT_UP < us->raft_applied)) {
+         result->raft_applied + SUCCESSOR_LAG_MAX < us->raft_applied)) {
         outcome.code = ERR_CONFLICT;
         outcome.error = "the new raft leader has not caught up";
     }
     if (outcome.code != ERR_OK) {
-        finish(membership, &outcome);
+        finish_operation(membership, &outcome);
         return;
     }
     operation->call = etcd_call_free(operation->call);
-    operation->call = etcd_move_leader(membership->spec.etcd, operation->target,
-                                       at_home(membership, MOVE_MS), on_plain, membership);
+    operation->call =
+        etcd_move_leader(membership->spec.etcd, operation->target,
+                         via_local_member(membership, MOVE_MS), on_outcome, membership);
 }
 
-static struct etcd_call *look_at_heir(struct membership *membership, uint64_t target)
+static struct etcd_call *check_successor(struct membership *membership, uint64_t target)
 {
     membership->moved_at = loop_now(membership->spec.loop);
     int endpoint = endpoint_of(membership, target);
-    return etcd_status(membership->spec.etcd, (struct etcd_how){ MOVE_MS, endpoint }, on_heir,
-                       membership);
+    return etcd_status(membership->spec.etcd, (struct etcd_how){ MOVE_MS, endpoint },
+                       on_successor_status, membership);
 }
 
 bool act_resign(struct membership *membership)
@@ -161,18 +163,19 @@ bool act_resign(struct membership *membership)
     etcd_call_free(operation->call);
     operation->action = MEMBER_MOVE;
     operation->target = target;
-    operation->call = look_at_heir(membership, target);
+    operation->call = check_successor(membership, target);
     return true;
 }
 
 /* --- starting etcd --- */
 
-static void start(struct membership *membership, enum etcd_begin begin, const char *initial_cluster)
+static void start_etcd(struct membership *membership, enum etcd_begin begin,
+                       const char *initial_cluster)
 {
     etcd_child_start(membership->child, begin, listens_choose(membership), initial_cluster);
 }
 
-/* Everybody that the cluster lists, as etcd compares it: by URL. Names must differ. */
+/* Lists every member of the cluster. etcd compares only the URLs, but the names must be unique. */
 static void write_initial_cluster(const struct membership *membership, struct text *to)
 {
     const struct member_view *view = &membership->view;
@@ -189,7 +192,7 @@ static void write_initial_cluster(const struct membership *membership, struct te
     }
 }
 
-static void join(struct membership *membership)
+static void start_as_learner(struct membership *membership)
 {
     const struct member_view *view = &membership->view;
     struct text cluster = text_new(LIMIT_FRAME / 2);
@@ -201,30 +204,30 @@ static void join(struct membership *membership)
         membership->tried_id = listed->id;
     }
     write_initial_cluster(membership, &cluster);
-    start(membership, ETCD_BEGIN_JOIN, text_str(&cluster));
+    start_etcd(membership, ETCD_BEGIN_JOIN, text_str(&cluster));
     text_done(&cluster);
 }
 
-/* A person's order ends with it; what came of it the mark tells once there is a quorum. */
-static void found(struct membership *membership, enum etcd_begin begin)
+/* This completes a recovery request. The marker records the result once there is a quorum. */
+static void start_new_cluster(struct membership *membership, enum etcd_begin begin)
 {
-    start(membership, begin, NULL);
+    start_etcd(membership, begin, NULL);
     forget_list(membership);
     membership->recovery.order = MEMBER_ORDER_NONE;
 }
 
-/* --- one action --- */
+/* --- running an action --- */
 
 static void act_local(struct membership *membership, enum member_action action)
 {
     if (action == MEMBER_FOUND)
-        found(membership, ETCD_BEGIN_NEW);
+        start_new_cluster(membership, ETCD_BEGIN_NEW);
     else if (action == MEMBER_FORCE)
-        found(membership, ETCD_BEGIN_FORCE);
+        start_new_cluster(membership, ETCD_BEGIN_FORCE);
     else if (action == MEMBER_JOIN)
-        join(membership);
+        start_as_learner(membership);
     else if (action == MEMBER_START)
-        start(membership, ETCD_BEGIN_AGAIN, NULL);
+        start_etcd(membership, ETCD_BEGIN_AGAIN, NULL);
     else if (action == MEMBER_END)
         etcd_child_end(membership->child, membership->decision.at_once);
     else if (action == MEMBER_SET_ASIDE)
@@ -232,13 +235,13 @@ static void act_local(struct membership *membership, enum member_action action)
     else if (action == MEMBER_FORGET)
         member_disk_run(membership->disk, MEMBER_DISK_FORGET, NULL);
     else if (action == MEMBER_REMEMBER || action == MEMBER_ENTER || action == MEMBER_NOTE) {
-        const struct member_mark mark = member_mark(&membership->view, action);
-        member_disk_run(membership->disk, MEMBER_DISK_MARK, &mark);
+        const struct member_mark marker = member_mark(&membership->view, action);
+        member_disk_run(membership->disk, MEMBER_DISK_MARK, &marker);
     }
 }
 
-/* E5: when a member's turn came, whether it helped or not. */
-static void note_shrunk(struct membership *membership, uint64_t id)
+/* E5: records that a member had its turn to be defragmented under NOSPACE, whatever the result. */
+static void record_defrag_turn(struct membership *membership, uint64_t id)
 {
     const struct member_view *view = &membership->view;
     for (size_t at = 0; at < view->n && view->me.no_space; at++) {
@@ -253,7 +256,7 @@ static struct etcd_call *act_remote(struct membership *membership)
     const struct member_view *view = &membership->view;
     const struct member_decision *decision = &membership->decision;
     struct etcd *etcd = membership->spec.etcd;
-    struct etcd_how how = at_home(membership, OPERATION_MS);
+    struct etcd_how how = via_local_member(membership, OPERATION_MS);
     if (decision->action == MEMBER_ADD)
         return etcd_member_add(etcd, view->peers[decision->peer].peer_url, how, on_members,
                                membership);
@@ -269,21 +272,21 @@ static struct etcd_call *act_remote(struct membership *membership)
                                   on_members, membership);
     }
     if (decision->action == MEMBER_MOVE) {
-        note_shrunk(membership, view->me.id);
-        return look_at_heir(membership, decision->target);
+        record_defrag_turn(membership, view->me.id);
+        return check_successor(membership, decision->target);
     }
     if (decision->action == MEMBER_DISARM)
         return etcd_alarm_list(etcd, how, on_alarm_list, membership);
     if (decision->action == MEMBER_COMPACT) {
         membership->compacted_at = view->now;
-        return etcd_compact(etcd, view->me.revision, how, on_plain, membership);
+        return etcd_compact(etcd, view->me.revision, how, on_outcome, membership);
     }
     membership->defragged_at = view->now;
-    note_shrunk(membership, decision->target);
+    record_defrag_turn(membership, decision->target);
     how = (struct etcd_how){ DEFRAG_MS, endpoint_of(membership, decision->target) };
-    for (size_t at = 0; at < view->n; at++) /* its size is of before */
+    for (size_t at = 0; at < view->n; at++) /* the known sizes become obsolete */
         membership->peers[at].status_at = membership->peers[at].status_asked = MONO_NEVER;
-    return etcd_defragment(etcd, how, on_plain, membership);
+    return etcd_defragment(etcd, how, on_outcome, membership);
 }
 
 static bool is_remote(enum member_action action)

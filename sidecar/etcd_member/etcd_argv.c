@@ -11,7 +11,7 @@
 #include "base/url.h"
 
 enum {
-    QUICK_TTL_MS = 6000, /* part 3: below it, elections must be quicker too */
+    QUICK_TTL_MS = 6000, /* below this ttl, raft elections must be faster too */
     SNAPSHOT_COUNT = 10000,
 };
 
@@ -24,8 +24,10 @@ const struct config_member *etcd_argv_self(const struct config_managed_etcd *man
     return NULL;
 }
 
-/* Go takes an unspecified address, of whichever family, for both of them, and for the one that there is
- * where the kernel has only one: on nodes without IPv6 this listens, and [::] would not. */
+/*
+ * Go listens on both address families for an unspecified address, or on the only one that the
+ * kernel has. 0.0.0.0 therefore also works on nodes without IPv6, where [::] would fail.
+ */
 void etcd_listen_url(const char *url, char ret_listen[LIMIT_URL])
 {
     struct url parts;
@@ -37,16 +39,16 @@ void etcd_listen_url(const char *url, char ret_listen[LIMIT_URL])
         (void)snprintf(ret_listen, LIMIT_URL, "%s://0.0.0.0", parts.scheme);
 }
 
-__attribute__((format(printf, 2, 3))) static void add(struct etcd_argv *argv, const char *format,
-                                                      ...)
+__attribute__((format(printf, 2, 3))) static void add_arg(struct etcd_argv *argv,
+                                                          const char *format, ...)
 {
     assert(argv->n < LIMIT_ARGV);
-    struct text word = text_new(LIMIT_FRAME);
+    struct text arg = text_new(LIMIT_FRAME);
     va_list args;
     va_start(args, format);
-    text_vaddf(&word, format, args);
+    text_vaddf(&arg, format, args);
     va_end(args);
-    argv->word[argv->n++] = text_take(&word);
+    argv->word[argv->n++] = text_take(&arg);
     argv->word[argv->n] = NULL;
 }
 
@@ -57,64 +59,64 @@ static void add_urls(struct etcd_argv *argv, const struct config_member *self,
     etcd_listen_url(self->client_url, listen);
     memcpy(secure, listen, sizeof(secure));
     member_url_set_scheme(secure, true);
-    if (listens == MEMBER_LISTENS_BOTH) /* etcd tells the two apart on one port */
-        add(argv, "--listen-client-urls=%s,%s", listen, secure);
+    if (listens == MEMBER_LISTENS_BOTH) /* etcd serves TLS and plaintext on one port */
+        add_arg(argv, "--listen-client-urls=%s,%s", listen, secure);
     else
-        add(argv, "--listen-client-urls=%s", listen);
-    add(argv, "--advertise-client-urls=%s", self->client_url);
+        add_arg(argv, "--listen-client-urls=%s", listen);
+    add_arg(argv, "--advertise-client-urls=%s", self->client_url);
     etcd_listen_url(self->peer_url, listen);
-    add(argv, "--listen-peer-urls=%s", listen);
-    add(argv, "--initial-advertise-peer-urls=%s", self->peer_url);
+    add_arg(argv, "--listen-peer-urls=%s", listen);
+    add_arg(argv, "--initial-advertise-peer-urls=%s", self->peer_url);
 }
 
-static void add_begin(struct etcd_argv *argv, const struct etcd_argv_spec *spec,
-                      const struct config_member *self)
+static void add_cluster_args(struct etcd_argv *argv, const struct etcd_argv_spec *spec,
+                             const struct config_member *self)
 {
     if (spec->begin == ETCD_BEGIN_JOIN) {
-        add(argv, "--initial-cluster=%s", spec->initial_cluster);
-        add(argv, "--initial-cluster-state=existing");
+        add_arg(argv, "--initial-cluster=%s", spec->initial_cluster);
+        add_arg(argv, "--initial-cluster-state=existing");
         return;
     }
-    /* With data etcd looks at none of these but checks that its own name is in the list. */
-    add(argv, "--initial-cluster=%s=%s", self->name, self->peer_url);
-    add(argv, "--initial-cluster-state=%s", spec->begin == ETCD_BEGIN_NEW ? "new" : "existing");
+    /* With existing data, etcd ignores these options but checks that its own name is listed. */
+    add_arg(argv, "--initial-cluster=%s=%s", self->name, self->peer_url);
+    add_arg(argv, "--initial-cluster-state=%s", spec->begin == ETCD_BEGIN_NEW ? "new" : "existing");
     if (spec->begin == ETCD_BEGIN_NEW)
-        add(argv, "--initial-cluster-token=%s", spec->token);
+        add_arg(argv, "--initial-cluster-token=%s", spec->token);
     if (spec->begin == ETCD_BEGIN_FORCE)
-        add(argv, "--force-new-cluster");
+        add_arg(argv, "--force-new-cluster");
 }
 
 static void add_tls(struct etcd_argv *argv, const struct config_managed_etcd *managed)
 {
     if (managed->cert == NULL)
         return;
-    add(argv, "--cert-file=%s", managed->cert);
-    add(argv, "--peer-cert-file=%s", managed->cert);
+    add_arg(argv, "--cert-file=%s", managed->cert);
+    add_arg(argv, "--peer-cert-file=%s", managed->cert);
     if (managed->key != NULL) {
-        add(argv, "--key-file=%s", managed->key);
-        add(argv, "--peer-key-file=%s", managed->key);
+        add_arg(argv, "--key-file=%s", managed->key);
+        add_arg(argv, "--peer-key-file=%s", managed->key);
     }
     if (managed->ca == NULL)
         return;
-    add(argv, "--trusted-ca-file=%s", managed->ca);
-    add(argv, "--peer-trusted-ca-file=%s", managed->ca);
-    add(argv, "--client-cert-auth");
-    add(argv, "--peer-client-cert-auth");
+    add_arg(argv, "--trusted-ca-file=%s", managed->ca);
+    add_arg(argv, "--peer-trusted-ca-file=%s", managed->ca);
+    add_arg(argv, "--client-cert-auth");
+    add_arg(argv, "--peer-client-cert-auth");
 }
 
-/* E5, and the pace of elections of part 3. fsync stays on. */
-static void add_upkeep(struct etcd_argv *argv, const struct etcd_argv_spec *spec)
+/* Maintenance (E5) and election timing. fsync stays on. */
+static void add_tuning_args(struct etcd_argv *argv, const struct etcd_argv_spec *spec)
 {
     bool quick = spec->ttl_ms < QUICK_TTL_MS;
-    add(argv, "--heartbeat-interval=%d", quick ? 50 : 100);
-    add(argv, "--election-timeout=%d", quick ? 500 : 1000);
-    add(argv, "--auto-compaction-mode=periodic");
-    add(argv, "--auto-compaction-retention=10m");
-    add(argv, "--quota-backend-bytes=%d", ETCD_QUOTA_BYTES);
-    add(argv, "--snapshot-count=%d", SNAPSHOT_COUNT);
-    add(argv, "--log-level=warn");
+    add_arg(argv, "--heartbeat-interval=%d", quick ? 50 : 100);
+    add_arg(argv, "--election-timeout=%d", quick ? 500 : 1000);
+    add_arg(argv, "--auto-compaction-mode=periodic");
+    add_arg(argv, "--auto-compaction-retention=10m");
+    add_arg(argv, "--quota-backend-bytes=%d", ETCD_QUOTA_BYTES);
+    add_arg(argv, "--snapshot-count=%d", SNAPSHOT_COUNT);
+    add_arg(argv, "--log-level=warn");
     if (spec->learners_option != NULL)
-        add(argv, "%s=2", spec->learners_option);
+        add_arg(argv, "%s=2", spec->learners_option);
 }
 
 void etcd_argv_build(const struct etcd_argv_spec *spec, struct etcd_argv *ret_argv)
@@ -132,12 +134,12 @@ void etcd_argv_build(const struct etcd_argv_spec *spec, struct etcd_argv *ret_ar
                                                                 .peer_url = peer_url,
                                                                 .client_url = client_url };
     *ret_argv = (struct etcd_argv){ 0 };
-    add(ret_argv, "%s", spec->program);
-    add(ret_argv, "--name=%s", self->name);
-    add(ret_argv, "--data-dir=%s", spec->managed->data_dir);
+    add_arg(ret_argv, "%s", spec->program);
+    add_arg(ret_argv, "--name=%s", self->name);
+    add_arg(ret_argv, "--data-dir=%s", spec->managed->data_dir);
     add_urls(ret_argv, self, spec->listens);
-    add_begin(ret_argv, spec, self);
-    add_upkeep(ret_argv, spec);
+    add_cluster_args(ret_argv, spec, self);
+    add_tuning_args(ret_argv, spec);
     if (spec->listens != MEMBER_LISTENS_PLAIN)
         add_tls(ret_argv, spec->managed);
 }

@@ -19,30 +19,30 @@
 #include "sidecar/guard_client/guard_client_spawn.h"
 
 enum {
-    GUARD_WAIT_MS = 2000, /* a guard that is there answers within this time */
+    GUARD_WAIT_MS = 2000, /* a running guard responds within this time */
     GUARD_SLACK_MS = 500,
-    GUARD_LOOK_MS = 300, /* between looks at a guard of our own that is not there */
-    TREE_MS = 5000,      /* until what a lost guard left is killed */
+    GUARD_CHECK_MS = 300, /* interval between checks while our own guard is missing */
+    KILL_TREE_MS = 5000,  /* time allowed for killing a lost guard's processes */
     PROBE_MS = 3000,
     PROBE_AGAIN_MS = 1000,
-    PROBE_SOON_MS = 50, /* the guard has not reaped the last one yet */
-    PAUSE_MS = 200,     /* after an end of etcd; doubles up to … */
+    PROBE_SOON_MS = 50, /* retry delay if the guard has not reaped the last probe yet */
+    PAUSE_MS = 200,     /* restart delay after etcd exits; doubles up to the next value */
     PAUSE_MAX_MS = 10000,
-    STEADY_MS = 10000, /* so long it must have answered until its failures are forgotten */
-    PLACES_MAX = 16,
+    STEADY_MS = 10000, /* etcd must respond for this long before its failures are cleared */
+    PATHS_MAX = 16,
 };
 
 /* From 3.6 on etcd has an option for more than one learner at a time. */
 static const char learners_option[] = "--max-learners";
 
-/* Starting a guard of our own, in the pool. */
+/* A thread pool job that starts a guard of our own. */
 struct spawn_job {
-    struct etcd_child *owner; /* NULL: it is gone */
+    struct etcd_child *owner;
     char program[LIMIT_PATH];
     char dir[LIMIT_PATH];
     char socket[LIMIT_PATH];
     char lock[LIMIT_PATH];
-    bool if_missing; /* not where the guard of our predecessor listens */
+    bool if_missing; /* do nothing if the previous sidecar's guard is listening */
     bool spawned;
     bool failed;
     struct err err;
@@ -51,16 +51,16 @@ struct spawn_job {
 struct etcd_child {
     struct etcd_child_spec spec;
     struct guard_client *guard;
-    struct source *look; /* own guard: is it there? probe: again */
+    struct source *guard_timer; /* timer that checks whether our own guard is running */
     bool own;
     bool was_connected;
-    struct mono away_since;
+    struct mono disconnected_since;
     struct source *work;
     struct spawn_job *job;
 
-    size_t n_places;
-    char places[PLACES_MAX][LIMIT_PATH]; /* where etcd may lie */
-    size_t place;
+    size_t n_paths;
+    char paths[PATHS_MAX][LIMIT_PATH]; /* candidate paths of the etcd program */
+    size_t path_index;
     bool probing;
     char version[LIMIT_NAME]; /* "3.5.16" */
     struct text output;
@@ -68,22 +68,22 @@ struct etcd_child {
     struct source *probe_again;
 
     bool starting;
-    bool ending; /* by us */
+    bool stopping; /* we told etcd to stop */
     bool stop_sent;
     bool was_alive;
     uint64_t changes;
     int failures;
-    int data_failures;       /* since its data began */
-    int retired;             /* ends in a row with status 0: etcd says so that it was removed */
-    struct mono guard_since; /* of the guard that started it */
+    int data_failures;       /* failures with the current data */
+    int clean_exits;         /* consecutive exits with status 0, as a removed member does */
+    struct mono guard_since; /* start time of the guard that runs etcd */
     struct mono start_at;
-    struct mono answering_since; /* MONO_NEVER: it does not */
-    char trouble[LIMIT_REASON];
+    struct mono answering_since; /* MONO_NEVER: etcd does not respond */
+    char last_error[LIMIT_REASON];
 };
 
-static void probe(struct etcd_child *child);
+static void probe_version(struct etcd_child *child);
 
-static void tell(struct etcd_child *child)
+static void notify_change(struct etcd_child *child)
 {
     child->spec.changed(child->spec.arg);
 }
@@ -109,8 +109,8 @@ static void spawn_work(void *arg)
     if (job->if_missing && guard_client_listens(job->socket))
         return;
     make_dirs(job->dir);
-    struct mono give_up = mono_add(clock_mono(), TREE_MS);
-    /* Its text may tell of what is gone by now; only the code counts. */
+    struct mono give_up = mono_add(clock_mono(), KILL_TREE_MS);
+    /* The error text may describe processes that have exited since, so check only the code. */
     job->failed = guard_client_kill_tree(job->lock, give_up, &job->err) != ERR_OK;
     if (job->failed)
         return;
@@ -127,16 +127,16 @@ static void spawn_done(void *arg)
     struct spawn_job *job = arg;
     struct etcd_child *child = job->owner;
     child->work = source_free(child->work);
-    child->away_since = loop_now(child->spec.loop);
+    child->disconnected_since = loop_now(child->spec.loop);
     if (job->spawned)
         log_info("etcd-member: no guard was listening at %s; started one", job->socket);
     if (job->failed) {
         log_warn("etcd-member: could not start etcd's guard: %s; retrying", job->err.text);
-        (void)text_copy(child->trouble, sizeof(child->trouble), job->err.text);
+        (void)text_copy(child->last_error, sizeof(child->last_error), job->err.text);
     }
     child->job = NULL;
     free(job);
-    source_arm_in(child->look, GUARD_LOOK_MS);
+    source_arm_in(child->guard_timer, GUARD_CHECK_MS);
 }
 
 static void spawn_start(struct etcd_child *child, bool if_missing)
@@ -158,67 +158,68 @@ static void spawn_start(struct etcd_child *child, bool if_missing)
     child->work = loop_work(child->spec.loop, spawn_work, spawn_done, free, job);
 }
 
-/* A guard of ours that is lost is a lost etcd (part 3): another one is started. */
-static void look(void *arg)
+/* If our own guard is lost, so is etcd. Start another guard. */
+static void check_own_guard(void *arg)
 {
     struct etcd_child *child = arg;
     const struct guard_status *status = guard_client_status(child->guard);
     struct mono now = loop_now(child->spec.loop);
     if (status->connected || status->fenced)
-        child->away_since = now;
-    bool lost = status->dead || mono_diff(now, child->away_since) > GUARD_WAIT_MS;
+        child->disconnected_since = now;
+    bool lost = status->dead || mono_diff(now, child->disconnected_since) > GUARD_WAIT_MS;
     if (!status->connected && !status->fenced && lost && !child->stop_sent)
         spawn_start(child, false);
     else
-        source_arm_loosely(child->look, status->connected ? GUARD_WAIT_MS : GUARD_LOOK_MS,
+        source_arm_loosely(child->guard_timer, status->connected ? GUARD_WAIT_MS : GUARD_CHECK_MS,
                            status->connected ? GUARD_SLACK_MS : 0);
 }
 
-/* --- where etcd lies, and which options it takes --- */
+/* --- finding the etcd program and its version --- */
 
-static void add_place(struct etcd_child *child, const char *dir, size_t len, const char *name)
+static void add_program_path(struct etcd_child *child, const char *dir, size_t len,
+                             const char *name)
 {
-    if (child->n_places == PLACES_MAX || len == 0 || dir[0] != '/')
+    if (child->n_paths == PATHS_MAX || len == 0 || dir[0] != '/')
         return;
-    char *place = child->places[child->n_places];
-    int need = snprintf(place, LIMIT_PATH, "%.*s/%s", (int)len, dir, name);
-    for (size_t at = 0; at < child->n_places; at++) {
-        if (strcmp(child->places[at], place) == 0)
+    char *candidate = child->paths[child->n_paths];
+    int need = snprintf(candidate, LIMIT_PATH, "%.*s/%s", (int)len, dir, name);
+    for (size_t at = 0; at < child->n_paths; at++) {
+        if (strcmp(child->paths[at], candidate) == 0)
             return;
     }
-    /* A guard of our own sees what we see. */
-    bool there = !child->own || access(place, X_OK) == 0;
-    child->n_places += need > 0 && need < LIMIT_PATH && there ? 1 : 0;
+    /* Our own guard sees the same file system, so the path can be checked here. */
+    bool exists = !child->own || access(candidate, X_OK) == 0;
+    child->n_paths += need > 0 && need < LIMIT_PATH && exists ? 1 : 0;
 }
 
-/* In its guard's container the search path may be another one: the usual places are tried as well. */
-static void find_places(struct etcd_child *child)
+/* PATH may differ in the guard's container, so the usual directories are tried as well. */
+static void find_program_paths(struct etcd_child *child)
 {
     const char *bin = child->spec.config->managed.bin;
     if (strchr(bin, '/') != NULL) {
-        (void)text_copy(child->places[0], LIMIT_PATH, bin);
-        child->n_places = 1;
+        (void)text_copy(child->paths[0], LIMIT_PATH, bin);
+        child->n_paths = 1;
         return;
     }
     const char *path = getenv("PATH");
     while (path != NULL && *path != '\0') {
         size_t len = strcspn(path, ":");
-        add_place(child, path, len, bin);
+        add_program_path(child, path, len, bin);
         path += path[len] == ':' ? len + 1 : len;
     }
     static const char *const usual[] = { "/usr/local/bin", "/usr/bin", "/bin" };
     for (size_t at = 0; at < sizeof(usual) / sizeof(usual[0]); at++)
-        add_place(child, usual[at], strlen(usual[at]), bin);
+        add_program_path(child, usual[at], strlen(usual[at]), bin);
 }
 
-static void probe_next_place(struct etcd_child *child)
+static void probe_next_path(struct etcd_child *child)
 {
-    if (child->n_places > 0 && ++child->place < child->n_places) {
-        probe(child);
+    if (child->n_paths > 0 && ++child->path_index < child->n_paths) {
+        probe_version(child);
         return;
     }
-    child->place = 0;
-    (void)snprintf(child->trouble, sizeof(child->trouble),
+    child->path_index = 0;
+    (void)snprintf(child->last_error, sizeof(child->last_error),
                    "%s was not found by etcd's guard; install etcd or set pgvigil.etcd.bin",
                    child->spec.config->managed.bin);
     source_arm_in(child->probe_again, PROBE_AGAIN_MS);
@@ -246,29 +247,30 @@ static void probe_done(void *arg, enum err_code code, int wait_status)
     struct etcd_child *child = arg;
     child->probing = false;
     if (code == ERR_SYSTEM || code == ERR_INVALID) {
-        probe_next_place(child);
+        probe_next_path(child);
     } else if (code != ERR_OK || !WIFEXITED(wait_status) || WEXITSTATUS(wait_status) != 0) {
         log_debug("etcd-member: checking the etcd version: %s", err_code_name(code));
         source_arm_in(child->probe_again, code == ERR_REFUSED ? PROBE_SOON_MS : PROBE_AGAIN_MS);
     } else {
         read_version(child);
         child->known = true;
-        child->trouble[0] = '\0';
-        log_info("etcd-member: %s is version %s; learner limit is %d", child->places[child->place],
-                 child->version, (int)etcd_child_max_learners(child));
+        child->last_error[0] = '\0';
+        log_info("etcd-member: %s is version %s; learner limit is %d",
+                 child->paths[child->path_index], child->version,
+                 (int)etcd_child_max_learners(child));
     }
-    tell(child);
+    notify_change(child);
 }
 
-static void probe(struct etcd_child *child)
+static void probe_version(struct etcd_child *child)
 {
     if (child->known || child->probing || !guard_client_status(child->guard)->connected)
         return;
-    if (child->n_places == 0) {
-        probe_next_place(child);
+    if (child->n_paths == 0) {
+        probe_next_path(child);
         return;
     }
-    const char *const argv[] = { child->places[child->place], "--version", NULL };
+    const char *const argv[] = { child->paths[child->path_index], "--version", NULL };
     const char *env[ETCD_ENV_MAX + 1];
     (void)etcd_env(environ, env);
     child->probing = true;
@@ -286,7 +288,7 @@ static void probe(struct etcd_child *child)
 
 static void on_probe_again(void *arg)
 {
-    probe(arg);
+    probe_version(arg);
 }
 
 size_t etcd_child_max_learners(const struct etcd_child *child)
@@ -300,14 +302,14 @@ size_t etcd_child_max_learners(const struct etcd_child *child)
     return major > 3 || (major == 3 && minor >= 6) ? 2 : 1;
 }
 
-/* --- what the guard says --- */
+/* --- the guard's status --- */
 
-static void note_end(struct etcd_child *child, const struct guard_status *status)
+static void handle_exit(struct etcd_child *child, const struct guard_status *status)
 {
     struct mono now = loop_now(child->spec.loop);
     child->answering_since = MONO_NEVER;
-    if (child->ending || status->stop_requested) {
-        child->ending = false;
+    if (child->stopping || status->stop_requested) {
+        child->stopping = false;
         log_info("etcd-member: etcd stopped as requested");
         return;
     }
@@ -317,38 +319,38 @@ static void note_end(struct etcd_child *child, const struct guard_status *status
     child->start_at = mono_add(now, pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS);
     child->failures++;
     child->data_failures++;
-    /* Another guard knows nothing of how it ended. */
-    bool told = status->guard_since.ms == child->guard_since.ms;
+    /* A restarted guard does not know etcd's exit status. */
+    bool status_known = status->guard_since.ms == child->guard_since.ms;
     bool exited = WIFEXITED(status->exit_status);
-    child->retired = told && status->exit_status == 0 ? child->retired + 1 : 0;
+    child->clean_exits = status_known && status->exit_status == 0 ? child->clean_exits + 1 : 0;
     log_warn("etcd-member: etcd exited unexpectedly with %s %d; restarting it in %d ms",
              exited ? "exit status" : "signal",
              exited ? WEXITSTATUS(status->exit_status) : WTERMSIG(status->exit_status),
              (int)mono_diff(child->start_at, now));
 }
 
-static void guard_says(void *arg)
+static void on_guard_status(void *arg)
 {
     struct etcd_child *child = arg;
     const struct guard_status *status = guard_client_status(child->guard);
     if (status->connected || child->was_connected)
-        child->away_since = loop_now(child->spec.loop);
+        child->disconnected_since = loop_now(child->spec.loop);
     child->was_connected = status->connected;
     if (status->connected) {
         bool alive = status->child != GUARD_CHILD_NONE;
         if (alive != child->was_alive)
             child->changes++;
         if (child->was_alive && !alive)
-            note_end(child, status);
+            handle_exit(child, status);
         child->was_alive = alive;
         child->guard_since = status->guard_since;
-        probe(child);
+        probe_version(child);
     } else {
         child->probing = false;
     }
     if (status->dead && child->own)
-        source_arm_in(child->look, 0);
-    tell(child);
+        source_arm_in(child->guard_timer, 0);
+    notify_change(child);
 }
 
 void etcd_child_fill(const struct etcd_child *child, struct member_guard *ret_guard)
@@ -356,16 +358,16 @@ void etcd_child_fill(const struct etcd_child *child, struct member_guard *ret_gu
     const struct guard_status *status = guard_client_status(child->guard);
     *ret_guard = (struct member_guard){
         .connected = status->connected,
-        .away_ms = mono_diff(loop_now(child->spec.loop), child->away_since),
+        .away_ms = mono_diff(loop_now(child->spec.loop), child->disconnected_since),
         .alive = status->child != GUARD_CHILD_NONE || child->starting,
         .running = status->child == GUARD_CHILD_RUNNING || child->starting,
         .program_known = child->known,
         .failures = child->failures,
         .data_failures = child->data_failures,
-        .retired = child->retired,
+        .retired = child->clean_exits,
         .start_at = child->start_at,
     };
-    (void)text_copy(ret_guard->trouble, sizeof(ret_guard->trouble), child->trouble);
+    (void)text_copy(ret_guard->trouble, sizeof(ret_guard->trouble), child->last_error);
 }
 
 uint64_t etcd_child_changes(const struct etcd_child *child)
@@ -379,8 +381,8 @@ void etcd_child_answers(struct etcd_child *child)
     if (child->answering_since.ms == INT64_MAX)
         child->answering_since = now;
     if (mono_diff(now, child->answering_since) > STEADY_MS) {
-        child->failures = child->data_failures = child->retired = 0;
-        child->trouble[0] = '\0';
+        child->failures = child->data_failures = child->clean_exits = 0;
+        child->last_error[0] = '\0';
     }
 }
 
@@ -389,7 +391,7 @@ bool etcd_child_stop_requested(const struct etcd_child *child)
     return guard_client_status(child->guard)->stop_requested;
 }
 
-/* --- start and end --- */
+/* --- starting and stopping etcd --- */
 
 static void start_done(void *arg, enum err_code code, const struct err *err)
 {
@@ -397,14 +399,14 @@ static void start_done(void *arg, enum err_code code, const struct err *err)
     child->starting = false;
     if (code != ERR_OK) {
         log_warn("etcd-member: could not start etcd: %s", err->text);
-        (void)text_copy(child->trouble, sizeof(child->trouble), err->text);
+        (void)text_copy(child->last_error, sizeof(child->last_error), err->text);
         child->failures++;
         child->start_at = mono_add(loop_now(child->spec.loop), PROBE_AGAIN_MS);
     }
-    tell(child);
+    notify_change(child);
 }
 
-/* Unlike that of any cluster before (S6): etcd makes the cluster's id of it and the URLs. */
+/* The token must be unique (S6), because etcd derives the cluster ID from it and the URLs. */
 static void make_token(const char *scope, char *to, size_t size)
 {
     uint64_t random = 0;
@@ -419,7 +421,7 @@ void etcd_child_start(struct etcd_child *child, enum etcd_begin begin, enum memb
     char token[LIMIT_URL];
     make_token(child->spec.config->scope, token, sizeof(token));
     const struct etcd_argv_spec spec = {
-        .program = child->places[child->place],
+        .program = child->paths[child->path_index],
         .managed = &child->spec.config->managed,
         .begin = begin,
         .listens = listens,
@@ -436,7 +438,7 @@ void etcd_child_start(struct etcd_child *child, enum etcd_begin begin, enum memb
                  "those that it does not need",
                  ETCD_ENV_MAX);
     if (begin != ETCD_BEGIN_AGAIN)
-        child->data_failures = child->retired = 0;
+        child->data_failures = child->clean_exits = 0;
     child->starting = true;
     child->answering_since = MONO_NEVER;
     guard_start(
@@ -448,18 +450,18 @@ void etcd_child_start(struct etcd_child *child, enum etcd_begin begin, enum memb
 
 void etcd_child_end(struct etcd_child *child, bool at_once)
 {
-    child->ending = true;
+    child->stopping = true;
     guard_signal(child->guard, at_once ? SIGKILL : SIGTERM, NULL, NULL);
 }
 
 bool etcd_child_stop(struct etcd_child *child)
 {
     const struct guard_status *status = guard_client_status(child->guard);
-    /* A guard in a container of its own may have ended before us: nobody tells us that it is dead. */
-    bool away =
-        !child->own && mono_diff(loop_now(child->spec.loop), child->away_since) > GUARD_WAIT_MS;
+    /* A guard in another container may have exited first, and its death is not reported to us. */
+    bool unreachable = !child->own && mono_diff(loop_now(child->spec.loop),
+                                                child->disconnected_since) > GUARD_WAIT_MS;
     if (!status->connected)
-        return status->dead || child->stop_sent || status->child == GUARD_CHILD_NONE || away;
+        return status->dead || child->stop_sent || status->child == GUARD_CHILD_NONE || unreachable;
     if (!child->stop_sent) {
         child->stop_sent = true;
         guard_stop(child->guard, NULL, NULL);
@@ -468,7 +470,7 @@ bool etcd_child_stop(struct etcd_child *child)
     return status->child == GUARD_CHILD_NONE && !child->starting;
 }
 
-/* --- life --- */
+/* --- creation and destruction --- */
 
 struct etcd_child *etcd_child_new(const struct etcd_child_spec *spec)
 {
@@ -478,16 +480,16 @@ struct etcd_child *etcd_child_new(const struct etcd_child_spec *spec)
     child->spec = *spec;
     child->own = socket == NULL;
     child->answering_since = MONO_NEVER;
-    child->away_since = loop_now(spec->loop);
-    child->look = loop_timer(spec->loop, look, child);
+    child->disconnected_since = loop_now(spec->loop);
+    child->guard_timer = loop_timer(spec->loop, check_own_guard, child);
     child->probe_again = loop_timer(spec->loop, on_probe_again, child);
     child->output = text_new(LIMIT_LOG_LINE);
-    find_places(child);
+    find_program_paths(child);
     if (child->own) {
         (void)snprintf(own, sizeof(own), "%.900s/etcd-guard.sock", spec->config->state_dir);
         socket = own;
     }
-    child->guard = guard_client_new(spec->loop, socket, guard_says, child);
+    child->guard = guard_client_new(spec->loop, socket, on_guard_status, child);
     guard_client_identify(child->guard, spec->config->managed.data_dir, spec->config->prefix);
     if (child->own)
         spawn_start(child, true);
@@ -499,7 +501,7 @@ struct etcd_child *etcd_child_free(struct etcd_child *child)
     if (child == NULL)
         return NULL;
     source_free(child->work); /* the job frees itself */
-    source_free(child->look);
+    source_free(child->guard_timer);
     source_free(child->probe_again);
     guard_client_free(child->guard);
     text_done(&child->output);

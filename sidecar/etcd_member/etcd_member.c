@@ -1,4 +1,4 @@
-/* The contract on top of the membership, and a person's order (E4). */
+/* Implements etcd_member.h on top of membership.h, including the recovery request (E4). */
 #include "sidecar/etcd_member/etcd_member.h"
 
 #include <stdlib.h>
@@ -51,15 +51,15 @@ bool etcd_member_stop(struct etcd_member *member)
     return membership_stop(member->membership);
 }
 
-static void on_recover(void *arg, const struct api_order *order, struct api_pending *pending)
+static void on_recover(void *arg, const struct api_order *request, struct api_pending *pending)
 {
     struct etcd_member *member = arg;
     auto_text struct text body = text_new(LIMIT_LOG_LINE * 4);
     const struct membership_recover recover = {
-        .member = json_string_value(json_object_get(order->body, "member")),
-        .join = json_is_true(json_object_get(order->body, "join")),
-        .only_check = json_is_true(json_object_get(order->body, "check")),
-        .force = json_is_true(json_object_get(order->body, "force")),
+        .member = json_string_value(json_object_get(request->body, "member")),
+        .join = json_is_true(json_object_get(request->body, "join")),
+        .only_check = json_is_true(json_object_get(request->body, "check")),
+        .force = json_is_true(json_object_get(request->body, "force")),
     };
     int status = membership_recover(member->membership, recover, &body);
     api_pending_reply(pending, status, text_str(&body));

@@ -1,7 +1,9 @@
 #pragma once
-/* The pod's own etcd member (design part 7, E1-E5): formed, joined, replaced and looked after through
- * a guard without deadline. A small cycle of its own on the loop: observe, decide (pure, in
- * member_core.c), act. It knows nothing of Postgres but whether there is a PGDATA (E1). */
+/*
+ * Manages this node's etcd member (E1-E5): bootstraps, joins, replaces and maintains it through a
+ * guard without a deadline. It runs its own cycle on the event loop: observe, decide (pure, in
+ * member_core.c), act. Of PostgreSQL's state it reads only whether PGDATA exists (E1).
+ */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -15,45 +17,49 @@ struct etcd_member;
 
 struct etcd_member_spec {
     struct loop *loop;
-    const struct config *config; /* borrowed; config->managed is what it is about */
-    struct etcd *etcd;           /* client with every member's client_url */
-    struct http *http;           /* for the other members' REST */
-    const struct http_tls
-        *etcd_tls; /* for etcd's own pages; borrowed like the next one; may be NULL */
+    const struct config *config;     /* borrowed; config->managed describes the members */
+    struct etcd *etcd;               /* client with every member's client_url */
+    struct http *http;               /* for the other members' REST APIs */
+    const struct http_tls *etcd_tls; /* for etcd; borrowed, like peer_tls; may be NULL */
     const struct http_tls *peer_tls;
     const char *guard_path; /* the guard's program, used when config->etcd_socket is NULL */
-    int64_t ttl_ms;         /* < 6 s: heartbeat 50 ms, election timeout 500 ms (part 3) */
-    loop_fn *changed;       /* status is new */
+    int64_t ttl_ms;         /* below 6 s: heartbeat 50 ms, election timeout 500 ms */
+    loop_fn *changed;       /* called when the status changes */
     void *arg;
 };
 
 struct etcd_member *etcd_member_new(const struct etcd_member_spec *spec);
-/* etcd itself goes on. NULL is fine; returns NULL. */
+/* etcd itself keeps running. Accepts NULL, and returns NULL. */
 struct etcd_member *etcd_member_free(struct etcd_member *member);
 
 struct etcd_member_status {
     bool voter; /* a started voter of the quorum */
-    const char
-        *formation; /* JSON of GET /pgvigil/etcd; never NULL; borrowed until the loop goes on */
-    const char
-        *trouble;  /* what a person must know or do (E4, E5), or what formation waits for; NULL */
-    bool no_space; /* E5: failover impossible */
-    /* E1, of the other members, never NULL, borrowed like formation: who says that it has a data directory, and
-     * who does not say and may have one; "": none. */
+    /* The JSON of GET /pgvigil/etcd. Never NULL; valid until control returns to the loop. */
+    const char *formation;
+    /* A warning for the administrator (E4, E5), or what the bootstrap waits for; NULL if none. */
+    const char *trouble;
+    bool no_space; /* E5: etcd has a NOSPACE alarm, so a failover is impossible */
+    /*
+     * E1: another member that reports a data directory, and one that has not reported and may have
+     * one; "" if there is none. Never NULL, and valid as long as the JSON above.
+     */
     const char *with_data;
     const char *unsaid;
-    int voters; /* of the cluster, as last seen */
+    int voters; /* number of voters, as last seen */
     int64_t db_bytes;
     bool accepts_tls; /* our etcd has accepted our own certificate, or is started for TLS alone */
     bool secure;      /* the whole etcd cluster refuses plaintext (E6) */
 };
 const struct etcd_member_status *etcd_member_status(const struct etcd_member *member);
 
-/* Leader placement (part 3): who leads the Postgres cluster, and whether this is a moment to move raft
- * leadership: a fresh lease and no plan under way. To be called in every cycle of the sidecar. */
+/*
+ * For raft leader placement: reports the PostgreSQL leader, and whether raft leadership may be
+ * moved now, which needs a recently renewed lease and no running plan. Call in every cycle of the
+ * sidecar.
+ */
 void etcd_member_leader_is(struct etcd_member *member, const char *leader, bool may_move);
 
-/* E6, as the sidecar's cycle has decided. */
+/* The TLS stage (E6) that the sidecar's cycle has decided. */
 struct etcd_member_tls {
     bool valid;      /* the certificates are fit for use */
     bool may_switch; /* every member verifies the others */
@@ -61,9 +67,11 @@ struct etcd_member_tls {
 };
 void etcd_member_set_tls(struct etcd_member *member, struct etcd_member_tls tls);
 
-/* The node stops: moves raft leadership away (at most 1 s), ends etcd through its guard. Call again
- * and again; true when etcd is down. */
+/*
+ * For a node shutdown: moves raft leadership away, waiting at most 1 s, and stops etcd through its
+ * guard. Call repeatedly until it returns true.
+ */
 bool etcd_member_stop(struct etcd_member *member);
 
-/* API_ETCD_RECOVER (E4), a person's order. */
+/* Installs the handler for API_ETCD_RECOVER, an administrator's recovery request (E4). */
 void etcd_member_install(struct etcd_member *member, struct api_control *control);

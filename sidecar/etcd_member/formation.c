@@ -7,47 +7,47 @@
 #include "base/clean.h"
 #include "json/json.h"
 
-/* --- out --- */
+/* --- writing --- */
 
 static void add_flag(struct text *to, const char *key, bool value)
 {
     text_addf(to, ", \"%s\": %s", key, value ? "true" : "false");
 }
 
-static void add_heard(struct text *to, const struct member_word *word)
+static void add_heard(struct text *to, const struct member_word *status)
 {
-    if (word->n_heard == 0)
+    if (status->n_heard == 0)
         return;
     text_add(to, ", \"heard\": {");
-    for (size_t at = 0; at < word->n_heard; at++)
-        text_addf(to, "%s\"%" PRIx64 "\": %" PRId64, at > 0 ? ", " : "", word->heard[at].id,
-                  word->heard[at].ago_ms);
+    for (size_t at = 0; at < status->n_heard; at++)
+        text_addf(to, "%s\"%" PRIx64 "\": %" PRId64, at > 0 ? ", " : "", status->heard[at].id,
+                  status->heard[at].ago_ms);
     text_add(to, "}");
 }
 
-void formation_write(struct text *to, const char *name, const struct member_word *word,
-                     const char *says)
+void formation_write(struct text *to, const char *name, const struct member_word *status,
+                     const char *reason)
 {
     text_add(to, "{\"name\": ");
     json_write_string(to, name);
-    add_flag(to, "data", word->data);
-    add_flag(to, "pgdata", word->pgdata);
-    add_flag(to, "mark", word->mark);
-    text_addf(to, ", \"cluster\": \"%" PRIx64 "\", \"member\": \"%" PRIx64 "\"", word->cluster_id,
-              word->member_id);
+    add_flag(to, "data", status->data);
+    add_flag(to, "pgdata", status->pgdata);
+    add_flag(to, "mark", status->mark);
+    text_addf(to, ", \"cluster\": \"%" PRIx64 "\", \"member\": \"%" PRIx64 "\"", status->cluster_id,
+              status->member_id);
     text_addf(to, ", \"generation\": %" PRId64 ", \"wants\": %s, \"tries\": %" PRId64,
-              word->generation, word->wants ? "\"join\"" : "null", word->tries);
-    add_flag(to, "running", word->running);
-    add_flag(to, "voter", word->voter);
-    text_addf(to, ", \"leader\": \"%" PRIx64 "\"", word->leader);
-    add_flag(to, "witness", word->witness);
-    if (word->founds)
+              status->generation, status->wants ? "\"join\"" : "null", status->tries);
+    add_flag(to, "running", status->running);
+    add_flag(to, "voter", status->voter);
+    text_addf(to, ", \"leader\": \"%" PRIx64 "\"", status->leader);
+    add_flag(to, "witness", status->witness);
+    if (status->founds)
         add_flag(to, "founds", true);
-    if (word->plaintext)
+    if (status->plaintext)
         add_flag(to, "plaintext", true);
-    add_heard(to, word);
+    add_heard(to, status);
     text_add(to, ", \"says\": ");
-    json_write_string(to, says);
+    json_write_string(to, reason);
     text_add(to, "}");
 }
 
@@ -58,7 +58,7 @@ void formation_write_starting(struct text *to, const char *name)
     text_add(to, ", \"says\": \"starting\"}");
 }
 
-/* --- in --- */
+/* --- parsing --- */
 
 static enum err_code parse_id(struct json_reader reader, const char *key, uint64_t *ret_id,
                               struct err *err)
@@ -70,87 +70,87 @@ static enum err_code parse_id(struct json_reader reader, const char *key, uint64
     return code;
 }
 
-static void parse_heard(const json_t *object, struct member_word *word)
+static void parse_heard(const json_t *object, struct member_word *status)
 {
     const char *key = NULL;
     json_t *value = NULL;
     void *at = json_object_iter((json_t *)(uintptr_t)object);
-    for (; at != NULL && word->n_heard < LIMIT_MEMBERS;
+    for (; at != NULL && status->n_heard < LIMIT_MEMBERS;
          at = json_object_iter_next((json_t *)(uintptr_t)object, at)) {
         key = json_object_iter_key(at);
         value = json_object_iter_value(at);
         if (json_is_integer(value))
-            word->heard[word->n_heard++] =
+            status->heard[status->n_heard++] =
                 (struct member_heard){ strtoull(key, NULL, 16), json_integer_value(value) };
     }
 }
 
-static enum err_code parse_flags(struct json_reader reader, struct member_word *word,
+static enum err_code parse_flags(struct json_reader reader, struct member_word *status,
                                  struct err *err)
 {
-    enum err_code code = json_get_bool(reader, "data", &word->data, err);
+    enum err_code code = json_get_bool(reader, "data", &status->data, err);
     if (code == ERR_OK)
-        code = json_get_bool(reader, "pgdata", &word->pgdata, err);
+        code = json_get_bool(reader, "pgdata", &status->pgdata, err);
     if (code == ERR_OK)
-        code = json_get_bool(reader, "mark", &word->mark, err);
+        code = json_get_bool(reader, "mark", &status->mark, err);
     if (code == ERR_OK)
-        code = json_opt_bool(reader, "running", false, &word->running, err);
+        code = json_opt_bool(reader, "running", false, &status->running, err);
     if (code == ERR_OK)
-        code = json_opt_bool(reader, "voter", false, &word->voter, err);
+        code = json_opt_bool(reader, "voter", false, &status->voter, err);
     if (code == ERR_OK)
-        code = json_opt_bool(reader, "witness", false, &word->witness, err);
+        code = json_opt_bool(reader, "witness", false, &status->witness, err);
     if (code == ERR_OK)
-        code = json_opt_bool(reader, "founds", false, &word->founds, err);
+        code = json_opt_bool(reader, "founds", false, &status->founds, err);
     if (code == ERR_OK)
-        code = json_opt_bool(reader, "plaintext", false, &word->plaintext, err);
+        code = json_opt_bool(reader, "plaintext", false, &status->plaintext, err);
     return code;
 }
 
-static enum err_code parse_word(struct json_reader reader, struct member_word *word,
-                                struct err *err)
+static enum err_code parse_status(struct json_reader reader, struct member_word *status,
+                                  struct err *err)
 {
     const char *wants = NULL;
-    enum err_code code = parse_flags(reader, word, err);
+    enum err_code code = parse_flags(reader, status, err);
     if (code == ERR_OK)
-        code = parse_id(reader, "cluster", &word->cluster_id, err);
+        code = parse_id(reader, "cluster", &status->cluster_id, err);
     if (code == ERR_OK)
-        code = parse_id(reader, "member", &word->member_id, err);
+        code = parse_id(reader, "member", &status->member_id, err);
     if (code == ERR_OK)
-        code = parse_id(reader, "leader", &word->leader, err);
+        code = parse_id(reader, "leader", &status->leader, err);
     if (code == ERR_OK)
-        code = json_opt_int(reader, "generation", 0, &word->generation, err);
+        code = json_opt_int(reader, "generation", 0, &status->generation, err);
     if (code == ERR_OK)
-        code = json_opt_int(reader, "tries", 0, &word->tries, err);
+        code = json_opt_int(reader, "tries", 0, &status->tries, err);
     if (code == ERR_OK)
         code = json_opt_string(reader, "wants", "", &wants, err);
     if (code != ERR_OK)
         return code;
-    word->wants = strcmp(wants, "join") == 0;
-    parse_heard(json_object_get(reader.object, "heard"), word);
+    status->wants = strcmp(wants, "join") == 0;
+    parse_heard(json_object_get(reader.object, "heard"), status);
     return ERR_OK;
 }
 
 enum err_code formation_parse(const char *body, size_t len, const char *name,
-                              struct member_word *ret_word, struct err *err)
+                              struct member_word *ret_status, struct err *err)
 {
     auto_json json_t *json = NULL;
-    const char *who = NULL;
-    struct member_word word = { 0 };
+    const char *sender = NULL;
+    struct member_word status = { 0 };
     enum err_code code = json_parse(body, len, name, &json, err);
     if (code != ERR_OK)
         return code;
     struct json_reader reader = { json, name };
-    code = json_get_string(reader, "name", &who, err);
-    if (code == ERR_OK && strcmp(who, name) != 0)
-        code = err_set(err, ERR_PROTOCOL, "the response came from %s, expected %s", who, name);
+    code = json_get_string(reader, "name", &sender, err);
+    if (code == ERR_OK && strcmp(sender, name) != 0)
+        code = err_set(err, ERR_PROTOCOL, "the response came from %s, expected %s", sender, name);
     if (code == ERR_OK)
-        code = parse_word(reader, &word, err);
+        code = parse_status(reader, &status, err);
     if (code == ERR_OK)
-        *ret_word = word;
+        *ret_status = status;
     return code;
 }
 
-/* --- whom etcd hears --- */
+/* --- traffic from peers --- */
 
 size_t heard_parse(const char *metrics, struct heard_sample *ret_samples, size_t max)
 {

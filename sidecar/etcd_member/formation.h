@@ -1,26 +1,33 @@
 #pragma once
-/* The JSON of GET /pgvigil/etcd (E1): what one member's sidecar says to the others. No secret is in
- * it. Pure. */
+/*
+ * The JSON of GET /pgvigil/etcd (E1): the status that a member's sidecar reports to the others. It
+ * contains no secrets. Pure.
+ */
 #include "base/err.h"
 #include "base/text.h"
 #include "sidecar/core/membership/member_core.h"
 
 enum { FORMATION_MAX = 3072 };
 
-/* `says`: what the sidecar waits for or does, in words. */
-void formation_write(struct text *to, const char *name, const struct member_word *word,
-                     const char *says);
-/* Before the disk was looked at: nothing that anybody could count on. */
+/* `reason` describes what the sidecar is doing or waiting for. */
+void formation_write(struct text *to, const char *name, const struct member_word *status,
+                     const char *reason);
+/* The response before the first disk scan. It contains no facts that a peer could rely on. */
 void formation_write_starting(struct text *to, const char *name);
 
-/* Errors: ERR_PROTOCOL; also for somebody who has not looked at its disk yet, and for another name
- * than the one that is expected at this address. */
+/*
+ * Returns ERR_PROTOCOL for a malformed body, for a sidecar that has not scanned its disk yet, and
+ * if the sender's name is not `name`.
+ */
 enum err_code formation_parse(const char *body, size_t len, const char *name,
-                              struct member_word *ret_word, struct err *err);
+                              struct member_word *ret_status, struct err *err);
 
-/* Whom etcd has received how many bytes from, out of its /metrics. Who lives is heard: it answers the raft leader,
- * or asks everybody for a vote. (The number of active peers stays at one when a member that was replaced while this
- * etcd was away is lost: measured with 3.5.16.) */
+/*
+ * Bytes that etcd has received from one peer, according to its /metrics. A live member always sends
+ * something: it answers the raft leader, or requests votes. The number of active peers cannot be
+ * used: with etcd 3.5.16 it stays at one after the loss of a member that was replaced while this
+ * etcd was unreachable.
+ */
 struct heard_sample {
     uint64_t id;
     double bytes;

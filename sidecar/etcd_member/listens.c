@@ -1,14 +1,16 @@
-/* Whether our etcd accepts TLS, plaintext or both (E6). etcd outlives the sidecar, which may find it
- * running with an earlier configuration, so the answer comes from its client port. */
+/*
+ * Whether our etcd accepts TLS, plaintext or both (E6). etcd outlives the sidecar, which may find
+ * it running with an earlier configuration, so the answer comes from its client port.
+ */
 #include <stdio.h>
 
 #include "sidecar/etcd_member/membership_internal.h"
 
 enum {
-    ASK_MS = 2000,
+    PROBE_MS = 2000,
     REFUSED_MS = 500, /* a failure that takes longer may be a timeout */
     AGAIN_MS = 1000,
-    PLAIN_AGAIN_MS = 10000, /* certificates may be corrected */
+    PLAIN_AGAIN_MS = 10000, /* probe again, in case the certificates were corrected */
     REFUSALS = 2,
 };
 
@@ -24,7 +26,7 @@ enum member_listens listens_choose(struct membership *membership)
     return membership->tls.valid ? MEMBER_LISTENS_BOTH : MEMBER_LISTENS_PLAIN;
 }
 
-static void ask(struct membership *membership, bool secure, http_done_fn *done)
+static void probe_client_port(struct membership *membership, bool secure, http_done_fn *done)
 {
     char base[LIMIT_URL], url[LIMIT_URL + 16];
     const struct config_member *self = etcd_argv_self(&membership->spec.config->managed);
@@ -32,7 +34,7 @@ static void ask(struct membership *membership, bool secure, http_done_fn *done)
     member_url_set_scheme(base, secure);
     (void)snprintf(url, sizeof(url), "%s/version", base);
     const struct http_request request = { .url = url,
-                                          .timeout_ms = ASK_MS,
+                                          .timeout_ms = PROBE_MS,
                                           .tls = membership->spec.etcd_tls,
                                           .fresh = true,
                                           .tls_only = true };
@@ -41,7 +43,7 @@ static void ask(struct membership *membership, bool secure, http_done_fn *done)
     membership->listens.call = http_start(membership->spec.http, &request, done, membership);
 }
 
-static void conclude(struct membership *membership, enum member_listens is)
+static void record_probe_result(struct membership *membership, enum member_listens is)
 {
     struct listens_watch *watch = &membership->listens;
     watch->call = http_call_free(watch->call);
@@ -55,20 +57,22 @@ static void on_plain(void *arg, const struct http_result *result)
     struct membership *membership = arg;
     struct listens_watch *watch = &membership->listens;
     if (result->status == 200) {
-        conclude(membership, watch->has_tls ? MEMBER_LISTENS_BOTH : MEMBER_LISTENS_PLAIN);
+        record_probe_result(membership,
+                            watch->has_tls ? MEMBER_LISTENS_BOTH : MEMBER_LISTENS_PLAIN);
         return;
     }
     bool refused =
         watch->has_tls && mono_diff(loop_now(membership->spec.loop), watch->asked) < REFUSED_MS;
     watch->refusals = refused ? watch->refusals + 1 : 0;
-    conclude(membership, watch->refusals >= REFUSALS ? MEMBER_LISTENS_TLS : MEMBER_LISTENS_UNKNOWN);
+    record_probe_result(membership,
+                        watch->refusals >= REFUSALS ? MEMBER_LISTENS_TLS : MEMBER_LISTENS_UNKNOWN);
 }
 
 static void on_secure(void *arg, const struct http_result *result)
 {
     struct membership *membership = arg;
     membership->listens.has_tls = result->status == 200;
-    ask(membership, false, on_plain);
+    probe_client_port(membership, false, on_plain);
 }
 
 void listens_ask(struct membership *membership)
@@ -79,7 +83,7 @@ void listens_ask(struct membership *membership)
                (watch->is == MEMBER_LISTENS_PLAIN && membership->tls.valid);
     if (view->tls.negotiates && view->me.answers && due && watch->call == NULL &&
         !mono_before(view->now, watch->next))
-        ask(membership, true, on_secure);
+        probe_client_port(membership, true, on_secure);
 }
 
 void listens_fill(const struct membership *membership, struct member_view *view)

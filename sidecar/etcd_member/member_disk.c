@@ -19,22 +19,22 @@
 #include "sidecar/etcd_member/stored_scheme.h"
 #include "json/json.h"
 
-enum { MARK_BYTES = 512, PLACES = 2, PATH_ROOM = LIMIT_PATH - 64, KEPT_ASIDE = 2 };
+enum { MARKER_BYTES = 512, MARKER_DIRS = 2, PATH_ROOM = LIMIT_PATH - 64, KEPT_ASIDE = 2 };
 
-static const char aside[] = "member.old-"; /* and the time in seconds */
+static const char aside_prefix[] = "member.old-"; /* followed by the time in seconds */
 
-struct places {
+struct paths {
     char etcd_data[LIMIT_PATH];
-    char pgdata[LIMIT_PATH];  /* "": no Postgres here */
+    char pgdata[LIMIT_PATH];  /* "": no PostgreSQL on this node */
     char peer_url[LIMIT_URL]; /* https; "" without pgvigil.tls */
     size_t n;
-    char dir[PLACES][LIMIT_PATH]; /* of the marks */
+    char dir[MARKER_DIRS][LIMIT_PATH]; /* directories of the marker files */
 };
 
 struct job {
     enum member_disk_job kind;
-    struct member_mark mark;
-    struct places places;
+    struct member_mark marker;
+    struct paths paths;
     struct member_disk_facts facts;
     struct err err;
     struct member_disk *owner;
@@ -50,42 +50,42 @@ struct member_disk {
     struct member_disk_facts facts;
 };
 
-static void find_places(const struct config *config, struct places *places)
+static void find_paths(const struct config *config, struct paths *paths)
 {
-    *places = (struct places){ .n = 1 };
+    *paths = (struct paths){ .n = 1 };
     const char *data_dir = config->managed.data_dir;
     if (config->tls.mode != CONFIG_TLS_OFF)
-        (void)text_copy(places->peer_url, LIMIT_URL, etcd_argv_self(&config->managed)->peer_url);
-    (void)snprintf(places->etcd_data, LIMIT_PATH, "%.*s", PATH_ROOM, data_dir);
-    size_t len = strlen(places->etcd_data);
-    while (len > 1 && places->etcd_data[len - 1] == '/')
-        places->etcd_data[--len] = '\0';
-    const char *slash = strrchr(places->etcd_data, '/');
-    int parent = slash == NULL ? 0 : (int)(slash - places->etcd_data);
-    (void)snprintf(places->dir[0], LIMIT_PATH, "%.*s/pgvigil", parent, places->etcd_data);
+        (void)text_copy(paths->peer_url, LIMIT_URL, etcd_argv_self(&config->managed)->peer_url);
+    (void)snprintf(paths->etcd_data, LIMIT_PATH, "%.*s", PATH_ROOM, data_dir);
+    size_t len = strlen(paths->etcd_data);
+    while (len > 1 && paths->etcd_data[len - 1] == '/')
+        paths->etcd_data[--len] = '\0';
+    const char *slash = strrchr(paths->etcd_data, '/');
+    int parent = slash == NULL ? 0 : (int)(slash - paths->etcd_data);
+    (void)snprintf(paths->dir[0], LIMIT_PATH, "%.*s/pgvigil", parent, paths->etcd_data);
     if (config->managed.mark_dir != NULL)
-        (void)snprintf(places->dir[0], LIMIT_PATH, "%.*s", PATH_ROOM, config->managed.mark_dir);
+        (void)snprintf(paths->dir[0], LIMIT_PATH, "%.*s", PATH_ROOM, config->managed.mark_dir);
     if (config->postgresql.data_dir == NULL)
         return;
-    (void)snprintf(places->pgdata, LIMIT_PATH, "%.*s", PATH_ROOM, config->postgresql.data_dir);
-    (void)snprintf(places->dir[1], LIMIT_PATH, "%.*s", PATH_ROOM, config->state_dir);
-    places->n = strcmp(places->dir[0], places->dir[1]) == 0 ? 1 : 2;
+    (void)snprintf(paths->pgdata, LIMIT_PATH, "%.*s", PATH_ROOM, config->postgresql.data_dir);
+    (void)snprintf(paths->dir[1], LIMIT_PATH, "%.*s", PATH_ROOM, config->state_dir);
+    paths->n = strcmp(paths->dir[0], paths->dir[1]) == 0 ? 1 : 2;
 }
 
-static const char *mark_path(char path[LIMIT_PATH], const char *dir, const char *suffix)
+static const char *marker_path(char path[LIMIT_PATH], const char *dir, const char *suffix)
 {
     (void)snprintf(path, LIMIT_PATH, "%.*s/mark.json%s", PATH_ROOM, dir, suffix);
     return path;
 }
 
-/* --- looking --- */
+/* --- scanning --- */
 
-/* ERR_NOT_FOUND, ERR_SYSTEM, ERR_PROTOCOL. */
-static enum err_code read_mark(const char *dir, struct member_mark *ret_mark, struct err *err)
+/* Errors: ERR_NOT_FOUND, ERR_SYSTEM, ERR_PROTOCOL. */
+static enum err_code read_marker(const char *dir, struct member_mark *ret_marker, struct err *err)
 {
     char path[LIMIT_PATH];
-    char content[MARK_BYTES];
-    auto_close int fd = open(mark_path(path, dir, ""), O_RDONLY | O_CLOEXEC);
+    char content[MARKER_BYTES];
+    auto_close int fd = open(marker_path(path, dir, ""), O_RDONLY | O_CLOEXEC);
     if (fd < 0 && (errno == ENOENT || errno == ENOTDIR))
         return err_set(err, ERR_NOT_FOUND, "marker file %s does not exist", path);
     ssize_t len = fd < 0 ? -1 : read(fd, content, sizeof(content));
@@ -95,39 +95,39 @@ static enum err_code read_mark(const char *dir, struct member_mark *ret_mark, st
     enum err_code code = json_parse(content, (size_t)len, path, &json, err);
     const char *cluster = NULL;
     const char *member = NULL;
-    struct member_mark mark = { 0 };
+    struct member_mark marker = { 0 };
     struct json_reader reader = { json, path };
     if (code == ERR_OK)
         code = json_get_string(reader, "cluster", &cluster, err);
     if (code == ERR_OK)
         code = json_opt_string(reader, "member", "0", &member, err);
     if (code == ERR_OK)
-        code = json_opt_int(reader, "generation", 0, &mark.generation, err);
+        code = json_opt_int(reader, "generation", 0, &marker.generation, err);
     if (code == ERR_OK)
-        code = json_opt_int(reader, "ordered", 0, &mark.ordered, err);
+        code = json_opt_int(reader, "ordered", 0, &marker.ordered, err);
     if (code != ERR_OK)
         return code;
-    mark.cluster_id = strtoull(cluster, NULL, 16);
-    mark.member_id = strtoull(member, NULL, 16);
-    *ret_mark = mark;
+    marker.cluster_id = strtoull(cluster, NULL, 16);
+    marker.member_id = strtoull(member, NULL, 16);
+    *ret_marker = marker;
     return ERR_OK;
 }
 
-static bool same_mark(const struct member_mark *a, const struct member_mark *b)
+static bool same_marker(const struct member_mark *a, const struct member_mark *b)
 {
     return a->cluster_id == b->cluster_id && a->member_id == b->member_id &&
            a->generation == b->generation && a->ordered == b->ordered;
 }
 
-/* A mark that cannot be read is one: it says that there was a cluster. */
-static void scan_marks(const struct places *places, struct member_disk_facts *facts)
+/* An unreadable marker file counts as present, because it still shows that there was a cluster. */
+static void scan_markers(const struct paths *paths, struct member_disk_facts *facts)
 {
     size_t readable = 0;
     facts->complete = true;
-    for (size_t at = 0; at < places->n; at++) {
-        struct member_mark mark;
+    for (size_t at = 0; at < paths->n; at++) {
+        struct member_mark marker;
         struct err err;
-        enum err_code code = read_mark(places->dir[at], &mark, &err);
+        enum err_code code = read_marker(paths->dir[at], &marker, &err);
         facts->mark = facts->mark || code != ERR_NOT_FOUND;
         facts->complete = facts->complete && code == ERR_OK;
         if (code == ERR_SYSTEM)
@@ -135,18 +135,20 @@ static void scan_marks(const struct places *places, struct member_disk_facts *fa
         if (code != ERR_OK)
             continue;
         if (readable++ == 0)
-            facts->is = mark;
-        else if (!same_mark(&facts->is, &mark))
+            facts->is = marker;
+        else if (!same_marker(&facts->is, &marker))
             facts->complete = false;
     }
 }
 
-/* etcd takes a directory with any .wal file for one with data. One that cannot be read counts too, because
- * "no data" lets the others remove this member or bootstrap (E1, E3). */
-static bool has_wal(const struct places *places, struct member_disk_facts *facts)
+/*
+ * etcd considers a directory with any .wal file to have data. An unreadable directory counts too,
+ * because "no data" lets the others remove this member or bootstrap (E1, E3).
+ */
+static bool has_wal(const struct paths *paths, struct member_disk_facts *facts)
 {
     char path[LIMIT_PATH];
-    (void)snprintf(path, sizeof(path), "%.*s/member/wal", PATH_ROOM, places->etcd_data);
+    (void)snprintf(path, sizeof(path), "%.*s/member/wal", PATH_ROOM, paths->etcd_data);
     DIR *dir = opendir(path);
     if (dir == NULL) {
         if (errno == ENOENT || errno == ENOTDIR)
@@ -173,39 +175,39 @@ static bool may_exist(const char *path)
     return access(path, F_OK) == 0 || (errno != ENOENT && errno != ENOTDIR);
 }
 
-static bool has_pgdata(const struct places *places)
+static bool has_pgdata(const struct paths *paths)
 {
     char path[LIMIT_PATH];
-    if (places->pgdata[0] == '\0')
+    if (paths->pgdata[0] == '\0')
         return false;
     /* The marker of an unfinished clone or bootstrap (sidecar/postgres/datadir/marker.h). */
-    (void)snprintf(path, sizeof(path), "%.*s/incomplete", PATH_ROOM, places->dir[1]);
+    (void)snprintf(path, sizeof(path), "%.*s/incomplete", PATH_ROOM, paths->dir[1]);
     if (access(path, F_OK) == 0)
         return false;
-    (void)snprintf(path, sizeof(path), "%.*s/PG_VERSION", PATH_ROOM, places->pgdata);
+    (void)snprintf(path, sizeof(path), "%.*s/PG_VERSION", PATH_ROOM, paths->pgdata);
     if (may_exist(path))
         return true;
-    (void)snprintf(path, sizeof(path), "%.*s/global/pg_control", PATH_ROOM, places->pgdata);
+    (void)snprintf(path, sizeof(path), "%.*s/global/pg_control", PATH_ROOM, paths->pgdata);
     return may_exist(path);
 }
 
-static void scan(const struct places *places, struct member_disk_facts *facts)
+static void scan(const struct paths *paths, struct member_disk_facts *facts)
 {
     *facts = (struct member_disk_facts){ 0 };
-    facts->data = has_wal(places, facts);
+    facts->data = has_wal(paths, facts);
     struct err err;
-    if (facts->data && places->peer_url[0] != '\0' &&
-        stored_scheme_is_plain(places->etcd_data, places->peer_url, &facts->plain, &err) != ERR_OK)
+    if (facts->data && paths->peer_url[0] != '\0' &&
+        stored_scheme_is_plain(paths->etcd_data, paths->peer_url, &facts->plain, &err) != ERR_OK)
         (void)text_copy(facts->trouble, sizeof(facts->trouble), err.text);
-    facts->pgdata = has_pgdata(places);
-    scan_marks(places, facts);
+    facts->pgdata = has_pgdata(paths);
+    scan_markers(paths, facts);
 }
 
 void member_disk_scan(const struct config *config, struct member_disk_facts *ret_facts)
 {
-    struct places places;
-    find_places(config, &places);
-    scan(&places, ret_facts);
+    struct paths paths;
+    find_paths(config, &paths);
+    scan(&paths, ret_facts);
 }
 
 /* --- writing --- */
@@ -230,41 +232,42 @@ static void make_dirs(const char *path)
     (void)mkdir(part, 0700);
 }
 
-static enum err_code write_mark(const char *dir, const struct member_mark *mark, struct err *err)
+static enum err_code write_marker(const char *dir, const struct member_mark *marker,
+                                  struct err *err)
 {
     char path[LIMIT_PATH];
-    char fresh[LIMIT_PATH];
-    char content[MARK_BYTES];
+    char temp_path[LIMIT_PATH];
+    char content[MARKER_BYTES];
     make_dirs(dir);
     int len = snprintf(content, sizeof(content),
                        "{\"cluster\": \"%" PRIx64 "\", \"member\": \"%" PRIx64
                        "\", \"generation\": %" PRId64 ", \"ordered\": %" PRId64 "}\n",
-                       mark->cluster_id, mark->member_id, mark->generation, mark->ordered);
+                       marker->cluster_id, marker->member_id, marker->generation, marker->ordered);
     auto_close int fd =
-        open(mark_path(fresh, dir, ".tmp"), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+        open(marker_path(temp_path, dir, ".tmp"), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0 || write(fd, content, (size_t)len) != len || fsync(fd) != 0)
-        return err_errno(err, errno, "could not write %s", fresh);
-    if (rename(fresh, mark_path(path, dir, "")) != 0)
-        return err_errno(err, errno, "could not rename %s", fresh);
+        return err_errno(err, errno, "could not write %s", temp_path);
+    if (rename(temp_path, marker_path(path, dir, "")) != 0)
+        return err_errno(err, errno, "could not rename %s", temp_path);
     return sync_dir(dir, err);
 }
 
-static enum err_code write_marks(const struct places *places, const struct member_mark *mark,
-                                 struct err *err)
+static enum err_code write_markers(const struct paths *paths, const struct member_mark *marker,
+                                   struct err *err)
 {
-    for (size_t at = 0; at < places->n; at++) {
-        enum err_code code = write_mark(places->dir[at], mark, err);
+    for (size_t at = 0; at < paths->n; at++) {
+        enum err_code code = write_marker(paths->dir[at], marker, err);
         if (code != ERR_OK)
             return code;
     }
     return ERR_OK;
 }
 
-static enum err_code forget_marks(const struct places *places, struct err *err)
+static enum err_code remove_markers(const struct paths *paths, struct err *err)
 {
-    for (size_t at = 0; at < places->n; at++) {
+    for (size_t at = 0; at < paths->n; at++) {
         char path[LIMIT_PATH];
-        if (unlink(mark_path(path, places->dir[at], "")) != 0 && errno != ENOENT)
+        if (unlink(marker_path(path, paths->dir[at], "")) != 0 && errno != ENOENT)
             return err_errno(err, errno, "could not remove %s", path);
     }
     return ERR_OK;
@@ -272,10 +275,13 @@ static enum err_code forget_marks(const struct places *places, struct err *err)
 
 static int is_aside(const struct dirent *entry)
 {
-    return text_starts_with(entry->d_name, aside);
+    return text_starts_with(entry->d_name, aside_prefix);
 }
 
-/* A volume for one etcd has no room for every former one. `newest` stays even if the clock was set back. */
+/*
+ * The volume is sized for one etcd, so only the last copies are kept. `newest` stays even if the
+ * clock was set back.
+ */
 static void remove_oldest(const char *dir, const char *newest)
 {
     struct dirent **entries = NULL;
@@ -291,32 +297,32 @@ static void remove_oldest(const char *dir, const char *newest)
     free(entries);
 }
 
-/* Not deleted at once: a person may still look at it. */
-static enum err_code set_aside(const struct places *places, struct err *err)
+/* The data is renamed instead of deleted, so that an administrator can still inspect it. */
+static enum err_code set_aside(const struct paths *paths, struct err *err)
 {
     char from[LIMIT_PATH];
     char to[LIMIT_PATH];
-    (void)snprintf(from, sizeof(from), "%.*s/member", PATH_ROOM, places->etcd_data);
-    (void)snprintf(to, sizeof(to), "%.*s/%s%lld", PATH_ROOM, places->etcd_data, aside,
+    (void)snprintf(from, sizeof(from), "%.*s/member", PATH_ROOM, paths->etcd_data);
+    (void)snprintf(to, sizeof(to), "%.*s/%s%lld", PATH_ROOM, paths->etcd_data, aside_prefix,
                    (long long)(clock_wall().ms / 1000));
     if (rename(from, to) != 0)
         return err_errno(err, errno, "could not rename %s", from);
     log_debug("etcd-member: renamed %s to %s", from, to);
-    remove_oldest(places->etcd_data, to);
-    return sync_dir(places->etcd_data, err);
+    remove_oldest(paths->etcd_data, to);
+    return sync_dir(paths->etcd_data, err);
 }
 
 enum err_code member_disk_give_up(const struct config *config, struct err *err)
 {
-    struct places places;
+    struct paths paths;
     char path[LIMIT_PATH];
-    find_places(config, &places);
-    (void)snprintf(path, sizeof(path), "%.*s/member", PATH_ROOM, places.etcd_data);
-    enum err_code code = may_exist(path) ? set_aside(&places, err) : ERR_OK;
-    return code == ERR_OK ? forget_marks(&places, err) : code;
+    find_paths(config, &paths);
+    (void)snprintf(path, sizeof(path), "%.*s/member", PATH_ROOM, paths.etcd_data);
+    enum err_code code = may_exist(path) ? set_aside(&paths, err) : ERR_OK;
+    return code == ERR_OK ? remove_markers(&paths, err) : code;
 }
 
-/* --- in the pool --- */
+/* --- thread pool jobs --- */
 
 static void job_work(void *arg)
 {
@@ -325,16 +331,16 @@ static void job_work(void *arg)
     case MEMBER_DISK_SCAN:
         break;
     case MEMBER_DISK_MARK:
-        (void)write_marks(&job->places, &job->mark, &job->err);
+        (void)write_markers(&job->paths, &job->marker, &job->err);
         break;
     case MEMBER_DISK_FORGET:
-        (void)forget_marks(&job->places, &job->err);
+        (void)remove_markers(&job->paths, &job->err);
         break;
     case MEMBER_DISK_SET_ASIDE:
-        (void)set_aside(&job->places, &job->err);
+        (void)set_aside(&job->paths, &job->err);
         break;
     }
-    scan(&job->places, &job->facts);
+    scan(&job->paths, &job->facts);
 }
 
 static void job_done(void *arg)
@@ -351,16 +357,16 @@ static void job_done(void *arg)
 }
 
 void member_disk_run(struct member_disk *disk, enum member_disk_job kind,
-                     const struct member_mark *mark)
+                     const struct member_mark *marker)
 {
     if (disk->work != NULL)
         return;
     struct job *job = mem_struct(struct job);
     job->kind = kind;
-    if (mark != NULL)
-        job->mark = *mark;
+    if (marker != NULL)
+        job->marker = *marker;
     job->owner = disk;
-    find_places(disk->config, &job->places);
+    find_paths(disk->config, &job->paths);
     disk->work = loop_work(disk->loop, job_work, job_done, free, job);
 }
 

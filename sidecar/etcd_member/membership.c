@@ -1,4 +1,4 @@
-/* The small cycle: observe, decide, act, show. */
+/* The etcd member's cycle: observe, decide, act, and publish the status. */
 #include "sidecar/etcd_member/membership_internal.h"
 
 #include <stdio.h>
@@ -10,16 +10,16 @@
 #include "base/mem.h"
 
 enum {
-    QUICK_MS = 120,    /* between cycles while something is going on */
-    WAITING_MS = 1000, /* while waiting for others or a person */
-    SLACK_MS = 350,    /* a calm cycle may wait so long for another wake-up */
-    HURRY_MS = 30000,  /* so long after the last change things may still be moving */
-    RESIGN_MS = 1000,  /* at most so long a stop waits for raft leadership to move */
+    QUICK_MS = 120,    /* cycle interval during a change */
+    WAITING_MS = 1000, /* cycle interval while waiting for other members or an administrator */
+    SLACK_MS = 350,    /* an idle cycle may be delayed this long to share a wake-up */
+    URGENT_MS = 30000, /* how long the short interval is used after the last change */
+    RESIGN_MS = 1000,  /* how long a stop waits for raft leadership to move */
 };
 
-/* --- show --- */
+/* --- publishing the status --- */
 
-static void show_formation(struct membership *membership)
+static void publish_peer_status(struct membership *membership)
 {
     const struct member_view *view = &membership->view;
     const struct member_peer *us = &view->peers[view->self];
@@ -39,7 +39,10 @@ static int count_voters(const struct member_view *view)
     return voters;
 }
 
-/* Who has been heard to be a witness has no Postgres, whether it answers now or not. */
+/*
+ * Returns the first peer that reports PGDATA or, without `with_data`, that does not respond. A peer
+ * that was once seen to be a witness is skipped, because it has no PostgreSQL.
+ */
 static const char *first_peer(const struct member_view *view, bool with_data)
 {
     for (size_t at = 0; at < view->n; at++) {
@@ -52,24 +55,25 @@ static const char *first_peer(const struct member_view *view, bool with_data)
     return "";
 }
 
-static void show(struct membership *membership)
+static void publish_status(struct membership *membership)
 {
     const struct member_view *view = &membership->view;
     const struct member_decision *decision = &membership->decision;
     struct etcd_member_status *shown = &membership->shown;
     bool voter = view->peers[view->self].word.voter;
-    const char *trouble = decision->trouble ? decision->reason : "";
+    const char *warning = decision->trouble ? decision->reason : "";
     if (voter != shown->voter)
         log_info("etcd-member: this member %s",
                  voter ? "is a voter" : "is no longer a voter in a quorum");
     if (!decision->trouble && voter && decision->action == MEMBER_WAIT && !act_busy(membership))
-        membership->last_trouble[0] = '\0'; /* when it comes back it is news again */
+        membership->last_trouble[0] = '\0'; /* Log the warning again if it recurs. */
     bool secure = view->tls.negotiates && member_tls_is_complete(view);
-    bool news = voter != shown->voter || secure != shown->secure ||
-                decision->trouble != (shown->trouble != NULL) ||
-                view->me.no_space != shown->no_space || strcmp(trouble, membership->trouble) != 0;
-    (void)text_copy(membership->trouble, sizeof(membership->trouble), trouble);
-    show_formation(membership);
+    bool changed = voter != shown->voter || secure != shown->secure ||
+                   decision->trouble != (shown->trouble != NULL) ||
+                   view->me.no_space != shown->no_space ||
+                   strcmp(warning, membership->trouble) != 0;
+    (void)text_copy(membership->trouble, sizeof(membership->trouble), warning);
+    publish_peer_status(membership);
     *shown = (struct etcd_member_status){
         .voter = voter,
         .formation = membership->formation,
@@ -83,7 +87,7 @@ static void show(struct membership *membership)
             view->tls.listens == MEMBER_LISTENS_BOTH || view->tls.listens == MEMBER_LISTENS_TLS,
         .secure = secure,
     };
-    if (news)
+    if (changed)
         membership->spec.changed(membership->spec.arg);
 }
 
@@ -94,43 +98,43 @@ const struct etcd_member_status *membership_status(const struct membership *memb
 
 /* --- the cycle --- */
 
-static bool is_news(char *last, const char *words)
+static bool update_if_changed(char *last, const char *text)
 {
-    if (strcmp(last, words) == 0)
+    if (strcmp(last, text) == 0)
         return false;
-    (void)text_copy(last, LIMIT_REASON, words);
+    (void)text_copy(last, LIMIT_REASON, text);
     return true;
 }
 
-/* Actions and troubles are news once; an action again after one that succeeded (act.c). */
-static void note_decision(struct membership *membership)
+/* Logs each action and each warning once. A successful operation resets this (act.c). */
+static void log_decision(struct membership *membership)
 {
     const struct member_decision *decision = &membership->decision;
     bool acts = decision->action != MEMBER_WAIT;
     bool same_rule = membership->last_rule == decision->rule;
-    bool goes_on = same_rule && membership->was_trouble;
+    bool already_warned = same_rule && membership->was_trouble;
     membership->last_rule = decision->rule;
     membership->was_trouble = decision->trouble;
     if (acts || !same_rule)
-        membership->hurry_until = mono_add(membership->view.now, HURRY_MS);
+        membership->hurry_until = mono_add(membership->view.now, URGENT_MS);
     const struct log_fields fields = { .rule = decision->rule,
                                        .action = member_action_name(decision->action) };
-    if (acts && is_news(membership->last_act, decision->reason))
+    if (acts && update_if_changed(membership->last_act, decision->reason))
         log_with(LOG_LEVEL_INFO, fields, "etcd-member: %s: %s (action: %s)", fields.rule,
                  decision->reason, fields.action);
     if (!decision->trouble)
         return;
-    /* A number in the words that counts on is no news. */
-    if (is_news(membership->last_trouble, decision->reason) && !goes_on)
+    /* Do not repeat a warning whose text differs only in a growing number. */
+    if (update_if_changed(membership->last_trouble, decision->reason) && !already_warned)
         log_with(LOG_LEVEL_WARN, fields, "etcd-member: %s: %s", fields.rule, decision->reason);
 }
 
-/* Not yet what it shall be, or somebody else is not. */
-static bool is_unsettled(const struct membership *membership)
+/* This member or the cluster has not reached its steady state yet. */
+static bool is_changing(const struct membership *membership)
 {
     const struct member_view *view = &membership->view;
-    bool leaves = membership->stop_asked.ms != MONO_NEVER.ms;
-    if (!view->peers[view->self].word.voter || leaves || observe_somebody_asks(membership) ||
+    bool stopping = membership->stop_asked.ms != MONO_NEVER.ms;
+    if (!view->peers[view->self].word.voter || stopping || observe_somebody_asks(membership) ||
         view->me.no_space)
         return true;
     for (size_t at = 0; at < view->list.n; at++) {
@@ -140,7 +144,7 @@ static bool is_unsettled(const struct membership *membership)
     return view->list.n < view->n || !view->list.fresh;
 }
 
-/* The order to join the others has been carried out: nothing of the former cluster is here. */
+/* A request to join the others is complete once no data or marker of the former cluster is left. */
 static void end_recovery(struct membership *membership)
 {
     struct member_view *view = &membership->view;
@@ -150,14 +154,14 @@ static void end_recovery(struct membership *membership)
         membership->recovery.order = view->order = MEMBER_ORDER_NONE;
 }
 
-static int64_t pace(const struct membership *membership)
+static int64_t cycle_interval_ms(const struct membership *membership)
 {
-    bool hurry = mono_before(membership->view.now, membership->hurry_until);
+    bool urgent = mono_before(membership->view.now, membership->hurry_until);
     if (act_busy(membership))
         return QUICK_MS;
-    if (!is_unsettled(membership))
+    if (!is_changing(membership))
         return MEMBERSHIP_CALM_MS;
-    return hurry ? QUICK_MS : WAITING_MS;
+    return urgent ? QUICK_MS : WAITING_MS;
 }
 
 static void cycle(void *arg)
@@ -168,11 +172,11 @@ static void cycle(void *arg)
     end_recovery(membership);
     membership_agree(membership);
     membership->decision = member_decide(&membership->view);
-    note_decision(membership);
+    log_decision(membership);
     act_begin(membership);
-    membership->pace_ms = pace(membership);
+    membership->pace_ms = cycle_interval_ms(membership);
     observe_ask(membership, membership->pace_ms);
-    show(membership);
+    publish_status(membership);
     source_arm_loosely(membership->timer, membership->pace_ms,
                        membership->pace_ms == MEMBERSHIP_CALM_MS ? SLACK_MS : 0);
 }
@@ -187,14 +191,17 @@ static void begin_to_stop(struct membership *membership, struct mono now)
     membership_soon(membership);
 }
 
-/* Who rolls out a witness asks nobody whether a data node is down. What the others said last may be older than
- * the order: first they are heard once more. That no quorum is seen may be an election: it has to last. */
-static bool stays(struct membership *membership, struct mono now)
+/*
+ * Delays a shutdown while the quorum needs this member's vote, because a witness can be restarted
+ * while a data node is down. The peers' last reports may predate the stop request, so they are
+ * polled once more. A missing quorum may be just an election, so it has to persist.
+ */
+static bool must_delay_stop(struct membership *membership, struct mono now)
 {
-    int64_t patience_ms = membership->spec.config->managed.stop_patience_s * 1000;
+    int64_t timeout_ms = membership->spec.config->managed.stop_patience_s * 1000;
     begin_to_stop(membership, now);
     int64_t for_ms = mono_diff(now, membership->stop_asked);
-    if (for_ms >= patience_ms)
+    if (for_ms >= timeout_ms)
         return false;
     if (for_ms <= MEMBER_ANSWER_MS)
         return true;
@@ -204,7 +211,7 @@ static bool stays(struct membership *membership, struct mono now)
         if (!membership->stop_said)
             log_warn(
                 "etcd-member: delaying shutdown because etcd would lose its quorum; waiting for another voter for up to %d s",
-                (int)(patience_ms / 1000));
+                (int)(timeout_ms / 1000));
         membership->stop_said = true;
     }
     return vote != MEMBER_VOTE_SPARE && mono_diff(now, membership->needed_at) < MEMBER_UNHEARD_MS;
@@ -213,7 +220,7 @@ static bool stays(struct membership *membership, struct mono now)
 bool membership_stop(struct membership *membership)
 {
     struct mono now = loop_now(membership->spec.loop);
-    if (!membership->stopping && stays(membership, now))
+    if (!membership->stopping && must_delay_stop(membership, now))
         return false;
     if (!membership->stopping) {
         membership->stopping = true;
@@ -242,7 +249,7 @@ void membership_set_tls(struct membership *membership, struct etcd_member_tls tl
     membership->tls = tls;
 }
 
-/* --- life --- */
+/* --- creation and destruction --- */
 
 struct membership *membership_new(const struct etcd_member_spec *spec)
 {
@@ -251,7 +258,7 @@ struct membership *membership_new(const struct etcd_member_spec *spec)
     membership->soon = loop_defer(spec->loop, cycle, membership);
     membership->timer = loop_timer(spec->loop, cycle, membership);
     membership->began = loop_now(spec->loop);
-    membership->hurry_until = mono_add(membership->began, HURRY_MS);
+    membership->hurry_until = mono_add(membership->began, URGENT_MS);
     membership->pace_ms = QUICK_MS;
     membership->recovery.founding_since = MONO_NEVER;
     membership->stop_asked = MONO_NEVER;
@@ -269,7 +276,7 @@ struct membership *membership_new(const struct etcd_member_spec *spec)
         .arg = membership,
     });
     etcd_on_sign(spec->etcd, observe_sign, membership);
-    show_formation(membership);
+    publish_peer_status(membership);
     membership->shown.formation = membership->formation;
     membership->shown.with_data = "";
     membership->shown.unsaid = first_peer(&membership->view, false);

@@ -1,6 +1,8 @@
 #pragma once
-/* The inside of the membership: what was seen (observe.c), the cycle (membership.c), what is done
- * (act.c). Private to this folder. */
+/*
+ * State shared by observation (observe.c), the cycle (membership.c) and the actions (act.c).
+ * Private to this directory.
+ */
 #include "base/instant.h"
 #include "etcd/etcd.h"
 #include "etcd/members.h"
@@ -13,33 +15,37 @@
 #include "sidecar/etcd_member/member_disk.h"
 #include "sidecar/etcd_member/membership.h"
 
-enum { MEMBERSHIP_CALM_MS = 2000 }; /* pace of the cycle while nothing is going on */
+enum { MEMBERSHIP_CALM_MS = 2000 }; /* cycle interval while nothing changes */
 
-/* A question to another member's sidecar, and to the endpoint of its etcd. */
+/* The polling state for another member's sidecar and its etcd endpoint. */
 struct peer_watch {
     struct membership *owner;
-    size_t index; /* among the configured */
+    size_t index; /* index among the configured members */
     char url[LIMIT_URL + 16];
     int endpoint; /* of its etcd */
     struct http_call *call;
     struct mono asked;
-    struct mono heard; /* MONO_NEVER: never */
-    int chances;       /* left to say what it has, before we go on without its word */
+    struct mono heard; /* when the last valid status was requested; MONO_NEVER: never */
+    int chances;       /* responses left to report a valid status before we proceed without one */
     struct member_word word;
     struct etcd_call *status;
     struct mono status_asked;
-    struct mono status_at; /* answered well; MONO_NEVER: never */
-    uint64_t id;           /* as the answer says */
+    struct mono status_at; /* last successful status response; MONO_NEVER: none */
+    uint64_t id;           /* member ID in that response */
     int64_t db_bytes;
     int64_t db_used_bytes;
-    struct mono shrunk_at; /* defragmented for want of space, ourselves: handed on to be */
+    /*
+     * When it was last defragmented under NOSPACE. For this member: when leadership was moved for
+     * it.
+     */
+    struct mono shrunk_at;
 };
 
-/* Whom our etcd hears (E3), counted since somebody asks. */
+/* When our etcd last heard from each peer (E3). Tracked only while a member asks to join. */
 struct heard_watch {
     struct http_call *call;
     struct mono asked;
-    struct mono sampled; /* when the last answer was asked for */
+    struct mono sampled; /* when the last successful sample was requested */
     size_t n;
     struct {
         struct heard_sample sample;
@@ -54,16 +60,16 @@ struct listens_watch {
     struct http_call *call;
     struct mono next;
     struct mono asked;
-    int refusals; /* of plaintext, each right after a success with TLS */
+    int refusals; /* plaintext requests refused right after a success with TLS */
 };
 
-/* An operation on etcd under way: one at a time. */
+/* The etcd operation in progress. There is one at a time. */
 struct operation {
-    enum member_action action; /* WAIT: none */
+    enum member_action action; /* MEMBER_WAIT: none */
     struct etcd_call *call;
     uint64_t target;
     struct mono pause_until;
-    enum member_action failed; /* of the last one; WAIT: it succeeded */
+    enum member_action failed; /* the last action, if it failed; else MEMBER_WAIT */
 };
 
 struct membership {
@@ -74,7 +80,7 @@ struct membership {
     struct source *soon;
     struct mono hurry_until;
     struct mono began;
-    int64_t pace_ms; /* of the cycle, and of the questions */
+    int64_t pace_ms; /* interval of the cycle and of polling */
     uint64_t child_changes;
     struct mono scanned;
     bool scan_wanted;
@@ -87,23 +93,23 @@ struct membership {
     struct {
         struct etcd_call *call;
         struct mono asked;
-        bool wanted;               /* something points to trouble */
-        bool calm;                 /* nothing did when it was asked last */
+        bool wanted;               /* there are signs of a problem, so poll soon */
+        bool calm;                 /* there were no such signs at the last poll */
         struct mono answered;      /* MONO_NEVER: never */
-        struct mono failing_since; /* MONO_NEVER: it does not */
+        struct mono failing_since; /* MONO_NEVER: not failing */
         struct mono silent_since;
-        uint64_t changes; /* of the child that was asked */
+        uint64_t changes; /* etcd_child_changes() at the last poll */
         struct mono leaderless_since;
         struct etcd_status_result is;
     } status;
     struct {
         struct etcd_call *call;
         struct mono asked;
-        struct mono sent;  /* of the one that is known */
-        bool wanted;       /* something changed: ask again */
-        bool linearizable; /* the one under way */
+        struct mono sent;  /* when the cached list was requested */
+        bool wanted;       /* something changed, so read the list again */
+        bool linearizable; /* the request in progress is linearizable */
         bool known;
-        int chances; /* as of a peer */
+        int chances; /* failed reads left before we proceed without the list */
         bool is_quorum;
         uint64_t cluster_id;
         size_t n;
@@ -118,12 +124,12 @@ struct membership {
     struct mono defragged_at;
     struct {
         enum member_order order;
-        int64_t generation;         /* of the quorum that is to be made anew */
-        struct mono founding_since; /* when it was ordered; MONO_NEVER: it was not */
-        bool agreed;                /* nobody who answered had the same order before */
+        int64_t generation;         /* generation of the quorum that is to be rebuilt */
+        struct mono founding_since; /* when the rebuild was requested; MONO_NEVER: it was not */
+        bool agreed;                /* the peers were checked for a competing request */
     } recovery;
     bool postgres_leader_here;
-    struct mono stop_asked, needed_at; /* MONO_NEVER: it was not asked to stop */
+    struct mono stop_asked, needed_at; /* MONO_NEVER: no stop was requested */
     bool stop_said, stopping;
     struct mono stop_since;
 
@@ -132,15 +138,16 @@ struct membership {
     char last_act[LIMIT_REASON];
     char last_trouble[LIMIT_REASON];
     const char *last_rule;
-    bool was_trouble; /* the decision before: one rule may begin as no trouble and become one */
+    /* The previous decision was a warning. A rule can begin without a warning and add one later. */
+    bool was_trouble;
 
-    /* What etcd_member_status shows: never freed, so that a borrower sees the newest. */
+    /* The result of etcd_member_status. It is updated in place, so borrowers see the latest. */
     struct etcd_member_status shown;
     char formation[FORMATION_MAX + 1];
     char trouble[LIMIT_REASON];
 };
 
-/* The cycle in the next turn of the loop. */
+/* Schedules the cycle for the next iteration of the event loop. */
 static inline void membership_soon(void *arg)
 {
     struct membership *membership = arg;
@@ -148,24 +155,31 @@ static inline void membership_soon(void *arg)
 }
 
 /* observe.c */
-/* What etcd_on_sign calls. */
+/* The callback for etcd_on_sign: the etcd client has seen a sign of a problem. */
 void observe_sign(void *arg);
 void observe_init(struct membership *membership);
 void observe_done(struct membership *membership);
-/* Asks what is due when the cycle runs every `pace_ms`. */
+/* Sends the requests that are due, given that the cycle runs every `pace_ms`. */
 void observe_ask(struct membership *membership, int64_t pace_ms);
 void observe_fill(struct membership *membership, struct member_view *view);
-void observe_anew(struct membership *membership); /* what the others said does not count (E4) */
+/* Polls all peers again; a rebuild waits for their new responses (E4). */
+void observe_anew(struct membership *membership);
 bool observe_somebody_asks(const struct membership *membership);
-/* recover.c: gives the order to make a new quorum up where others have one, or make one (E4); each cycle. */
+/*
+ * recover.c: cancels a rebuild request if other members have a quorum or are rebuilding one (E4).
+ * Called in each cycle.
+ */
 void membership_agree(struct membership *membership);
 /* listens.c */
-/* How etcd is to be started now; it is taken as started. */
+/* Chooses the protocols for the next start of etcd, and assumes that it is started with them. */
 enum member_listens listens_choose(struct membership *membership);
 void listens_ask(struct membership *membership);
 void listens_fill(const struct membership *membership, struct member_view *view);
 /* act.c */
 void act_begin(struct membership *membership);
 bool act_busy(const struct membership *membership);
-/* Moves raft leadership to the first fit voter, without more ado (the node stops). */
+/*
+ * For a shutdown: moves raft leadership to a healthy voter, preferably a witness. Returns false if
+ * this member is not the raft leader or there is no such voter.
+ */
 bool act_resign(struct membership *membership);

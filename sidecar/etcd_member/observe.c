@@ -1,4 +1,4 @@
-/* What is seen of etcd, of the other sidecars and of the disk. */
+/* Observes etcd, the other sidecars and the disk, and fills in the view. */
 #include <stdio.h>
 #include <string.h>
 
@@ -8,29 +8,29 @@
 #include "sidecar/etcd_member/membership_internal.h"
 
 enum {
-    ASK_MS = 1000,           /* how long one question may take */
-    SOON_MS = 30,            /* what is known to have changed is asked for so soon */
-    FAILING_MS = 2500,       /* so long without an answer etcd counts as silent */
-    SIGN_MS = 500,           /* between questions while something points to trouble */
-    STATUS_CALM_MS = 60000,  /* etcd_on_sign tells before */
-    STATUS_FILLED_MS = 5000, /* … but not of a database that fills up */
-    LIST_CALM_MS = 60000,
-    PEER_CALM_MS = 2000,
+    REQUEST_MS = 1000,       /* timeout of one request */
+    SOON_MS = 30,            /* poll interval after a known change */
+    FAILING_MS = 2500,       /* etcd counts as unresponsive after this long */
+    SUSPECT_MS = 500,        /* poll interval while there are signs of a problem */
+    STATUS_IDLE_MS = 60000,  /* can be long, because etcd_on_sign reports problems */
+    STATUS_FILLED_MS = 5000, /* etcd_on_sign does not report a database that fills up */
+    LIST_IDLE_MS = 60000,
+    PEER_IDLE_MS = 2000,
     HEARD_MS = 1000,
-    SIZES_MS = 60000, /* of the others' databases */
+    SIZES_MS = 60000, /* poll interval for the other members' database sizes */
     SIZES_QUICK_MS = 2000,
     SCAN_MS = 2000,
     SCAN_PGDATA_MS = 5000,
-    LIST_FRESH_MS = 3000, /* beyond the time until the next one is due */
-    FOUNDING_MS = 60000,  /* so long after the order a new quorum may be about to be there */
+    LIST_FRESH_MS = 3000, /* the list stays current this long after the next read is due */
+    REBUILD_MS = 60000,   /* a requested rebuild is advertised for up to this long */
     SAMPLES_MAX = 1024,   /* etcd keeps the counters of removed members until it restarts */
-    CHANCES = 5,          /* who is just starting knows its disk after so many answers */
+    POLL_ATTEMPTS = 5,    /* a starting sidecar has scanned its disk after this many responses */
 };
 
-/* Between questions; `pace_ms` is short while something is going on. */
-static int64_t every(int64_t calm_ms, int64_t pace_ms)
+/* Returns the interval between requests. `pace_ms` is short during a change. */
+static int64_t poll_interval_ms(int64_t idle_ms, int64_t pace_ms)
 {
-    return pace_ms < MEMBERSHIP_CALM_MS ? pace_ms : calm_ms;
+    return pace_ms < MEMBERSHIP_CALM_MS ? pace_ms : idle_ms;
 }
 
 static bool is_due(struct mono last, struct mono now, int64_t every_ms)
@@ -45,9 +45,12 @@ static struct mono now_of(const struct membership *membership)
 
 /* --- our own etcd --- */
 
-/* Requests go to our own member when it begins to serve, and come back to it in a calm moment: what
- * ails it then shows at once (etcd_on_sign). */
-static void prefer_ours(struct membership *membership, const struct etcd_status_result *result)
+/*
+ * Sends requests to the local member when it begins to serve, and returns to it when there is no
+ * sign of a problem. Its failures are then noticed at once (etcd_on_sign).
+ */
+static void prefer_local_endpoint(struct membership *membership,
+                                  const struct etcd_status_result *result)
 {
     const struct etcd_status_result *before = &membership->status.is;
     bool served =
@@ -64,11 +67,11 @@ static void note_status(struct membership *membership, const struct etcd_status_
     bool first = membership->status.answered.ms == INT64_MAX;
     if (before->leader != result->leader || before->learner != result->learner)
         membership->list.wanted = true;
-    if (first) /* what is known of members may come from another quorum than ours */
+    if (first) /* the cached list may come from another quorum than ours */
         membership->list.is_quorum = false;
     if (result->leader == 0 && (before->leader != 0 || first))
         membership->status.leaderless_since = now;
-    prefer_ours(membership, result);
+    prefer_local_endpoint(membership, result);
     membership->status.is = *result;
     membership->status.answered = now;
     membership->status.failing_since = MONO_NEVER;
@@ -82,8 +85,8 @@ static void forget_status(struct membership *membership)
     membership->status.silent_since = now_of(membership);
 }
 
-/* One late answer is no news on a machine under load. */
-static void note_silence(struct membership *membership, const char *why)
+/* A single late response is normal on a loaded machine, so failures must persist. */
+static void note_status_failure(struct membership *membership, const char *why)
 {
     if (membership->status.answered.ms == INT64_MAX)
         return;
@@ -101,7 +104,7 @@ static void on_status(void *arg, const struct etcd_status_result *result)
     if (result->outcome.code == ERR_OK)
         note_status(membership, result);
     else
-        note_silence(membership, result->outcome.error);
+        note_status_failure(membership, result->outcome.error);
     membership->status.call = etcd_call_free(membership->status.call);
     membership_soon(membership);
 }
@@ -109,10 +112,10 @@ static void on_status(void *arg, const struct etcd_status_result *result)
 static int64_t status_every_ms(const struct membership *membership, int64_t pace_ms)
 {
     bool filled = membership->status.is.db_bytes > ETCD_QUOTA_BYTES / 2;
-    int64_t every_ms = every(filled ? STATUS_FILLED_MS : STATUS_CALM_MS, pace_ms);
+    int64_t every_ms = poll_interval_ms(filled ? STATUS_FILLED_MS : STATUS_IDLE_MS, pace_ms);
     if (membership->status.failing_since.ms != INT64_MAX)
         return SOON_MS;
-    return membership->status.wanted && every_ms > SIGN_MS ? SIGN_MS : every_ms;
+    return membership->status.wanted && every_ms > SUSPECT_MS ? SUSPECT_MS : every_ms;
 }
 
 void observe_sign(void *arg)
@@ -122,7 +125,7 @@ void observe_sign(void *arg)
     membership_soon(membership);
 }
 
-static void ask_status(struct membership *membership, int64_t pace_ms)
+static void poll_status(struct membership *membership, int64_t pace_ms)
 {
     struct mono now = now_of(membership);
     uint64_t changes = etcd_child_changes(membership->child);
@@ -139,7 +142,7 @@ static void ask_status(struct membership *membership, int64_t pace_ms)
     membership->status.calm = !membership->status.wanted;
     membership->status.wanted = false;
     membership->status.call =
-        etcd_status(membership->spec.etcd, (struct etcd_how){ ASK_MS, membership->endpoint },
+        etcd_status(membership->spec.etcd, (struct etcd_how){ REQUEST_MS, membership->endpoint },
                     on_status, membership);
 }
 
@@ -162,58 +165,63 @@ static void on_list(void *arg, const struct etcd_members_result *result)
     membership_soon(membership);
 }
 
-/* Linearizable: a quorum says it. Ourselves where we can; who has no member yet asks any other. */
-static void ask_list(struct membership *membership, int64_t pace_ms)
+/*
+ * The read is linearizable, so a quorum confirms it. It goes to the local member if that is a
+ * responding voter, and otherwise to any member.
+ */
+static void poll_member_list(struct membership *membership, int64_t pace_ms)
 {
     struct mono now = now_of(membership);
     bool ours = membership->status.answered.ms != INT64_MAX && !membership->status.is.learner;
-    int64_t every_ms = membership->list.wanted ? SOON_MS : every(LIST_CALM_MS, pace_ms);
+    int64_t every_ms = membership->list.wanted ? SOON_MS : poll_interval_ms(LIST_IDLE_MS, pace_ms);
     if (membership->list.call != NULL || !is_due(membership->list.asked, now, every_ms))
         return;
     membership->list.asked = now;
     membership->list.wanted = false;
     membership->list.linearizable = true;
-    membership->list.call = etcd_member_list(
-        membership->spec.etcd, true,
-        (struct etcd_how){ ASK_MS, ours ? membership->endpoint : ETCD_ANY }, on_list, membership);
+    membership->list.call =
+        etcd_member_list(membership->spec.etcd, true,
+                         (struct etcd_how){ REQUEST_MS, ours ? membership->endpoint : ETCD_ANY },
+                         on_list, membership);
 }
 
 /* --- the other sidecars --- */
 
-static void on_word(void *arg, const struct http_result *result)
+static void on_peer_status(void *arg, const struct http_result *result)
 {
     struct peer_watch *peer = arg;
     struct membership *membership = peer->owner;
     const char *name = membership->view.peers[peer->index].name;
     struct err err;
-    struct member_word word;
+    struct member_word status;
     if (result->code != ERR_OK) {
-        membership->status.wanted = true; /* its node may be gone, and the quorum with it */
+        membership->status.wanted = true; /* Its node may be gone, and the quorum with it. */
         peer->chances = 0;
         log_debug("etcd-member: %s's sidecar: %s", name, result->error);
-    } else if (formation_parse(result->body, result->body_len, name, &word, &err) != ERR_OK) {
+    } else if (formation_parse(result->body, result->body_len, name, &status, &err) != ERR_OK) {
         peer->chances -= peer->chances > 0;
         log_debug("etcd-member: %s's sidecar: %s", name, err.text);
     } else {
         peer->heard = peer->asked;
         peer->chances = 0;
-        peer->word = word;
+        peer->word = status;
     }
-    peer->call = http_call_free(peer->call); /* the body goes with it */
+    peer->call = http_call_free(peer->call); /* this also frees the body */
     membership_soon(membership);
 }
 
-static void ask_word(struct membership *membership, struct peer_watch *peer, int64_t pace_ms)
+static void poll_peer_status(struct membership *membership, struct peer_watch *peer,
+                             int64_t pace_ms)
 {
     struct mono now = now_of(membership);
-    if (peer->call != NULL || !is_due(peer->asked, now, every(PEER_CALM_MS, pace_ms)))
+    if (peer->call != NULL || !is_due(peer->asked, now, poll_interval_ms(PEER_IDLE_MS, pace_ms)))
         return;
     peer->asked = now;
-    peer->call =
-        http_start(membership->spec.http,
-                   &(struct http_request){
-                       .url = peer->url, .timeout_ms = ASK_MS, .tls = membership->spec.peer_tls },
-                   on_word, peer);
+    peer->call = http_start(membership->spec.http,
+                            &(struct http_request){ .url = peer->url,
+                                                    .timeout_ms = REQUEST_MS,
+                                                    .tls = membership->spec.peer_tls },
+                            on_peer_status, peer);
 }
 
 static void on_size(void *arg, const struct etcd_status_result *result)
@@ -231,22 +239,23 @@ static void on_size(void *arg, const struct etcd_status_result *result)
     membership_soon(peer->owner);
 }
 
-static bool leads(const struct membership *membership)
+static bool is_raft_leader(const struct membership *membership)
 {
     return membership->status.answered.ms != INT64_MAX && membership->status.is.leader != 0 &&
            membership->status.is.leader == membership->status.is.outcome.header.member_id;
 }
 
-/* E5: only beside the raft leader, seldom unless space is short. */
-static void ask_sizes(struct membership *membership, struct peer_watch *peer)
+/* E5: only the raft leader's sidecar polls the sizes, and rarely unless space is short. */
+static void poll_db_size(struct membership *membership, struct peer_watch *peer)
 {
     struct mono now = now_of(membership);
     int64_t every_ms = membership->shown.no_space ? SIZES_QUICK_MS : SIZES_MS;
-    if (!leads(membership) || peer->status != NULL || !is_due(peer->status_asked, now, every_ms))
+    if (!is_raft_leader(membership) || peer->status != NULL ||
+        !is_due(peer->status_asked, now, every_ms))
         return;
     peer->status_asked = now;
-    peer->status = etcd_status(membership->spec.etcd, (struct etcd_how){ ASK_MS, peer->endpoint },
-                               on_size, peer);
+    peer->status = etcd_status(membership->spec.etcd,
+                               (struct etcd_how){ REQUEST_MS, peer->endpoint }, on_size, peer);
 }
 
 bool observe_somebody_asks(const struct membership *membership)
@@ -259,7 +268,7 @@ bool observe_somebody_asks(const struct membership *membership)
     return false;
 }
 
-/* --- whom our etcd hears (E3) --- */
+/* --- traffic from peers (E3) --- */
 
 static void note_sample(struct heard_watch *heard, const struct heard_sample *sample,
                         struct mono now)
@@ -278,7 +287,7 @@ static void note_sample(struct heard_watch *heard, const struct heard_sample *sa
     heard->seen[heard->n++].at = now;
 }
 
-/* A listed member of which the metrics say nothing was never heard: from now on it counts. */
+/* For a listed member that is absent from the metrics, the silence is counted from now. */
 static void note_unheard(struct membership *membership, struct mono now)
 {
     for (size_t at = 0; at < membership->list.n; at++) {
@@ -299,8 +308,10 @@ static bool is_listed(const struct membership *membership, uint64_t id)
     return false;
 }
 
-/* Bytes are counted on, so that a sample that was missed hides nothing; until the next one nothing is
- * known of the time since. */
+/*
+ * The byte counters are cumulative, so a missed sample hides no traffic. Nothing is known about the
+ * time since the last sample.
+ */
 static void on_metrics(void *arg, const struct http_result *result)
 {
     struct membership *membership = arg;
@@ -308,7 +319,7 @@ static void on_metrics(void *arg, const struct http_result *result)
     struct heard_sample samples[SAMPLES_MAX];
     bool answered = result->code == ERR_OK && result->status == 200;
     size_t n = answered ? heard_parse(result->body, samples, SAMPLES_MAX) : 0;
-    if (answered && n < SAMPLES_MAX) { /* a member that did not fit would seem silent */
+    if (answered && n < SAMPLES_MAX) { /* a truncated list would make a member seem silent */
         heard->sampled = heard->asked;
         for (size_t at = 0; at < n; at++)
             if (is_listed(membership, samples[at].id))
@@ -319,7 +330,7 @@ static void on_metrics(void *arg, const struct http_result *result)
     membership_soon(membership);
 }
 
-static void ask_heard(struct membership *membership)
+static void poll_peer_traffic(struct membership *membership)
 {
     struct mono now = now_of(membership);
     struct heard_watch *heard = &membership->heard;
@@ -337,21 +348,23 @@ static void ask_heard(struct membership *membership)
     heard->call =
         http_start(membership->spec.http,
                    &(struct http_request){
-                       .url = url, .timeout_ms = ASK_MS, .tls = membership->spec.etcd_tls },
+                       .url = url, .timeout_ms = REQUEST_MS, .tls = membership->spec.etcd_tls },
                    on_metrics, membership);
 }
 
 /* --- the disk --- */
 
-/* PGDATA comes after etcd's data: initdb and clones are made while etcd runs. Who asks later (E4) is to
- * be told of it. */
+/*
+ * PGDATA appears after etcd's data, because initdb and clones run while etcd does. Scanning
+ * continues until then, so that later status reports include it (E4).
+ */
 static bool pgdata_awaited(const struct membership *membership)
 {
     const struct member_disk_facts *facts = member_disk_facts(membership->disk);
     return membership->spec.config->postgresql.data_dir != NULL && facts != NULL && !facts->pgdata;
 }
 
-static void ask_disk(struct membership *membership)
+static void poll_disk(struct membership *membership)
 {
     struct mono now = now_of(membership);
     uint64_t changes = etcd_child_changes(membership->child);
@@ -360,12 +373,12 @@ static void ask_disk(struct membership *membership)
         membership->scan_wanted = true;
     }
     bool down = !membership->view.guard.alive;
-    bool marks_due =
+    bool markers_due =
         !down && membership->status.answered.ms != INT64_MAX && !membership->view.marks_complete;
-    bool troubled =
-        membership->view.disk_trouble[0] != '\0'; /* what failed is tried again after it */
+    bool has_error =
+        membership->view.disk_trouble[0] != '\0'; /* A new scan lets a failed job be retried. */
     bool due = membership->scan_wanted ||
-               ((down || marks_due || troubled) && is_due(membership->scanned, now, SCAN_MS)) ||
+               ((down || markers_due || has_error) && is_due(membership->scanned, now, SCAN_MS)) ||
                (pgdata_awaited(membership) && is_due(membership->scanned, now, SCAN_PGDATA_MS));
     if (!due || member_disk_busy(membership->disk))
         return;
@@ -376,23 +389,25 @@ static void ask_disk(struct membership *membership)
 
 void observe_ask(struct membership *membership, int64_t pace_ms)
 {
-    ask_disk(membership);
-    ask_status(membership, pace_ms);
-    ask_list(membership, pace_ms);
+    poll_disk(membership);
+    poll_status(membership, pace_ms);
+    poll_member_list(membership, pace_ms);
     for (size_t at = 0; at < membership->view.n; at++) {
         if (at == membership->view.self)
             continue;
-        ask_word(membership, &membership->peers[at], pace_ms);
-        ask_sizes(membership, &membership->peers[at]);
+        poll_peer_status(membership, &membership->peers[at], pace_ms);
+        poll_db_size(membership, &membership->peers[at]);
     }
-    ask_heard(membership);
+    poll_peer_traffic(membership);
     listens_ask(membership);
 }
 
 /* --- the view --- */
 
-/* Where others vote in a quorum their list is waited for, too: it tells whether we are in it. */
-static bool is_unasked(const struct membership *membership, const struct member_view *view)
+/*
+ * If other members have a quorum, also wait for its member list, which shows whether we are in it.
+ */
+static bool awaits_peer_reports(const struct membership *membership, const struct member_view *view)
 {
     for (size_t at = 0; at < view->n; at++)
         if (at != view->self && membership->peers[at].chances > 0)
@@ -406,7 +421,7 @@ static void fill_list(const struct membership *membership, struct member_view *v
     int64_t age_ms = mono_diff(view->now, membership->list.sent);
     *list = (struct member_list){ .cluster_id = membership->list.cluster_id };
     list->fresh = membership->list.known && membership->list.is_quorum &&
-                  age_ms < every(LIST_CALM_MS, membership->pace_ms) + LIST_FRESH_MS;
+                  age_ms < poll_interval_ms(LIST_IDLE_MS, membership->pace_ms) + LIST_FRESH_MS;
     list->n = membership->list.known ? membership->list.n : 0;
     for (size_t at = 0; at < list->n; at++) {
         const struct etcd_member *from = &membership->list.members[at];
@@ -445,7 +460,7 @@ static void fill_sizes(const struct membership *membership, struct member_view *
     }
 }
 
-static void fill_me(const struct membership *membership, struct member_view *view)
+static void fill_local_member(const struct membership *membership, struct member_view *view)
 {
     const struct etcd_status_result *is = &membership->status.is;
     bool answers = view->guard.running && membership->status.answered.ms != INT64_MAX;
@@ -462,12 +477,12 @@ static void fill_me(const struct membership *membership, struct member_view *vie
     view->me.revision = is->outcome.header.revision;
 }
 
-static void fill_our_word(const struct membership *membership, struct member_view *view)
+static void fill_own_status(const struct membership *membership, struct member_view *view)
 {
-    struct member_word *word = &view->peers[view->self].word;
+    struct member_word *status = &view->peers[view->self].word;
     const struct member_disk_facts *facts = member_disk_facts(membership->disk);
-    *word = (struct member_word){ .witness = membership->spec.config->postgresql.data_dir == NULL,
-                                  .tries = membership->tries };
+    *status = (struct member_word){ .witness = membership->spec.config->postgresql.data_dir == NULL,
+                                    .tries = membership->tries };
     view->peers[view->self].answered = true;
     view->disk_known = facts != NULL && !membership->scan_wanted &&
                        membership->child_changes == etcd_child_changes(membership->child);
@@ -475,31 +490,31 @@ static void fill_our_word(const struct membership *membership, struct member_vie
         return;
     (void)text_copy(view->disk_trouble, sizeof(view->disk_trouble), facts->trouble);
     view->marks_complete = facts->complete;
-    word->data = facts->data;
-    word->pgdata = facts->pgdata;
-    word->mark = facts->mark;
-    word->cluster_id = facts->is.cluster_id;
-    word->member_id = facts->is.member_id;
-    word->generation = facts->is.generation;
-    word->ordered = facts->is.ordered;
-    word->running = view->me.answers;
-    word->voter = view->me.answers && !view->me.learner && view->me.leader != 0;
-    word->leader = view->me.leader;
-    word->n_heard = membership->heard.n;
+    status->data = facts->data;
+    status->pgdata = facts->pgdata;
+    status->mark = facts->mark;
+    status->cluster_id = facts->is.cluster_id;
+    status->member_id = facts->is.member_id;
+    status->generation = facts->is.generation;
+    status->ordered = facts->is.ordered;
+    status->running = view->me.answers;
+    status->voter = view->me.answers && !view->me.learner && view->me.leader != 0;
+    status->leader = view->me.leader;
+    status->n_heard = membership->heard.n;
     for (size_t at = 0; at < membership->heard.n; at++)
-        word->heard[at] = (struct member_heard){ membership->heard.seen[at].sample.id,
-                                                 mono_diff(membership->heard.sampled,
-                                                           membership->heard.seen[at].at) };
-    word->founds =
+        status->heard[at] = (struct member_heard){ membership->heard.seen[at].sample.id,
+                                                   mono_diff(membership->heard.sampled,
+                                                             membership->heard.seen[at].at) };
+    status->founds =
         membership->recovery.order == MEMBER_ORDER_FOUND ||
-        (!word->voter && !is_due(membership->recovery.founding_since, view->now, FOUNDING_MS));
-    word->wants = member_wants(view);
+        (!status->voter && !is_due(membership->recovery.founding_since, view->now, REBUILD_MS));
+    status->wants = member_wants(view);
 }
 
 void observe_fill(struct membership *membership, struct member_view *view)
 {
     view->now = now_of(membership);
-    /* G2: its container stops; another one may come after it. */
+    /* G2: etcd's container is stopping, and may be restarted later. */
     view->stopping = membership->stopping || etcd_child_stop_requested(membership->child);
     etcd_child_fill(membership->child, &view->guard);
     for (size_t at = 0; at < view->n; at++) {
@@ -509,11 +524,11 @@ void observe_fill(struct membership *membership, struct member_view *view)
         if (at != view->self)
             view->peers[at].word = watch->word;
     }
-    view->unasked = is_unasked(membership, view);
+    view->unasked = awaits_peer_reports(membership, view);
     view->young = mono_diff(view->now, membership->began) < MEMBER_YOUNG_MS;
-    fill_me(membership, view);
+    fill_local_member(membership, view);
     fill_list(membership, view);
-    fill_our_word(membership, view);
+    fill_own_status(membership, view);
     listens_fill(membership, view);
     fill_sizes(membership, view);
     view->max_learners = etcd_child_max_learners(membership->child);
@@ -533,11 +548,11 @@ void observe_anew(struct membership *membership)
         struct peer_watch *peer = &membership->peers[at];
         peer->call = http_call_free(peer->call);
         peer->asked = MONO_NEVER;
-        peer->chances = CHANCES;
+        peer->chances = POLL_ATTEMPTS;
     }
 }
 
-/* --- life --- */
+/* --- creation and destruction --- */
 
 static void init_peer(struct membership *membership, size_t at)
 {
@@ -548,7 +563,7 @@ static void init_peer(struct membership *membership, size_t at)
                                   .index = at,
                                   .asked = MONO_NEVER,
                                   .heard = MONO_NEVER,
-                                  .chances = CHANCES,
+                                  .chances = POLL_ATTEMPTS,
                                   .status_asked = MONO_NEVER,
                                   .status_at = MONO_NEVER,
                                   .shrunk_at = MONO_NEVER };
@@ -573,7 +588,7 @@ void observe_init(struct membership *membership)
     membership->status.asked = MONO_NEVER;
     forget_status(membership);
     membership->list.asked = MONO_NEVER;
-    membership->list.chances = CHANCES;
+    membership->list.chances = POLL_ATTEMPTS;
     membership->scanned = now_of(membership);
     membership->heard.asked = MONO_NEVER;
 }

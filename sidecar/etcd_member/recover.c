@@ -1,6 +1,8 @@
-/* E4: a person's order to make the quorum anew from this node's data, or to give them up and join the
- * others'. Nothing is done unless every check holds; the facts are in the answer, for pgvigilctl and the
- * person behind it. */
+/*
+ * E4: an administrator's request to rebuild the quorum from this node's data, or to discard that
+ * data and join the other members. Nothing is done unless every check passes. The response contains
+ * the facts for pgvigilctl and its user.
+ */
 #include <inttypes.h>
 #include <string.h>
 
@@ -10,8 +12,8 @@
 #include "sidecar/etcd_member/membership_internal.h"
 #include "json/json.h"
 
-/* Another member whose data may be as good as ours, or better; NULL. */
-static const struct member_peer *rival(const struct member_view *view)
+/* Returns another member whose data may be as recent as ours or newer, or NULL. */
+static const struct member_peer *find_peer_with_data(const struct member_view *view)
 {
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
@@ -21,8 +23,8 @@ static const struct member_peer *rival(const struct member_view *view)
     return NULL;
 }
 
-/* Another one that was ordered to make a new quorum; NULL. */
-static const struct member_peer *other_founder(const struct member_view *view)
+/* Returns another member that was asked to rebuild the quorum, or NULL. */
+static const struct member_peer *find_rebuilding_peer(const struct member_view *view)
 {
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
@@ -32,16 +34,16 @@ static const struct member_peer *other_founder(const struct member_view *view)
     return NULL;
 }
 
-/* Why the order is refused; nothing when it is not. */
-static void refuse(const struct member_view *view, const struct membership_recover *order,
-                   struct text *why)
+/* Appends the reason for refusing the request to `why`, or nothing if it is acceptable. */
+static void explain_refusal(const struct member_view *view,
+                            const struct membership_recover *request, struct text *why)
 {
     const struct member_word *us = &view->peers[view->self].word;
     bool quorum = member_others_vote(view);
-    const struct member_peer *founder = other_founder(view);
-    /* One of two quorums can be given up for the other. */
+    const struct member_peer *rebuilder = find_rebuilding_peer(view);
+    /* If there are two quorums, a member of one may leave it for the other. */
     bool ours =
-        view->me.answers && view->me.leader != 0 && !(order->join && member_beside(view) != NULL);
+        view->me.answers && view->me.leader != 0 && !(request->join && member_beside(view) != NULL);
     bool joins = view->list.fresh && !us->data &&
                  (us->cluster_id == 0 || us->cluster_id == view->list.cluster_id);
     if (ours)
@@ -50,19 +52,19 @@ static void refuse(const struct member_view *view, const struct membership_recov
         text_add(why, "a quorum exists and this member will join it automatically");
     else if (!view->guard.connected || !view->disk_known)
         text_add(why, "this node has not determined its own state yet; try again");
-    else if (order->join && !quorum)
+    else if (request->join && !quorum)
         text_add(why, "no reachable member votes in a quorum that this node could join");
-    else if (!order->join && quorum)
+    else if (!request->join && quorum)
         text_add(
             why,
             "the other members have a quorum, and rebuilding would create a second cluster; this member can only join them");
-    else if (!order->join && founder != NULL)
-        text_addf(why, "%s is already rebuilding the quorum; wait for the result", founder->name);
-    else if (!order->join && !order->force && rival(view) != NULL)
+    else if (!request->join && rebuilder != NULL)
+        text_addf(why, "%s is already rebuilding the quorum; wait for the result", rebuilder->name);
+    else if (!request->join && !request->force && find_peer_with_data(view) != NULL)
         text_addf(
             why,
             "%s is reachable and has etcd data, so the quorum may return; stop its node first, or use --force",
-            rival(view)->name);
+            find_peer_with_data(view)->name);
 }
 
 static void add_member(struct text *to, const struct member_view *view, size_t at)
@@ -97,33 +99,35 @@ static void add_facts(struct text *to, const struct member_view *view, const str
     text_add(to, "]}");
 }
 
-/* Whatever is of before must be older than what is founded now, also a quorum that was made on a node that is
- * lost and of which nobody here knows: the time tells. */
+/*
+ * The new generation must exceed all earlier ones, including one that was created on a lost node
+ * and is unknown here. The wall-clock time provides that.
+ */
 static int64_t next_generation(const struct member_view *view)
 {
     const struct member_word *us = &view->peers[view->self].word;
-    int64_t most = us->ordered > us->generation ? us->ordered : us->generation;
+    int64_t highest = us->ordered > us->generation ? us->ordered : us->generation;
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
-        if (peer->answered && peer->word.generation > most)
-            most = peer->word.generation;
+        if (peer->answered && peer->word.generation > highest)
+            highest = peer->word.generation;
     }
     int64_t now_ms = clock_wall().ms;
-    return most < now_ms ? now_ms : most + 1;
+    return highest < now_ms ? now_ms : highest + 1;
 }
 
-int membership_recover(struct membership *membership, struct membership_recover order,
+int membership_recover(struct membership *membership, struct membership_recover request,
                        struct text *ret_body)
 {
     const struct member_view *view = &membership->view;
     auto_text struct text why = text_new(LIMIT_LOG_LINE);
-    if (order.member != NULL && strcmp(order.member, view->peers[view->self].name) != 0) {
+    if (request.member != NULL && strcmp(request.member, view->peers[view->self].name) != 0) {
         text_addf(ret_body, "this member is %s, not %s", view->peers[view->self].name,
-                  order.member);
+                  request.member);
         return 400;
     }
-    refuse(view, &order, &why);
-    if (order.only_check) {
+    explain_refusal(view, &request, &why);
+    if (request.only_check) {
         add_facts(ret_body, view, &why);
         return 200;
     }
@@ -133,35 +137,40 @@ int membership_recover(struct membership *membership, struct membership_recover 
     }
     text_add(
         ret_body,
-        order.join
+        request.join
             ? "its etcd data will be moved aside and it will join the other members as a learner"
             : "etcd will restart as the only member");
     log_warn("etcd-member: quorum recovery requested: %s", text_str(ret_body));
-    membership->recovery.order = order.join ? MEMBER_ORDER_JOIN : MEMBER_ORDER_FOUND;
-    membership->recovery.generation = order.join ? 0 : next_generation(view);
-    membership->recovery.founding_since = order.join ? MONO_NEVER : loop_now(membership->spec.loop);
+    membership->recovery.order = request.join ? MEMBER_ORDER_JOIN : MEMBER_ORDER_FOUND;
+    membership->recovery.generation = request.join ? 0 : next_generation(view);
+    membership->recovery.founding_since =
+        request.join ? MONO_NEVER : loop_now(membership->spec.loop);
     membership->recovery.agreed = false;
-    if (!order.join)
+    if (!request.join)
         observe_anew(membership);
     membership_soon(membership);
     return 202;
 }
 
-/* Two persons, or one with two orders, on two nodes at once: each would found a cluster of its own. Both say
- * first that they will, then ask: at least one hears of the other, and gives way. A quorum may come back until
- * the new one is there: ending etcd and writing the mark take their time. */
+/*
+ * Two nodes can get a rebuild request at once, and each would create its own cluster. Both
+ * therefore advertise the request first and then poll, so at least one sees the other and cancels.
+ * The check for a quorum is repeated in every cycle, because one may return while etcd is being
+ * stopped and the marker is written.
+ */
 void membership_agree(struct membership *membership)
 {
     struct member_view *view = &membership->view;
     if (view->order != MEMBER_ORDER_FOUND || view->unasked)
         return;
-    const struct member_peer *founder = membership->recovery.agreed ? NULL : other_founder(view);
+    const struct member_peer *rebuilder =
+        membership->recovery.agreed ? NULL : find_rebuilding_peer(view);
     bool quorum = member_others_vote(view);
     membership->recovery.agreed = true;
-    if (!quorum && founder == NULL)
+    if (!quorum && rebuilder == NULL)
         return;
     log_warn("etcd-member: request to rebuild the quorum cancelled: %s takes precedence",
-             quorum ? "the existing quorum" : founder->name);
+             quorum ? "the existing quorum" : rebuilder->name);
     membership->recovery.order = view->order = MEMBER_ORDER_NONE;
     membership->recovery.founding_since = MONO_NEVER;
 }

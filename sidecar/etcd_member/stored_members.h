@@ -5,7 +5,9 @@
 /* `name` is "" for a member that was added and has not started. */
 typedef void stored_member_fn(void *arg, const char *name, const char *peer_url);
 
-/* Calls `each` for every entry, in no order. Freed pages may hold earlier versions, which are reported too.
- * A missing database has no entries. Blocks. ERR_SYSTEM. */
+/*
+ * Calls `each` for every entry, in no particular order. Freed pages may hold earlier versions,
+ * which are reported too. A missing database has no entries. Blocks. Errors: ERR_SYSTEM.
+ */
 enum err_code stored_members_each(const char *data_dir, stored_member_fn *each, void *arg,
                                   struct err *err);

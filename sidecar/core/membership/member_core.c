@@ -1,11 +1,11 @@
-/* The order of the rules. */
+/* The ordered list of rules for the etcd member. */
 #include "sidecar/core/membership/member_core.h"
 
 #include "sidecar/core/membership/member_rules.h"
 
 enum when { ALWAYS, DOWN, RUNNING };
 
-/* The first that applies wins. What a person ordered and what keeps data safe comes first. */
+/* The first rule that applies wins. Administrators' requests and data safety come first. */
 static const struct {
     const char *name;
     member_rule_fn *applies;
@@ -52,7 +52,7 @@ static const struct {
     { "defragment", member_rule_defrag, RUNNING },
     { "beside", member_rule_beside, RUNNING },
     { "replace-waits", member_rule_replace_waits, RUNNING },
-    { "calm", member_rule_calm, RUNNING }, /* the last of each half always applies */
+    { "calm", member_rule_calm, RUNNING }, /* always applies while etcd runs */
 };
 
 enum { N_RULES = sizeof(rules) / sizeof(rules[0]) };

@@ -1,18 +1,20 @@
 #pragma once
-/* The decision about the pod's etcd member: a pure function of what was seen (design part 7, E1-E5;
- * leader placement of part 3). Small named rules, the first that applies wins; the order stands in
- * member_core.c. No clock, no I/O. */
+/*
+ * Decides what to do with this node's etcd member (E1-E5), and where raft leadership should be. The
+ * decision is a pure function of the view, without a clock or I/O. It evaluates small named rules
+ * in the order given in member_core.c, and the first that applies wins.
+ */
 #include "sidecar/core/membership/member_view.h"
 
 enum {
-    MEMBER_UNHEARD_MS = 10000, /* E3: nobody may have heard the old member for so long */
-    MEMBER_YOUNG_MS = 10000,   /* so long after our start the network may still come up */
-    MEMBER_ANSWER_MS = 3000,   /* how long the word of another sidecar counts */
-    MEMBER_TRIES = 3,          /* joins in vain until the entry made for them is made anew */
-    MEMBER_SPOILT = 10, /* ends of etcd by itself until its data are given up: about a minute */
-    MEMBER_SHRINK_MS = 600000, /* E5: what is full is not defragmented more often */
-    MEMBER_MOVE_MS = 60000,    /* part 3: raft leadership is moved at most once a minute */
-    MEMBER_LOST_MS = 5000,     /* so long without quorum is worth a person's attention */
+    MEMBER_UNHEARD_MS = 10000, /* E3: silence required before an old member is removed */
+    MEMBER_YOUNG_MS = 10000,   /* the network may still be coming up this long after our start */
+    MEMBER_ANSWER_MS = 3000,   /* how long another sidecar's status stays valid */
+    MEMBER_TRIES = 3,          /* failed joins until the learner is removed and added again */
+    MEMBER_SPOILT = 10,        /* etcd exits until its data is moved aside: about a minute */
+    MEMBER_SHRINK_MS = 600000, /* E5: minimum interval between defragmentations under NOSPACE */
+    MEMBER_MOVE_MS = 60000,    /* raft leadership is moved at most once a minute */
+    MEMBER_LOST_MS = 5000,     /* time without a quorum until an administrator is warned */
 };
 
 #define MEMBER_ACTIONS(X)                                                                          \
@@ -45,42 +47,56 @@ struct member_decision {
     enum member_action action;
     const char *rule;
     char reason[LIMIT_REASON];
-    bool trouble;    /* the reason is what a person must know or do */
-    bool at_once;    /* END: with SIGKILL */
-    size_t peer;     /* ADD: whom of the configured */
-    uint64_t target; /* REMOVE, PROMOTE, MOVE, DEFRAG: id of the listed one */
+    bool trouble;    /* the reason is a warning for the administrator */
+    bool at_once;    /* MEMBER_END: use SIGKILL */
+    size_t peer;     /* MEMBER_ADD: index of the configured member */
+    uint64_t target; /* REMOVE, PROMOTE, MOVE, DEFRAG: the etcd member ID */
 };
 
 struct member_decision member_decide(const struct member_view *view);
 const char *member_action_name(enum member_action action);
-/* NULL past the end. */
+/* Returns NULL if the index is past the last rule. */
 const char *member_rule_name(size_t index);
 
-/* How often the quorum was made anew, as far as the voters of ours tell; of any while we have none (E4). */
+/*
+ * E4: the generation of this member's quorum as its voters report it, or of the quorum that this
+ * member is joining. Each rebuild of the quorum raises the generation.
+ */
 int64_t member_generation(const struct member_view *view);
 
-/* Who votes in a quorum of another generation than ours, or than our data know (E4); NULL. */
+/* E4: returns a peer that votes in another quorum, with a generation other than ours, or NULL. */
 const struct member_peer *member_beside(const struct member_view *view);
 
-/* What our vote is to the quorum: the others have one without it; it would end without it; or there is none, or
- * none is seen at the moment. */
+/*
+ * Whether the quorum needs this member's vote. SPARE: the others have a quorum without it. NEEDED:
+ * the quorum would be lost without it. IDLE: no quorum is seen at the moment.
+ */
 enum member_vote { MEMBER_VOTE_SPARE, MEMBER_VOTE_NEEDED, MEMBER_VOTE_IDLE };
 enum member_vote member_vote(const struct member_view *view);
 
-/* Do others vote in a quorum? Our own etcd cannot tell where only it is cut off: their sidecars can. */
+/*
+ * Do other members vote in a quorum? This also uses their sidecars' reports, because our own etcd
+ * cannot tell when it alone is cut off.
+ */
 bool member_others_vote(const struct member_view *view);
 
-/* What REMEMBER, ENTER and NOTE write. */
+/* Returns the marker file contents for MEMBER_REMEMBER, MEMBER_ENTER or MEMBER_NOTE. */
 struct member_mark member_mark(const struct member_view *view, enum member_action action);
 
-/* Do we ask to be let in (E1: everybody but the founder; E3: whoever lost its data)? */
+/*
+ * Does this member ask to be added to the cluster? Every member without data does (E1, E3), except
+ * the bootstrap member while no cluster exists.
+ */
 bool member_wants(const struct member_view *view);
 
-/* E6. Gives each configured peer URL the scheme that the cluster uses for that member; before member_decide. */
+/*
+ * E6: sets each configured peer URL to the scheme that the cluster uses for that member. Call it
+ * before member_decide.
+ */
 void member_tls_set_schemes(struct member_view *view);
 void member_url_set_scheme(char url[LIMIT_URL], bool secure);
 bool member_url_is_secure(const char *url);
-/* Our word's `plaintext`. */
+/* Our etcd may still accept plaintext. This is the `plaintext` flag of our peer status. */
 bool member_tls_is_open(const struct member_view *view);
 /* A quorum lists only https peer URLs, and no member that answers still accepts plaintext. */
 bool member_tls_is_complete(const struct member_view *view);

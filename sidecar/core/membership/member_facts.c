@@ -5,10 +5,10 @@
 
 #include "sidecar/core/membership/member_rules.h"
 
-/* --- what rules say --- */
+/* --- filling in a decision --- */
 
-__attribute__((format(printf, 2, 0))) static void say_words(struct member_decision *decision,
-                                                            const char *format, va_list args)
+__attribute__((format(printf, 2, 0))) static void format_reason(struct member_decision *decision,
+                                                                const char *format, va_list args)
 {
     (void)vsnprintf(decision->reason, sizeof(decision->reason), format, args);
 }
@@ -18,7 +18,7 @@ bool member_say(struct member_decision *decision, enum member_action action, con
 {
     va_list args;
     va_start(args, format);
-    say_words(decision, format, args);
+    format_reason(decision, format, args);
     va_end(args);
     decision->action = action;
     return true;
@@ -28,7 +28,7 @@ bool member_warn(struct member_decision *decision, const char *format, ...)
 {
     va_list args;
     va_start(args, format);
-    say_words(decision, format, args);
+    format_reason(decision, format, args);
     va_end(args);
     decision->action = MEMBER_WAIT;
     decision->trouble = true;
@@ -87,7 +87,7 @@ bool member_leads(const struct member_view *view)
            view->list.fresh;
 }
 
-/* Our data may be of the quorum that was ordered. */
+/* The local data may already belong to the quorum whose rebuild was requested. */
 static int64_t our_generation(const struct member_view *view)
 {
     const struct member_word *us = &member_us(view)->word;
@@ -100,7 +100,7 @@ const struct member_peer *member_newer(const struct member_view *view)
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
         if (at == view->self || !peer->answered || peer->word.generation <= our_generation(view) ||
-            (!peer->word.data && !peer->word.running)) /* its mark alone never leads */
+            (!peer->word.data && !peer->word.running)) /* a marker alone forms no quorum */
             continue;
         if (peer->word.voter)
             return peer;
@@ -110,7 +110,7 @@ const struct member_peer *member_newer(const struct member_view *view)
     return newer;
 }
 
-/* Members of one quorum have one generation soon after they have one leader. */
+/* Members of one quorum agree on the generation soon after they agree on the raft leader. */
 const struct member_peer *member_beside(const struct member_view *view)
 {
     for (size_t at = 0; at < view->n; at++) {
@@ -135,27 +135,28 @@ bool member_others_vote(const struct member_view *view)
 int64_t member_generation(const struct member_view *view)
 {
     const struct member_word *us = &member_us(view)->word;
-    int64_t most = us->generation;
+    int64_t highest = us->generation;
     if (member_leads(view) && view->list.n == 1)
-        most = our_generation(view); /* nothing came of the order where others are members, too */
+        /* A requested rebuild has taken effect only if this is the sole member. */
+        highest = our_generation(view);
     else if (!us->data || (view->me.leader != 0 && us->member_id != view->me.id))
-        most = 0; /* the mark is of before we were let in, perhaps by another quorum */
+        highest = 0; /* The marker predates our joining, and may be from another quorum. */
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
-        /* One beside ours, or beside the one that lets us in, may have the same cluster's id. */
+        /* A separate quorum may have the same cluster ID, so compare the raft leaders instead. */
         bool ours = view->me.leader != 0 ? peer->word.leader == view->me.leader
                                          : member_listed_id(view, peer->word.leader) != NULL;
         if (at != view->self && peer->answered && peer->word.voter && ours &&
-            peer->word.generation > most)
-            most = peer->word.generation;
+            peer->word.generation > highest)
+            highest = peer->word.generation;
     }
-    return most;
+    return highest;
 }
 
 struct member_mark member_mark(const struct member_view *view, enum member_action action)
 {
     const struct member_word *us = &member_us(view)->word;
-    const struct member_peer *beside = member_beside(view);
+    const struct member_peer *other_voter = member_beside(view);
     if (action == MEMBER_REMEMBER)
         return (struct member_mark){ view->me.cluster_id, view->me.id, member_generation(view), 0 };
     if (action == MEMBER_ENTER)
@@ -163,12 +164,12 @@ struct member_mark member_mark(const struct member_view *view, enum member_actio
     return (struct member_mark){
         .cluster_id = us->data ? us->cluster_id : 0,
         .member_id = us->data ? us->member_id : 0,
-        .generation = beside != NULL ? beside->word.generation : us->generation,
+        .generation = other_voter != NULL ? other_voter->word.generation : us->generation,
         .ordered = view->order == MEMBER_ORDER_FOUND ? view->founding : our_generation(view),
     };
 }
 
-/* Is there, or was there, a cluster that we lost or never joined? */
+/* Does or did a cluster exist that this member has left or never joined? */
 static bool cluster_exists(const struct member_view *view)
 {
     if (view->list.fresh || member_us(view)->word.mark)

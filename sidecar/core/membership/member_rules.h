@@ -1,30 +1,30 @@
 #pragma once
-/* The rules of member_decide, in their files; the order stands in member_core.c alone. */
+/* The rules of member_decide and their helpers. Only member_core.c defines the order. */
 #include "sidecar/core/membership/member_core.h"
 
 typedef bool member_rule_fn(const struct member_view *view, struct member_decision *decision);
 
-/* Fills action and reason; returns true. */
+/* Sets the action and the reason of a decision. Returns true. */
 bool member_say(struct member_decision *decision, enum member_action action, const char *format,
                 ...) __attribute__((format(printf, 3, 4)));
-/* The same with MEMBER_WAIT, for a person's eyes. */
+/* Decides MEMBER_WAIT, with a reason that is a warning for the administrator. Returns true. */
 bool member_warn(struct member_decision *decision, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Facts. */
+/* Returns this member's own entry among the configured members. */
 const struct member_peer *member_us(const struct member_view *view);
-/* The listed one with this id, or NULL. */
+/* Returns the entry of etcd's member list with this ID, or NULL. */
 const struct member_listed *member_listed_id(const struct member_view *view, uint64_t id);
-/* The listed one that is this configured member, by URL, else by name; NULL. */
+/* Returns the list entry of a configured member, matched by URL or else by name, or NULL. */
 const struct member_listed *member_listed_peer(const struct member_view *view,
                                                const struct member_peer *peer);
-/* The configured one that this listed one is, or NULL. */
+/* Returns the configured member that a list entry belongs to, or NULL. */
 const struct member_peer *member_peer_listed(const struct member_view *view,
                                              const struct member_listed *listed);
 bool member_started(const struct member_listed *listed);
-/* Who says that the quorum was made anew since (E4): a voter of it, else anybody; NULL. */
+/* E4: returns a peer that reports a newer generation than ours, preferably a voter, or NULL. */
 const struct member_peer *member_newer(const struct member_view *view);
-/* We run the raft leader, and a quorum has said lately who the members are. */
+/* Our etcd is the raft leader, and the member list was recently read from a quorum. */
 bool member_leads(const struct member_view *view);
 
 /* While etcd does not run (member_start.c). */
@@ -48,7 +48,7 @@ member_rule_fn member_rule_formation;
 member_rule_fn member_rule_nothing_left;
 member_rule_fn member_rule_ask;
 
-/* While it runs (member_run.c). */
+/* While etcd runs (member_run.c). */
 member_rule_fn member_rule_outlived;
 member_rule_fn member_rule_silent;
 member_rule_fn member_rule_remember;
@@ -63,7 +63,7 @@ member_rule_fn member_rule_replace_waits;
 member_rule_fn member_rule_beside;
 member_rule_fn member_rule_calm;
 
-/* Leader placement and upkeep, beside the raft leader (member_upkeep.c). */
+/* Raft leader placement and maintenance, on the raft leader's node (member_upkeep.c). */
 member_rule_fn member_rule_compact;
 member_rule_fn member_rule_shrink;
 member_rule_fn member_rule_disarm;

@@ -1,5 +1,7 @@
-/* Rules while etcd runs: our own state, and who is let in, promoted or replaced (E1, E3, E4). The
- * sidecar beside the raft leader acts for all. */
+/*
+ * Rules while etcd runs: this member's own state, and adding, promoting and replacing members (E1,
+ * E3, E4). The sidecar on the raft leader's node makes these changes for all members.
+ */
 #include <stdio.h>
 #include <string.h>
 
@@ -7,8 +9,10 @@
 
 enum { SILENT_MS = 10000 };
 
-/* E4: our etcd began before anybody could say that the quorum was made anew without it. Once it is down,
- * its data are superseded. */
+/*
+ * E4: our etcd was started before any peer could report that the quorum had been rebuilt without
+ * it. Stop it, so that its data can be moved aside.
+ */
 bool member_rule_outlived(const struct member_view *view, struct member_decision *decision)
 {
     const struct member_peer *newer = member_newer(view);
@@ -33,8 +37,11 @@ bool member_rule_silent(const struct member_view *view, struct member_decision *
         (int)(for_ms / 1000));
 }
 
-/* E1: the mark lies on both volumes. It tells what a quorum has said: an etcd that never had a leader may
- * have to be founded again, and members of one quorum must not take each other for superseded. */
+/*
+ * E1: writes the marker file on both volumes, once a quorum has responded. An etcd that never had a
+ * leader may have to be bootstrapped again, and members of one quorum must record the same
+ * generation so that none appears superseded.
+ */
 bool member_rule_remember(const struct member_view *view, struct member_decision *decision)
 {
     const struct member_word *us = &member_us(view)->word;
@@ -55,8 +62,8 @@ bool member_rule_remember(const struct member_view *view, struct member_decision
                       (unsigned long long)view->me.id, (unsigned long long)view->me.cluster_id);
 }
 
-/* Names of the configured others whose etcd does not run, as far as they fit. */
-static void missing_names(const struct member_view *view, char *to, size_t size)
+/* Lists the other configured members whose etcd is not known to run, as many as fit. */
+static void format_missing_names(const struct member_view *view, char *to, size_t size)
 {
     size_t len = 0;
     to[0] = '\0';
@@ -73,7 +80,7 @@ static void missing_names(const struct member_view *view, char *to, size_t size)
         (void)snprintf(to, size, "the other members");
 }
 
-/* E4: nothing is removed, nothing is guessed. */
+/* E4: without a quorum, only report the problem. No member is removed. */
 bool member_rule_no_quorum(const struct member_view *view, struct member_decision *decision)
 {
     if (view->me.leader != 0)
@@ -81,7 +88,7 @@ bool member_rule_no_quorum(const struct member_view *view, struct member_decisio
     if (mono_diff(view->now, view->me.leaderless_since) < MEMBER_LOST_MS)
         return member_say(decision, MEMBER_WAIT, "no raft leader; an election is in progress");
     char names[LIMIT_NAME];
-    missing_names(view, names, sizeof(names));
+    format_missing_names(view, names, sizeof(names));
     return member_warn(
         decision,
         "no quorum: no response from %s. Start the missing members; run \"pgvigilctl recover-quorum\" only if they are permanently lost",
@@ -94,7 +101,7 @@ bool member_rule_learner(const struct member_view *view, struct member_decision 
            member_say(decision, MEMBER_WAIT, "learner, waiting for promotion to voter");
 }
 
-/* etcd itself refuses until it has caught up. */
+/* etcd itself refuses the promotion until the learner has caught up. */
 bool member_rule_promote(const struct member_view *view, struct member_decision *decision)
 {
     if (!member_leads(view))
@@ -112,14 +119,16 @@ bool member_rule_promote(const struct member_view *view, struct member_decision 
     return false;
 }
 
-/* Does this configured member, as heard lately, ask to be let in? */
-static bool asks(const struct member_view *view, size_t at)
+/* Has this configured member recently asked to be added to the cluster? */
+static bool asks_to_join(const struct member_view *view, size_t at)
 {
     const struct member_peer *peer = &view->peers[at];
     return at != view->self && peer->answered && peer->word.wants && !peer->word.data;
 }
 
-/* E1: an entry with which nobody could start is made anew; it has never voted. */
+/*
+ * E1: a learner that could not start is removed, so that it can be added again. It has never voted.
+ */
 bool member_rule_again(const struct member_view *view, struct member_decision *decision)
 {
     if (!member_leads(view))
@@ -127,7 +136,7 @@ bool member_rule_again(const struct member_view *view, struct member_decision *d
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
         const struct member_listed *entry = member_listed_peer(view, peer);
-        if (!asks(view, at) || entry == NULL || member_started(entry) || !entry->learner ||
+        if (!asks_to_join(view, at) || entry == NULL || member_started(entry) || !entry->learner ||
             peer->word.tries < MEMBER_TRIES)
             continue;
         decision->target = entry->id;
@@ -145,20 +154,21 @@ static size_t count_learners(const struct member_view *view)
     return n;
 }
 
-/* A volume of another cluster is not let in: it would mix two histories. */
+/* A member whose volume belongs to another cluster is not added: that would mix two histories. */
 static bool fits_cluster(const struct member_view *view, const struct member_peer *peer)
 {
     return peer->word.cluster_id == 0 || peer->word.cluster_id == view->me.cluster_id;
 }
 
-/* E1: everybody else always joins as a learner, in the order of the configuration. */
+/* E1: all members but the first join as learners, in the order of the configuration. */
 bool member_rule_add(const struct member_view *view, struct member_decision *decision)
 {
     if (!member_leads(view) || count_learners(view) >= view->max_learners)
         return false;
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
-        if (!asks(view, at) || member_listed_peer(view, peer) != NULL || !fits_cluster(view, peer))
+        if (!asks_to_join(view, at) || member_listed_peer(view, peer) != NULL ||
+            !fits_cluster(view, peer))
             continue;
         decision->peer = at;
         return member_say(decision, MEMBER_ADD, "%s asks to join", peer->name);
@@ -166,34 +176,34 @@ bool member_rule_add(const struct member_view *view, struct member_decision *dec
     return false;
 }
 
-/* --- E3 --- */
+/* --- replacing a member that lost its data (E3) --- */
 
-/* How long ago this sidecar's etcd heard the member; -1: it does not say. */
-static int64_t heard_ago(const struct member_word *word, uint64_t id)
+/* Time since the reporting member's etcd last heard from member `id`; -1 if not reported. */
+static int64_t ms_since_contact(const struct member_word *status, uint64_t id)
 {
-    for (size_t at = 0; at < word->n_heard; at++) {
-        if (word->heard[at].id == id)
-            return word->heard[at].ago_ms;
+    for (size_t at = 0; at < status->n_heard; at++) {
+        if (status->heard[at].id == id)
+            return status->heard[at].ago_ms;
     }
     return -1;
 }
 
-/* Who stands against the removal of `old`, and why; NULL: nobody. */
-static const char *objection(const struct member_view *view, const struct member_listed *old,
-                             const char **ret_why)
+/* Returns the name of a member that prevents the removal of `old`, with the reason, or NULL. */
+static const char *find_removal_blocker(const struct member_view *view,
+                                        const struct member_listed *old, const char **ret_why)
 {
     for (size_t at = 0; at < view->list.n; at++) {
         const struct member_listed *listed = &view->list.members[at];
         if (listed == old || !member_started(listed))
             continue;
         const struct member_peer *peer = member_peer_listed(view, listed);
-        if (peer != NULL && asks(view, (size_t)(peer - view->peers)))
-            continue; /* came back empty as well: it hears nobody, and would wait for this one */
+        if (peer != NULL && asks_to_join(view, (size_t)(peer - view->peers)))
+            continue; /* It has lost its data too, so the two would wait for each other. */
         if (peer == NULL || !peer->answered || (!peer->word.voter && !listed->learner)) {
             *ret_why = "is unreachable or not a voter";
             return listed->name;
         }
-        int64_t ago_ms = heard_ago(&peer->word, old->id);
+        int64_t ago_ms = ms_since_contact(&peer->word, old->id);
         if (ago_ms < MEMBER_UNHEARD_MS) {
             *ret_why = ago_ms < 0 ? "has not reported its last contact with it"
                                   : "had contact with it in the last 10 s";
@@ -203,14 +213,15 @@ static const char *objection(const struct member_view *view, const struct member
     return NULL;
 }
 
-/* Somebody who asks in place of a started entry; NULL: nobody. */
-static const struct member_peer *newcomer(const struct member_view *view,
-                                          const struct member_listed **ret_old)
+/* Returns a peer that asks to join although the list has a started member for it, or NULL. */
+static const struct member_peer *find_replacement(const struct member_view *view,
+                                                  const struct member_listed **ret_old)
 {
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
         const struct member_listed *old = member_listed_peer(view, peer);
-        if (!asks(view, at) || old == NULL || !member_started(old) || !fits_cluster(view, peer))
+        if (!asks_to_join(view, at) || old == NULL || !member_started(old) ||
+            !fits_cluster(view, peer))
             continue;
         *ret_old = old;
         return peer;
@@ -218,13 +229,16 @@ static const struct member_peer *newcomer(const struct member_view *view,
     return NULL;
 }
 
-/* Never on mere absence; only if no member has heard the old one for 10 s and a quorum remains. */
+/*
+ * E3: absence alone never causes a removal. No member may have heard from the old one for 10 s, and
+ * a quorum must remain.
+ */
 bool member_rule_replace(const struct member_view *view, struct member_decision *decision)
 {
     const struct member_listed *old = NULL;
-    const struct member_peer *peer = member_leads(view) ? newcomer(view, &old) : NULL;
+    const struct member_peer *peer = member_leads(view) ? find_replacement(view, &old) : NULL;
     const char *why = NULL;
-    if (peer == NULL || old->id == view->me.id || objection(view, old, &why) != NULL)
+    if (peer == NULL || old->id == view->me.id || find_removal_blocker(view, old, &why) != NULL)
         return false;
     decision->target = old->id;
     return member_say(
@@ -236,18 +250,18 @@ bool member_rule_replace(const struct member_view *view, struct member_decision 
 bool member_rule_replace_waits(const struct member_view *view, struct member_decision *decision)
 {
     const struct member_listed *old = NULL;
-    const struct member_peer *peer = member_leads(view) ? newcomer(view, &old) : NULL;
+    const struct member_peer *peer = member_leads(view) ? find_replacement(view, &old) : NULL;
     const char *why = NULL;
     if (peer == NULL || old->id == view->me.id)
         return false;
-    const char *who = objection(view, old, &why);
-    return who != NULL &&
+    const char *blocker = find_removal_blocker(view, old, &why);
+    return blocker != NULL &&
            member_say(decision, MEMBER_WAIT,
                       "%s restarted without etcd data; its old member is not removed yet: %s %s",
-                      peer->name, who, why);
+                      peer->name, blocker, why);
 }
 
-/* Part 7: the configuration moved us to another address; etcd keeps the one that it was given. */
+/* This member's configured peer URL has changed, and etcd's member list still has the old one. */
 bool member_rule_url(const struct member_view *view, struct member_decision *decision)
 {
     if (!view->list.fresh || view->me.learner)
@@ -260,15 +274,18 @@ bool member_rule_url(const struct member_view *view, struct member_decision *dec
                       entry->peer_url);
 }
 
-/* E4: nobody found out in time, as where the others were only cut off when a person gave them up. */
+/*
+ * E4: two quorums are running, for example because the other members were only cut off when an
+ * administrator rebuilt the quorum.
+ */
 bool member_rule_beside(const struct member_view *view, struct member_decision *decision)
 {
-    const struct member_peer *beside = member_beside(view);
-    return beside != NULL &&
+    const struct member_peer *other_voter = member_beside(view);
+    return other_voter != NULL &&
            member_warn(
                decision,
                "two etcd clusters are running: %s votes in a different one than this node. Run \"pgvigilctl recover-quorum --member NAME\" for each member of the cluster to discard",
-               beside->name);
+               other_voter->name);
 }
 
 bool member_rule_calm(const struct member_view *view, struct member_decision *decision)

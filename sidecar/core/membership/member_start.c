@@ -1,10 +1,10 @@
-/* Rules while etcd does not run: found, join, restart, or wait and say for what (E1 to E4). */
+/* Rules while etcd is not running: bootstrap, join, restart, or wait with a reason (E1-E4). */
 #include <stdio.h>
 #include <string.h>
 
 #include "sidecar/core/membership/member_rules.h"
 
-enum { GUARD_AWAY_MS = 3000, RETIRED = 2 };
+enum { GUARD_UNREACHABLE_MS = 3000, CLEAN_EXITS_MAX = 2 };
 
 bool member_rule_stopping(const struct member_view *view, struct member_decision *decision)
 {
@@ -15,7 +15,7 @@ bool member_rule_guard_away(const struct member_view *view, struct member_decisi
 {
     if (view->guard.connected)
         return false;
-    if (view->guard.away_ms < GUARD_AWAY_MS && view->guard.trouble[0] == '\0')
+    if (view->guard.away_ms < GUARD_UNREACHABLE_MS && view->guard.trouble[0] == '\0')
         return member_say(decision, MEMBER_WAIT, "connecting to etcd's guard");
     return member_warn(decision, "etcd's guard is not responding%s%s",
                        view->guard.trouble[0] != '\0' ? ": " : "", view->guard.trouble);
@@ -29,16 +29,22 @@ bool member_rule_disk(const struct member_view *view, struct member_decision *de
            member_say(decision, MEMBER_WAIT, "inspecting the etcd data directory");
 }
 
-/* From its first moment on the new quorum is there, whoever is killed then: what comes back with the old data
- * must not be taken for its equal. Without data the mark names no cluster any more. */
-static bool is_noted(const struct member_view *view)
+/*
+ * The marker must record a rebuild before etcd starts. The new quorum exists from its first moment,
+ * even if the node is then killed, and members with the old data must be recognizably older.
+ * Without etcd data, the marker must no longer name a cluster.
+ */
+static bool rebuild_is_recorded(const struct member_view *view)
 {
     const struct member_word *us = &member_us(view)->word;
     return view->marks_complete && us->ordered == view->founding &&
            (us->data || us->cluster_id == 0);
 }
 
-/* E4: a person's order. It was checked when it came; but who has just begun may not hear a living quorum yet. */
+/*
+ * E4: carries out an administrator's recovery request. It was checked when it arrived, but a
+ * sidecar that has just started may not have heard from a working quorum yet.
+ */
 bool member_rule_recover(const struct member_view *view, struct member_decision *decision)
 {
     const struct member_word *us = &member_us(view)->word;
@@ -53,7 +59,7 @@ bool member_rule_recover(const struct member_view *view, struct member_decision 
         return member_say(decision, MEMBER_END, "request to %s", what);
     if (view->guard.alive)
         return member_say(decision, MEMBER_WAIT, "request to %s: etcd is stopping", what);
-    if (!joins && !is_noted(view))
+    if (!joins && !rebuild_is_recorded(view))
         return member_say(decision, MEMBER_NOTE, "request to %s", what);
     if (us->data)
         return member_say(decision, joins ? MEMBER_SET_ASIDE : MEMBER_FORCE,
@@ -78,8 +84,10 @@ bool member_rule_program(const struct member_view *view, struct member_decision 
     return member_say(decision, MEMBER_WAIT, "checking the etcd version");
 }
 
-/* E4: the quorum was made anew without us; what we have is of before. So is the mark of a cluster that a
- * new one was founded in place of: with it we would not be let in. */
+/*
+ * E4: the quorum was rebuilt without this member, so its data is obsolete. So is a marker that
+ * names a cluster which has been replaced; it would keep this member from being added.
+ */
 bool member_rule_superseded(const struct member_view *view, struct member_decision *decision)
 {
     const struct member_word *us = &member_us(view)->word;
@@ -96,30 +104,33 @@ bool member_rule_superseded(const struct member_view *view, struct member_decisi
                       us->data ? "data" : "cluster");
 }
 
-/* E4: data of a quorum that a person had made anew are one by themselves as soon as they run, and end the one of
- * before (measured). Where that lives after all, or nobody knows what came of the order, only a person starts
- * them; the others hear no more that ours is newer. */
+/*
+ * E4: the data of a rebuilt cluster forms a quorum by itself as soon as it runs, and stops the
+ * former cluster's members. If the former cluster is still alive, or the outcome of the rebuild is
+ * unknown, only an administrator may start it. The marker is rewritten so that the others no longer
+ * see a newer generation here.
+ */
 bool member_rule_disputed(const struct member_view *view, struct member_decision *decision)
 {
     const struct member_word *us = &member_us(view)->word;
-    const struct member_peer *beside = member_beside(view);
-    if (!us->data || (beside == NULL && us->ordered == 0))
+    const struct member_peer *other_voter = member_beside(view);
+    if (!us->data || (other_voter == NULL && us->ordered == 0))
         return false;
-    if (beside == NULL)
+    if (other_voter == NULL)
         return member_warn(
             decision,
             "the quorum was rebuilt on this node but no other member has joined it, so etcd stays stopped. Run \"pgvigilctl recover-quorum --member %s\" to repeat the recovery",
             member_us(view)->name);
-    if (us->ordered == 0 || us->generation != beside->word.generation)
+    if (us->ordered == 0 || us->generation != other_voter->word.generation)
         return member_say(decision, MEMBER_NOTE, "%s still votes in the previous quorum",
-                          beside->name);
+                          other_voter->name);
     return member_warn(
         decision,
         "the quorum was rebuilt on this node but %s still votes in the previous one. Run \"pgvigilctl recover-quorum --member %s\" to discard this node's etcd data and rejoin",
-        beside->name, member_us(view)->name);
+        other_voter->name, member_us(view)->name);
 }
 
-/* A list stays fresh for a moment after our own etcd has ended, and may have been ours alone. */
+/* The list stays current for a moment after our own etcd has exited, and may have named only us. */
 static bool others_are_a_majority(const struct member_view *view)
 {
     const struct member_listed *ours = member_listed_peer(view, member_us(view));
@@ -132,14 +143,17 @@ static bool others_are_a_majority(const struct member_view *view)
     return view->list.fresh && others > voters / 2;
 }
 
-/* E3: who was removed never comes back under its old id; a quorum has said so. Where the mark does not
- * tell whose the data are (they were put back from elsewhere), etcd does: it ends with status 0. */
+/*
+ * E3: a member that a quorum has removed never returns under its old ID. If the marker does not
+ * identify the data, as when it was restored from elsewhere, etcd shows the removal by exiting with
+ * status 0.
+ */
 bool member_rule_removed(const struct member_view *view, struct member_decision *decision)
 {
     const struct member_word *us = &member_us(view)->word;
     if (!us->data || !others_are_a_majority(view) || us->cluster_id != view->list.cluster_id)
         return false;
-    if (view->guard.retired >= RETIRED)
+    if (view->guard.retired >= CLEAN_EXITS_MAX)
         return member_say(decision, MEMBER_SET_ASIDE,
                           "etcd exits at startup because its data belongs to a removed member");
     if (us->member_id == 0 || member_listed_id(view, us->member_id) != NULL)
@@ -148,7 +162,7 @@ bool member_rule_removed(const struct member_view *view, struct member_decision 
                       (unsigned long long)us->member_id);
 }
 
-/* E3: data that etcd cannot live with, while all the others have everything: as good as lost. */
+/* E3: data on which etcd keeps exiting is treated as lost, if all other members are healthy. */
 bool member_rule_spoilt(const struct member_view *view, struct member_decision *decision)
 {
     const struct member_word *us = &member_us(view)->word;
@@ -180,11 +194,11 @@ struct survey {
     bool all_answered;
     const struct member_peer *first_missing;
     const struct member_peer *second_missing;
-    const struct member_peer *with_data;   /* first of the others that answered so */
-    const struct member_peer *with_traces; /* PGDATA or a mark */
+    const struct member_peer *with_data;      /* the first peer that reports etcd data */
+    const struct member_peer *with_leftovers; /* the first member with PGDATA or a marker file */
 };
 
-static struct survey survey(const struct member_view *view)
+static struct survey survey_peers(const struct member_view *view)
 {
     struct survey found = { .all_answered = true };
     for (size_t at = 0; at < view->n; at++) {
@@ -200,8 +214,8 @@ static struct survey survey(const struct member_view *view)
         }
         if (!us && found.with_data == NULL && (peer->word.data || peer->word.running))
             found.with_data = peer;
-        if (found.with_traces == NULL && (peer->word.pgdata || peer->word.mark))
-            found.with_traces = peer;
+        if (found.with_leftovers == NULL && (peer->word.pgdata || peer->word.mark))
+            found.with_leftovers = peer;
     }
     return found;
 }
@@ -215,13 +229,16 @@ static bool wait_for_missing(const struct survey *found, struct member_decision 
                        second != NULL ? "'s at " : "", second != NULL ? second->api_url : "");
 }
 
-/* E1: founding was cut short. An etcd that was killed between making its log and the first entry in it
- * never has a leader (etcd's issue 12578). Until there is a mark nobody else can have joined. */
+/*
+ * E1: the bootstrap was interrupted. An etcd that was killed between creating its log and writing
+ * the first entry never elects a leader (etcd issue 12578). No other member can have joined before
+ * the marker was written.
+ */
 bool member_rule_half_founded(const struct member_view *view, struct member_decision *decision)
 {
-    struct survey found = survey(view);
+    struct survey found = survey_peers(view);
     if (view->self != 0 || !member_us(view)->word.data || view->list.fresh ||
-        found.with_data != NULL || found.with_traces != NULL)
+        found.with_data != NULL || found.with_leftovers != NULL)
         return false;
     if (!found.all_answered)
         return wait_for_missing(&found, decision);
@@ -230,8 +247,11 @@ bool member_rule_half_founded(const struct member_view *view, struct member_deci
         "bootstrap was interrupted: there is no marker file and no other member has data");
 }
 
-/* Data of a quorum that was made anew: where nobody is heard at first, it may be our network that is late. */
-static bool may_be_early(const struct member_view *view)
+/*
+ * The data is from a rebuilt quorum, and no peer has responded since our recent start. Our own
+ * network may not be up yet.
+ */
+static bool network_may_be_starting(const struct member_view *view)
 {
     for (size_t at = 0; at < view->n; at++) {
         if (at != view->self && view->peers[at].answered)
@@ -240,19 +260,22 @@ static bool may_be_early(const struct member_view *view)
     return view->n > 1 && view->young && member_us(view)->word.generation > 0;
 }
 
-/* E2. Who was made a quorum of its own (E4) is one again as soon as it runs: if a person has given it up
- * since, the others know. */
+/*
+ * E2: restart with the existing data. A member that was rebuilt as a one-member cluster (E4) has a
+ * quorum as soon as it runs, so the peers are polled first: they know if it has since been
+ * superseded.
+ */
 bool member_rule_restart(const struct member_view *view, struct member_decision *decision)
 {
     if (!member_us(view)->word.data)
         return false;
-    if (view->unasked || may_be_early(view))
+    if (view->unasked || network_may_be_starting(view))
         return member_say(decision, MEMBER_WAIT,
                           "etcd data exists; polling the other members first");
     return member_say(decision, MEMBER_START, "etcd data exists");
 }
 
-/* Our volumes remember another cluster than the one that is there: a person must say which counts. */
+/* The marker names a different cluster than the running one. An administrator must choose. */
 bool member_rule_other_cluster(const struct member_view *view, struct member_decision *decision)
 {
     const struct member_word *us = &member_us(view)->word;
@@ -265,16 +288,18 @@ bool member_rule_other_cluster(const struct member_view *view, struct member_dec
         member_us(view)->name);
 }
 
-/* The mark must not name whom we were when new data appear: they would be taken for a removed member's.
- * It takes over how often the quorum was made anew. */
-static bool must_enter(const struct member_view *view)
+/*
+ * The marker must be rewritten before joining. If it kept our former member ID, the new data would
+ * be mistaken for a removed member's. It also takes on the cluster's generation.
+ */
+static bool needs_join_marker(const struct member_view *view)
 {
     const struct member_word *us = &member_us(view)->word;
     return !us->mark || !view->marks_complete || us->member_id != 0 || us->ordered != 0 ||
            us->cluster_id != view->list.cluster_id || us->generation != member_generation(view);
 }
 
-/* An entry for us that nobody has started: we have been let in. */
+/* The member list has an unstarted entry for this member, so it has been added. */
 bool member_rule_join(const struct member_view *view, struct member_decision *decision)
 {
     if (!view->list.fresh)
@@ -286,47 +311,50 @@ bool member_rule_join(const struct member_view *view, struct member_decision *de
         return member_say(decision, MEMBER_WAIT,
                           "joining failed %lld times; asking to be added again",
                           (long long)member_us(view)->word.tries);
-    if (must_enter(view))
+    if (needs_join_marker(view))
         return member_say(decision, MEMBER_ENTER, "added as member %llx",
                           (unsigned long long)entry->id);
     return member_say(decision, MEMBER_JOIN, "added as member %llx", (unsigned long long)entry->id);
 }
 
-/* E1: once in a cluster's life, by the founder, alone. */
+/* E1: the first configured member bootstraps the cluster, alone and only once. */
 bool member_rule_found(const struct member_view *view, struct member_decision *decision)
 {
-    struct survey found = survey(view);
+    struct survey found = survey_peers(view);
     if (view->self != 0 || view->list.fresh || !found.all_answered || found.with_data != NULL ||
-        found.with_traces != NULL)
+        found.with_leftovers != NULL)
         return false;
     return member_say(decision, MEMBER_FOUND, "no member has etcd data, PGDATA or a marker file");
 }
 
-/* First formation waits for all, and says so; so does who cannot know whether there is a cluster. */
+/*
+ * A bootstrap waits for all members to report. So does a member that cannot know yet whether a
+ * cluster exists.
+ */
 bool member_rule_formation(const struct member_view *view, struct member_decision *decision)
 {
-    struct survey found = survey(view);
+    struct survey found = survey_peers(view);
     if (found.all_answered || found.with_data != NULL || view->list.fresh)
         return false;
     return wait_for_missing(&found, decision);
 }
 
-/* E4 */
+/* E4: there is PGDATA or a marker file, but no member has etcd data. */
 bool member_rule_nothing_left(const struct member_view *view, struct member_decision *decision)
 {
-    struct survey found = survey(view);
-    if (!found.all_answered || found.with_data != NULL || found.with_traces == NULL ||
+    struct survey found = survey_peers(view);
+    if (!found.all_answered || found.with_data != NULL || found.with_leftovers == NULL ||
         view->list.fresh)
         return false;
     return member_warn(
         decision,
         "%s has %s but no member has etcd data, so no cluster is bootstrapped. Run \"pgvigilctl recover-quorum\" to rebuild the quorum",
-        found.with_traces->name, found.with_traces->word.pgdata ? "PGDATA" : "a marker file");
+        found.with_leftovers->name, found.with_leftovers->word.pgdata ? "PGDATA" : "a marker file");
 }
 
 bool member_rule_ask(const struct member_view *view, struct member_decision *decision)
 {
-    struct survey found = survey(view);
+    struct survey found = survey_peers(view);
     if (!view->list.fresh && found.with_data == NULL)
         return member_say(decision, MEMBER_WAIT, "waiting for %s to bootstrap the etcd cluster",
                           view->peers[0].name);

@@ -1,5 +1,8 @@
-/* E6: a member's peer URL in etcd's member list says whether it uses TLS. To turn TLS on, each member in
- * turn changes that URL and restarts its etcd. The list is the only record, so a crash loses no progress. */
+/*
+ * E6: a member's peer URL in etcd's member list shows whether it uses TLS. To turn TLS on, each
+ * member in turn changes that URL and restarts its etcd. The list is the only record, so a crash
+ * loses no progress.
+ */
 #include <stdio.h>
 #include <string.h>
 
@@ -23,8 +26,8 @@ void member_url_set_scheme(char url[LIMIT_URL], bool secure)
     (void)snprintf(url, LIMIT_URL, "%s%.*s", secure ? "https" : "http", LIMIT_URL - 6, rest);
 }
 
-static const struct member_listed *entry_of(const struct member_view *view,
-                                            const struct member_peer *peer)
+static const struct member_listed *find_list_entry(const struct member_view *view,
+                                                   const struct member_peer *peer)
 {
     for (size_t at = 0; at < view->list.n; at++) {
         const struct member_listed *listed = &view->list.members[at];
@@ -42,11 +45,13 @@ static size_t count_secure(const struct member_list *list)
     return n;
 }
 
-/* Plaintext needs evidence from etcd itself. A new cluster uses TLS, and so does a new member once any
- * other has switched. */
+/*
+ * Plaintext needs evidence from etcd itself. A new cluster uses TLS, and so does a new member once
+ * any other has switched.
+ */
 static bool is_secure(const struct member_view *view, size_t at)
 {
-    const struct member_listed *entry = entry_of(view, &view->peers[at]);
+    const struct member_listed *entry = find_list_entry(view, &view->peers[at]);
     if ((at == view->self && view->tls.settled) ||
         (entry != NULL && member_url_is_secure(entry->peer_url)))
         return true;
@@ -66,7 +71,7 @@ bool member_tls_is_open(const struct member_view *view)
     return view->tls.negotiates && view->guard.alive && view->tls.listens != MEMBER_LISTENS_TLS;
 }
 
-static bool any_is_open(const struct member_view *view)
+static bool any_accepts_plaintext(const struct member_view *view)
 {
     for (size_t at = 0; at < view->n; at++)
         if (view->peers[at].answered && view->peers[at].word.plaintext)
@@ -76,10 +81,14 @@ static bool any_is_open(const struct member_view *view)
 
 bool member_tls_is_complete(const struct member_view *view)
 {
-    return !any_is_open(view) && view->list.fresh && count_secure(&view->list) == view->list.n;
+    return !any_accepts_plaintext(view) && view->list.fresh &&
+           count_secure(&view->list) == view->list.n;
 }
 
-/* Every member votes, and those before us in the configuration have finished: one restart at a time. */
+/*
+ * Every member votes, and those before us in the configuration have finished: one restart at a
+ * time.
+ */
 static bool is_our_turn(const struct member_view *view)
 {
     for (size_t at = 0; at < view->n; at++) {
@@ -90,20 +99,27 @@ static bool is_our_turn(const struct member_view *view)
     return view->list.fresh && view->list.n == view->n;
 }
 
-/* Followers forward lease renewals to the raft leader's peer URL, which is wrong between the change and
- * the restart. The member before us has finished, or in the case of the first is the last to begin. */
-static bool hands_over(const struct member_view *view, struct member_decision *decision)
+/*
+ * Followers forward lease renewals to the raft leader's peer URL, which is wrong between the change
+ * and the restart. Leadership therefore moves to the previous configured member, which has
+ * finished. The first member moves it to the last one, which switches last.
+ */
+static bool move_raft_leader_first(const struct member_view *view, struct member_decision *decision)
 {
     if (!member_leads(view) || view->n == 1)
         return false;
-    const struct member_peer *heir = &view->peers[(view->self + view->n - 1) % view->n];
-    decision->target = heir->word.member_id;
+    const struct member_peer *successor = &view->peers[(view->self + view->n - 1) % view->n];
+    decision->target = successor->word.member_id;
     return member_say(decision, MEMBER_MOVE,
-                      "etcd is about to restart for TLS; moving raft leadership to %s", heir->name);
+                      "etcd is about to restart for TLS; moving raft leadership to %s",
+                      successor->name);
 }
 
-/* Until the restart the others cannot dial us, but raft's messages use the connections that we dial. A
- * graceful stop would wait seconds for the clients' watches, and serve nobody meanwhile. */
+/*
+ * Until the restart the others cannot connect to us, but raft's messages use the connections that
+ * we open. A graceful stop would wait seconds for the clients' watches, and serve no requests
+ * meanwhile.
+ */
 bool member_rule_tls_restart(const struct member_view *view, struct member_decision *decision)
 {
     bool open =
@@ -111,7 +127,7 @@ bool member_rule_tls_restart(const struct member_view *view, struct member_decis
     if (!open || !member_url_is_secure(member_us(view)->peer_url) || !is_our_turn(view))
         return false;
     decision->at_once = true;
-    return hands_over(view, decision) ||
+    return move_raft_leader_first(view, decision) ||
            member_say(decision, MEMBER_END, "restarting etcd so that it accepts only TLS");
 }
 
@@ -119,11 +135,11 @@ bool member_rule_tls_url(const struct member_view *view, struct member_decision 
 {
     if (!view->tls.may_switch || view->tls.listens != MEMBER_LISTENS_BOTH || !is_our_turn(view))
         return false;
-    return hands_over(view, decision) ||
+    return move_raft_leader_first(view, decision) ||
            member_say(decision, MEMBER_SECURE, "all members are ready for TLS");
 }
 
 bool member_tls_is_switching(const struct member_view *view)
 {
-    return view->tls.may_switch && any_is_open(view);
+    return view->tls.may_switch && any_accepts_plaintext(view);
 }

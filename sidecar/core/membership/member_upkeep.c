@@ -1,12 +1,12 @@
-/* Leader placement (part 3) and upkeep (E5), by the sidecar beside the raft leader. */
+/* Raft leader placement and maintenance (E5), done by the sidecar on the raft leader's node. */
 #include <stdio.h>
 
 #include "sidecar/core/membership/member_rules.h"
 
-enum { CALM_DEFRAG_BYTES = 64 << 20 };
+enum { ROUTINE_DEFRAG_BYTES = 64 << 20 };
 
-/* A voter that is known to be well: as target of raft leadership. */
-static bool is_fit(const struct member_view *view, const struct member_listed *listed)
+/* Another member that is known to be a working voter, and so can become the raft leader. */
+static bool is_healthy_voter(const struct member_view *view, const struct member_listed *listed)
 {
     const struct member_peer *peer = member_peer_listed(view, listed);
     return !listed->learner && member_started(listed) && listed->id != view->me.id &&
@@ -18,7 +18,7 @@ enum member_vote member_vote(const struct member_view *view)
     size_t voters = 0, fit = 0;
     for (size_t at = 0; at < view->list.n; at++) {
         voters += !view->list.members[at].learner;
-        fit += is_fit(view, &view->list.members[at]);
+        fit += is_healthy_voter(view, &view->list.members[at]);
     }
     size_t majority = voters / 2 + 1;
     if (!view->list.fresh)
@@ -29,13 +29,13 @@ enum member_vote member_vote(const struct member_view *view)
                                                               : MEMBER_VOTE_IDLE;
 }
 
-/* The witness before the standby. */
-static const struct member_listed *heir(const struct member_view *view)
+/* The witness is preferred to a standby. */
+static const struct member_listed *choose_raft_successor(const struct member_view *view)
 {
     const struct member_listed *best = NULL;
     for (size_t at = 0; at < view->list.n; at++) {
         const struct member_listed *listed = &view->list.members[at];
-        if (!is_fit(view, listed))
+        if (!is_healthy_voter(view, listed))
             continue;
         if (member_peer_listed(view, listed)->word.witness)
             return listed;
@@ -45,8 +45,8 @@ static const struct member_listed *heir(const struct member_view *view)
     return best;
 }
 
-/* A witness whose etcd runs has its vote any moment now: leadership is not moved twice. */
-static bool witness_comes(const struct member_view *view)
+/* A witness whose etcd runs is about to become a voter. Wait, to move leadership only once. */
+static bool witness_is_joining(const struct member_view *view)
 {
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
@@ -56,13 +56,13 @@ static bool witness_comes(const struct member_view *view)
     return false;
 }
 
-/* Part 3: a node loss must not take primary and raft leader together. */
+/* Losing one node must not take down both the primary and the raft leader. */
 bool member_rule_move(const struct member_view *view, struct member_decision *decision)
 {
-    if (!view->we_lead_postgres || !view->may_move || !member_leads(view) || witness_comes(view) ||
-        member_tls_is_switching(view))
+    if (!view->we_lead_postgres || !view->may_move || !member_leads(view) ||
+        witness_is_joining(view) || member_tls_is_switching(view))
         return false;
-    const struct member_listed *to = heir(view);
+    const struct member_listed *to = choose_raft_successor(view);
     if (to == NULL)
         return false;
     decision->target = to->id;
@@ -70,7 +70,7 @@ bool member_rule_move(const struct member_view *view, struct member_decision *de
                       "the raft leader is on the primary's node; moving it to %s", to->name);
 }
 
-/* All configured are listed, voters, and answered at their own endpoint. */
+/* All configured members are listed as voters, and have responded on their own endpoints. */
 static bool all_healthy(const struct member_view *view)
 {
     if (view->list.n < view->n)
@@ -83,20 +83,25 @@ static bool all_healthy(const struct member_view *view)
     return true;
 }
 
-/* Would a defragmentation give much back? With space short (NOSPACE) less is worth it, and etcd's word
- * is not: it counts what a compaction gave back only with its next write, and the alarm forbids those. */
+/*
+ * Would a defragmentation free much space? Under NOSPACE a smaller gain is worthwhile, and etcd's
+ * figures are unreliable: it counts the space that a compaction freed only at its next write, and
+ * the alarm forbids writes.
+ */
 static bool is_bloated(const struct member_view *view, const struct member_listed *listed)
 {
     int64_t idle_bytes = listed->db_bytes - listed->db_used_bytes;
     if (view->me.no_space)
         return listed->db_bytes > view->quota_bytes / 2 &&
                (idle_bytes > listed->db_bytes / 8 || listed->may_shrink);
-    return listed->db_bytes > CALM_DEFRAG_BYTES && idle_bytes > listed->db_bytes / 2;
+    return listed->db_bytes > ROUTINE_DEFRAG_BYTES && idle_bytes > listed->db_bytes / 2;
 }
 
-/* One at a time, never the raft leader, only with all healthy: when it is the last one left, another
- * member must lead first. */
-static bool defrag(const struct member_view *view, struct member_decision *decision)
+/*
+ * Defragments one member at a time, and only while all are healthy. The raft leader is never
+ * defragmented: when only it is left, leadership is moved first.
+ */
+static bool decide_defrag(const struct member_view *view, struct member_decision *decision)
 {
     if (!all_healthy(view))
         return false;
@@ -110,7 +115,7 @@ static bool defrag(const struct member_view *view, struct member_decision *decis
                           (long long)(listed->db_bytes / 1024));
     }
     const struct member_listed *us = member_listed_id(view, view->me.id);
-    const struct member_listed *to = heir(view);
+    const struct member_listed *to = choose_raft_successor(view);
     if (us == NULL || to == NULL || !is_bloated(view, us) || !view->may_move)
         return false;
     decision->target = to->id;
@@ -120,10 +125,11 @@ static bool defrag(const struct member_view *view, struct member_decision *decis
 
 bool member_rule_defrag(const struct member_view *view, struct member_decision *decision)
 {
-    return member_leads(view) && view->may_defrag && !view->me.no_space && defrag(view, decision);
+    return member_leads(view) && view->may_defrag && !view->me.no_space &&
+           decide_defrag(view, decision);
 }
 
-/* NOSPACE: history goes first, then its pages are given back, then the alarm is lifted. */
+/* NOSPACE is repaired by compacting, then defragmenting, then disarming the alarm. */
 bool member_rule_compact(const struct member_view *view, struct member_decision *decision)
 {
     return view->me.no_space && member_leads(view) && view->may_compact &&
@@ -132,7 +138,7 @@ bool member_rule_compact(const struct member_view *view, struct member_decision 
 
 bool member_rule_shrink(const struct member_view *view, struct member_decision *decision)
 {
-    return view->me.no_space && member_leads(view) && defrag(view, decision);
+    return view->me.no_space && member_leads(view) && decide_defrag(view, decision);
 }
 
 bool member_rule_disarm(const struct member_view *view, struct member_decision *decision)

@@ -1,5 +1,5 @@
 #pragma once
-/* What the decision about the pod's etcd member may look at: plain data, with `now` in it. */
+/* The input of member_decide: plain data, observed at `now`. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -7,32 +7,37 @@
 #include "base/instant.h"
 #include "base/limits.h"
 
-/* What lies beside the data, on both volumes (E1). */
+/* The contents of the marker file, which is stored on both volumes (E1). */
 struct member_mark {
     uint64_t cluster_id;
     uint64_t member_id;
-    int64_t generation; /* E4: of the quorum; higher each time that a person has it made anew */
-    int64_t ordered;    /* of one that was ordered here and is not agreed on; 0: none */
+    int64_t generation; /* E4: increases each time an administrator rebuilds the quorum */
+    /* Generation of a rebuild that was requested here and is unconfirmed; 0: none. */
+    int64_t ordered;
 };
 
-/* What one configured member's sidecar says of itself (GET /pgvigil/etcd); our own is built alike. */
+/*
+ * The status that a configured member's sidecar reports in GET /pgvigil/etcd. This member's own
+ * status has the same form.
+ */
 struct member_word {
-    bool data; /* E1: etcd data, PGDATA, a mark */
+    bool data; /* it has etcd data; the next two are for PGDATA and a marker file (E1) */
     bool pgdata;
     bool mark;
-    uint64_t cluster_id; /* of the mark; 0: none, or not readable */
-    uint64_t member_id;  /* of the mark: who its data are */
-    int64_t generation;  /* of the mark */
-    int64_t ordered;     /* of the mark; of our own word only */
-    bool founds;         /* a person has ordered a new quorum there, a moment ago */
-    bool wants;          /* has no data and asks to be let in (E1, E3) */
-    int64_t tries;       /* joins in vain since then */
-    bool running;        /* its etcd answers it */
-    bool voter;          /* and is a voter that sees a quorum */
-    uint64_t leader;     /* of that quorum */
+    uint64_t cluster_id; /* from the marker; 0: none, or not readable */
+    uint64_t member_id;  /* from the marker: the member that the data belongs to */
+    int64_t generation;  /* from the marker */
+    int64_t ordered;     /* from the marker; set only in our own status */
+    bool founds;         /* an administrator has just requested a quorum rebuild there */
+    bool wants;          /* it has no data and asks to be added (E1, E3) */
+    int64_t tries;       /* attempts to join under its latest member ID */
+    bool running;        /* its etcd responds */
+    bool voter;          /* its etcd is a voter and has a raft leader */
+    uint64_t leader;     /* member ID of that raft leader */
     bool witness;
     bool plaintext; /* its etcd has certificates to use but may still accept plaintext */
-    size_t n_heard; /* E3: whom its etcd heard when; only while somebody asks */
+    /* E3: when its etcd last heard from each member; only while a member asks to join. */
+    size_t n_heard;
     struct member_heard {
         uint64_t id;
         int64_t ago_ms;
@@ -44,40 +49,40 @@ struct member_peer {
     char name[LIMIT_NAME];
     char peer_url[LIMIT_URL];
     char api_url[LIMIT_URL];
-    bool answered; /* lately */
+    bool answered; /* its sidecar responded within MEMBER_ANSWER_MS */
     struct member_word word;
 };
 
-/* A member as the etcd cluster lists it. */
+/* An entry of etcd's member list. */
 struct member_listed {
     uint64_t id;
     char name[LIMIT_NAME]; /* "": added, never started */
     char peer_url[LIMIT_URL];
     bool learner;
-    /* As its own endpoint told the raft leader's sidecar; upkeep only. */
+    /* For maintenance: as its own endpoint reported to the raft leader's sidecar. */
     bool healthy;
     int64_t db_bytes;
     int64_t db_used_bytes;
-    bool may_shrink; /* not defragmented for want of space in the last MEMBER_SHRINK_MS */
+    bool may_shrink; /* not defragmented for NOSPACE in the last MEMBER_SHRINK_MS */
 };
 
 struct member_guard {
     bool connected;
-    int64_t away_ms;            /* since it was connected, or we began */
-    bool alive;                 /* something of etcd's tree runs */
-    bool running;               /* etcd itself does */
-    bool program_known;         /* where etcd lies and which options it takes */
-    char trouble[LIMIT_REASON]; /* why it could not be found or started; "" */
-    int failures;         /* times that it ended by itself since it last answered for a while */
-    int data_failures;    /* of them, those since its data began */
-    int retired;          /* ends in a row with status 0, since then as well */
-    struct mono start_at; /* not before */
+    int64_t away_ms;            /* time since it was last connected, or since our start */
+    bool alive;                 /* a process of etcd's tree is running */
+    bool running;               /* etcd itself is running */
+    bool program_known;         /* etcd's path and version are known */
+    char trouble[LIMIT_REASON]; /* why etcd could not be found or started, or "" */
+    int failures;               /* unexpected exits since etcd last ran steadily */
+    int data_failures;          /* unexpected exits with the current data */
+    int retired;          /* consecutive unexpected exits with status 0, with the current data */
+    struct mono start_at; /* do not start etcd before this time */
 };
 
-/* Our own member as it answers. */
+/* The status of our own etcd member. */
 struct member_self {
     bool answers;
-    struct mono silent_since; /* while it does not answer */
+    struct mono silent_since; /* valid while it does not respond */
     uint64_t id;
     uint64_t cluster_id;
     uint64_t leader;              /* raft leader; 0: none */
@@ -88,7 +93,7 @@ struct member_self {
 };
 
 struct member_list {
-    bool fresh; /* linearizable, lately: a quorum said so */
+    bool fresh; /* from a recent linearizable read, so a quorum confirmed it */
     uint64_t cluster_id;
     size_t n;
     struct member_listed members[LIMIT_MEMBERS];
@@ -97,12 +102,12 @@ struct member_list {
 /* What the ports of our running etcd accept. */
 enum member_listens {
     MEMBER_LISTENS_UNKNOWN,
-    MEMBER_LISTENS_PLAIN, /* or TLS that our own certificate does not pass */
+    MEMBER_LISTENS_PLAIN, /* plaintext only, or TLS that rejects our own certificate */
     MEMBER_LISTENS_BOTH,  /* clients with or without TLS, peers without */
     MEMBER_LISTENS_TLS,
 };
 
-/* E6 */
+/* The state of turning TLS on (E6). */
 struct member_tls {
     bool negotiates; /* pgvigil.tls is set: the scheme of the peer URLs follows the cluster */
     bool may_switch; /* every member verifies the others */
@@ -111,37 +116,38 @@ struct member_tls {
     enum member_listens listens;
 };
 
-/* A person's word (E4), settled when it was given: what is seen later does not change it. */
+/* An administrator's recovery request (E4). Its kind is fixed when the request is accepted. */
 enum member_order {
     MEMBER_ORDER_NONE,
-    MEMBER_ORDER_JOIN,  /* the others have a quorum: what we have is given up for it */
-    MEMBER_ORDER_FOUND, /* they are lost for good: a new one, out of our data if there are any */
+    MEMBER_ORDER_JOIN,  /* discard the local data and join the other members' quorum */
+    MEMBER_ORDER_FOUND, /* create a new cluster, from the local data if there is any */
 };
 
 struct member_view {
     struct mono now;
-    size_t n; /* configured */
+    size_t n; /* number of configured members */
     size_t self;
-    struct member_peer peers[LIMIT_MEMBERS]; /* as configured, ourselves included; 0 founds */
+    /* The configured members, including this one. The first is the bootstrap member. */
+    struct member_peer peers[LIMIT_MEMBERS];
     bool disk_known;
-    bool marks_complete;             /* the same mark on every volume */
+    bool marks_complete;             /* every volume has the same marker file */
     char disk_trouble[LIMIT_REASON]; /* "": none */
     bool stopping;
-    bool unasked; /* not everybody has had the chance to say what is there (E4) */
-    bool young;   /* we began less than MEMBER_YOUNG_MS ago */
+    bool unasked; /* not all peers have had the chance to report yet (E4) */
+    bool young;   /* this sidecar started less than MEMBER_YOUNG_MS ago */
     struct member_guard guard;
     struct member_self me;
     struct member_list list;
     struct member_tls tls;
     size_t max_learners;
-    uint64_t tried_id; /* the entry under which we tried to join last; 0: never */
+    uint64_t tried_id; /* the member ID of our last attempt to join; 0: none */
     enum member_order order;
-    int64_t founding; /* the generation of the quorum that is ordered; FOUND only */
-    /* part 3 */
-    bool we_lead_postgres; /* under a fresh lease */
+    int64_t founding; /* with MEMBER_ORDER_FOUND: the generation of the new quorum */
+    /* Raft leader placement. */
+    bool we_lead_postgres; /* this node is the PostgreSQL leader and has just renewed its lease */
     bool may_move;         /* no move in the last MEMBER_MOVE_MS */
-    /* E5 */
+    /* Maintenance (E5). */
     int64_t quota_bytes;
-    bool may_compact; /* not compacted lately */
-    bool may_defrag;  /* none lately */
+    bool may_compact; /* no recent compaction */
+    bool may_defrag;  /* no recent defragmentation */
 };

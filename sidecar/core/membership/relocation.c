@@ -29,7 +29,7 @@ static bool has_changed(const char *former, const char *now, bool in_pod)
     return !(in_pod && is_numeric(former) && is_numeric(now));
 }
 
-/* Only its own address tells a copy: the original also sees other members move. */
+/* Only a change of its own address identifies a copy. The original also sees other members move. */
 bool relocation_is_needed(const struct addresses *former, const struct addresses *now, bool in_pod)
 {
     bool peer_identifies =
@@ -38,8 +38,12 @@ bool relocation_is_needed(const struct addresses *former, const struct addresses
            (!peer_identifies && has_changed(former->rest, now->rest, in_pod));
 }
 
-/* A managed member on loopback is another one on every machine, unless the copy is on the same. */
-static bool is_private(const struct addresses *former, const struct addresses *now, size_t at)
+/*
+ * A loopback address is a different managed member on each machine, so a copy shares it only if it
+ * runs on the original's machine.
+ */
+static bool is_separate_loopback(const struct addresses *former, const struct addresses *now,
+                                 size_t at)
 {
     return !now->external && is_loopback(now->etcd[at]) && !is_loopback(now->rest) &&
            strcasecmp(former->rest, now->rest) != 0;
@@ -51,7 +55,8 @@ const char *relocation_shared_etcd(const struct addresses *former, const struct 
         return NULL;
     for (size_t i = 0; i < now->n; i++)
         for (size_t j = 0; j < former->n; j++)
-            if (strcasecmp(now->etcd[i], former->etcd[j]) == 0 && !is_private(former, now, i))
+            if (strcasecmp(now->etcd[i], former->etcd[j]) == 0 &&
+                !is_separate_loopback(former, now, i))
                 return now->etcd[i];
     return NULL;
 }
@@ -72,7 +77,7 @@ bool relocation_takes_identity(const struct addresses *former, const struct addr
     return false;
 }
 
-static bool extends(const char *name, const char *full)
+static bool host_is_prefix_of(const char *name, const char *full)
 {
     size_t len = host_length(name);
     return strncasecmp(name, full, len) == 0 && (full[len] == '.' || full[len] == ':');
@@ -83,5 +88,5 @@ bool relocation_clearly_differs(const char *one, const char *other)
     if (is_numeric(one) != is_numeric(other))
         return false;
     return strcmp(one + host_length(one), other + host_length(other)) != 0 ||
-           !(extends(one, other) || extends(other, one));
+           !(host_is_prefix_of(one, other) || host_is_prefix_of(other, one));
 }

@@ -1,15 +1,17 @@
 #pragma once
-/* E7: whether a member's volumes were last used at another address, and what an administrator may then
- * declare. Addresses are "host:port", so that turning TLS on changes none. Pure. */
+/*
+ * E7: whether a member's volumes were last used at another address, and what an administrator may
+ * then declare. Addresses are "host:port", so that turning TLS on changes none. Pure.
+ */
 #include <stdbool.h>
 #include <stddef.h>
 
 #include "base/limits.h"
 
 struct addresses {
-    char rest[LIMIT_URL];  /* this member's; "": not known */
-    char peer[LIMIT_URL];  /* of its etcd member; "": it has none */
-    char local[LIMIT_URL]; /* the IP address of this machine that its host stood for; "": none */
+    char rest[LIMIT_URL];  /* this member's REST API; "": not known */
+    char peer[LIMIT_URL];  /* peer address of its etcd member; "": it has none */
+    char local[LIMIT_URL]; /* the local IP address that its host resolved to; "": none */
     bool external;
     char prefix[LIMIT_PATH]; /* of the cluster's keys */
     size_t n; /* managed etcd: the members' peer addresses; external: the endpoints */
@@ -18,7 +20,7 @@ struct addresses {
 
 enum relocation {
     RELOCATION_MOVED, /* the original no longer runs */
-    RELOCATION_COPY,  /* it may, and must not be contacted */
+    RELOCATION_COPY,  /* the original may still run, and must not be contacted */
 };
 
 /* `in_pod`: IP addresses change with every pod, so only a changed name counts. */
@@ -27,14 +29,21 @@ bool relocation_is_needed(const struct addresses *former, const struct addresses
 /* An etcd address that a copy would share with the original; NULL: none. */
 const char *relocation_shared_etcd(const struct addresses *former, const struct addresses *now);
 
-/* Whether etcd's data is given up for a new cluster. etcd's members find each other after a move only
- * through one that has kept its address. */
+/*
+ * Whether etcd's data is discarded and a new cluster is created. After a move, etcd's members find
+ * each other only through a member that has kept its address.
+ */
 bool relocation_rebuilds(const struct addresses *former, const struct addresses *now,
                          enum relocation as);
 
-/* The volumes' etcd address is now configured for another member, so they are a clone of that member's. */
+/*
+ * The volumes' etcd address is now configured for another member, so they are a clone of that
+ * member's.
+ */
 bool relocation_takes_identity(const struct addresses *former, const struct addresses *now);
 
-/* Whether two addresses certainly differ although they come from different settings. A name may stand for
- * any IP address, and a name without its domain for the full one. */
+/*
+ * Whether two addresses certainly differ although they come from different settings. A name may
+ * stand for any IP address, and a name without its domain for the full one.
+ */
 bool relocation_clearly_differs(const char *one, const char *other);
