@@ -15,7 +15,7 @@
 #include "sidecar/postgres/datadir/datadir.h"
 #include "sidecar/postgres/steps/op_ticket.h"
 
-/* ---- the end ---- */
+/* ---- completion ---- */
 
 void op_done(struct pg_op *op)
 {
@@ -85,7 +85,7 @@ static void free_job(void *arg)
     free(job);
 }
 
-static void do_work(void *arg)
+static void run_job(void *arg)
 {
     struct op_job *job = arg;
     job->code = job->alone ? datadir_check_unused(&job->place, &job->err) : ERR_OK;
@@ -95,7 +95,7 @@ static void do_work(void *arg)
         job->code = job->work(job, &job->err);
 }
 
-static void take_survey(struct postgres *postgres, struct conf_survey *survey)
+static void apply_conf_survey(struct postgres *postgres, struct conf_survey *survey)
 {
     if (survey->edited.len > 0)
         log_warn("configuration: postgresql.conf was edited and has been generated again; the "
@@ -105,7 +105,7 @@ static void take_survey(struct postgres *postgres, struct conf_survey *survey)
     watch_surveyed(postgres, survey);
 }
 
-static void on_worked(void *arg)
+static void on_job_done(void *arg)
 {
     struct op_job *job = arg;
     struct pg_op *op = job->op;
@@ -113,12 +113,12 @@ static void on_worked(void *arg)
     op->flag = job->flag;
     memcpy(op->name, job->name, sizeof(op->name));
     if (job->survey != NULL)
-        take_survey(op->pg, take(job->survey));
+        apply_conf_survey(op->pg, take(job->survey));
     op->worked(op, job->code, &job->err);
     free_job(job);
 }
 
-static enum err_code leave_alone(struct op_job *job, struct err *err)
+static enum err_code fail_without_lock(struct op_job *job, struct err *err)
 {
     return err_set(err, ERR_UNREACHABLE,
                    "cannot modify %s: lost the connection to the guard that held its lock",
@@ -129,9 +129,9 @@ void op_work(struct pg_op *op, struct op_job *job,
              enum err_code (*work)(struct op_job *job, struct err *err), op_after_fn *after)
 {
     assert(op->work == NULL);
-    job->work = op->writes && !lock_is_ours(op) ? leave_alone : work;
+    job->work = op->writes && !lock_is_ours(op) ? fail_without_lock : work;
     op->worked = after;
-    op->work = loop_work(op->pg->parts.loop, do_work, on_worked, free_job, job);
+    op->work = loop_work(op->pg->parts.loop, run_job, on_job_done, free_job, job);
 }
 
 /* ---- tools ---- */
@@ -215,7 +215,7 @@ static void on_answer(void *arg, const struct session_answer *answer)
     op->answered(op, answer);
 }
 
-static void ask(struct pg_op *op, struct session_query query, op_answer_fn *after)
+static void send_admin_query(struct pg_op *op, struct session_query query, op_answer_fn *after)
 {
     op->answered = after;
     query.deadline = op->deadline;
@@ -227,7 +227,8 @@ static void ask(struct pg_op *op, struct session_query query, op_answer_fn *afte
 void op_query(struct pg_op *op, const char *sql, enum session_shape shape, int columns,
               op_answer_fn *after)
 {
-    ask(op, (struct session_query){ .sql = sql, .shape = shape, .columns = columns }, after);
+    send_admin_query(op, (struct session_query){ .sql = sql, .shape = shape, .columns = columns },
+                     after);
 }
 
 void op_query_again(struct pg_op *op, const char *sql, int columns, op_answer_fn *after)
@@ -235,7 +236,7 @@ void op_query_again(struct pg_op *op, const char *sql, int columns, op_answer_fn
     const struct session_query query = {
         .sql = sql, .again = true, .shape = SESSION_ROW, .columns = columns
     };
-    ask(op, query, after);
+    send_admin_query(op, query, after);
 }
 
 static void on_probe_answer(void *arg, const struct session_answer *answer)
@@ -259,7 +260,7 @@ void op_probe_commit(struct pg_op *op, op_answer_fn *after)
     session_query(op->steps->probe, &query);
 }
 
-/* ---- pauses ---- */
+/* ---- delays ---- */
 
 static void on_tick(void *arg)
 {

@@ -1,7 +1,7 @@
 #pragma once
-/* One operation of steps_postgres under way, and what operations are made of: work in the thread
- * pool, a tool, a request to the guard, a query, a pause. At most one of each kind runs at a time;
- * freeing the operation drops them. Private to the step_*.c. */
+/* An operation is the execution of one PostgreSQL step. It is built from thread pool jobs,
+ * programs, guard requests, queries and delays. At most one of each kind runs at a time, and
+ * freeing the operation cancels them. Private to the implementations of steps. */
 #include "sidecar/core/step_op.h"
 #include "sidecar/postgres/conf/conf_write.h"
 #include "sidecar/postgres/context.h"
@@ -17,21 +17,22 @@ typedef void op_answer_fn(struct pg_op *op, const struct session_answer *answer)
 typedef void op_tool_fn(struct pg_op *op, const struct tool_result *result);
 typedef void op_line_fn(struct pg_op *op, const char *line);
 
-/* What work in the pool may touch: copies, nothing of the loop's. */
+/* The data of a thread pool job. It holds copies, because a job must not access the loop's
+ * state. */
 struct op_job {
-    struct pg_op *op; /* for the loop only */
+    struct pg_op *op; /* may be used only on the loop thread */
     struct place place;
     struct conf_files files;
-    struct conf_survey *survey; /* of conf_write; goes to conf_watch.h after the work */
+    struct conf_survey *survey; /* output of conf_write; passed to conf_watch.h afterwards */
     struct slot_files slot_files;
     enum conf_signal signal;
     bool starting;
     bool alone;            /* the guard holds PGDATA's lock and has no child */
-    bool spares_restore;   /* refuses a directory that was restored by hand */
-    bool flag;             /* of the work's own meaning */
-    enum fill_by by;       /* what is to make the data directory */
+    bool spares_restore;   /* fail if the directory was restored by hand */
+    bool flag;             /* a result whose meaning depends on the job */
+    enum fill_by by;       /* how the data directory will be populated */
     char *text;            /* heap; owned by the job */
-    char *recovery;        /* the same: settings of a new cluster's recovery */
+    char *recovery;        /* heap; recovery settings for a new cluster */
     char name[LIMIT_NAME]; /* like `flag`, copied to the operation after the work */
     char *trust;           /* heap: see bootstrap_trust_line */
     uint64_t number;
@@ -44,19 +45,19 @@ struct op_job {
 struct steps_postgres {
     struct postgres *postgres;
     struct session *admin; /* superuser, for one operation at a time */
-    struct session *probe; /* the commits of S2 */
-    struct source *rest;   /* looks after the admin session */
-    struct pg_op *op;      /* the one under way: a plan runs one step at a time */
+    struct session *probe; /* for the probe commits of S2 */
+    struct source *rest;   /* timer that keeps the admin session connected */
+    struct pg_op *op;      /* the running operation; a plan runs one step at a time */
 };
 
 struct pg_op {
-    struct step_op base; /* first: the owner frees by it */
+    struct step_op base; /* must be first: the owner frees the operation through it */
     struct steps_postgres *steps;
     struct postgres *pg;
     struct step step;
     struct plan_memory *memory;
     struct mono began, deadline;
-    bool writes; /* in PGDATA or what will become it: all its work needs the lock (G3) */
+    bool writes; /* it modifies PGDATA or the staging directory, so it needs the lock (G3) */
     step_done_fn *done;
     void *arg;
     enum err_code code;
@@ -72,72 +73,77 @@ struct pg_op {
     op_line_fn *tool_line;
     struct op_ticket *ticket;
     op_answer_fn *answered, *probe_answered;
-    op_fn *cleanup; /* of the step's own; may be NULL */
+    op_fn *cleanup; /* called when the operation is freed; may be NULL */
 
-    /* of the view at the start */
-    char host[LIMIT_URL]; /* of step.name; "" not known */
+    /* Copied from the view when the operation starts. */
+    char host[LIMIT_URL]; /* host of member step.name; "": not known */
     int port;
     bool remote;           /* step.name is a standby cluster's remote; without a host, an archive */
-    bool source_recovers;  /* it need not be a primary */
-    lsn_t source_position; /* of step.name as it publishes it */
+    bool source_recovers;  /* the source may be in recovery, and need not be a primary */
+    lsn_t source_position; /* the WAL position that member step.name publishes */
     bool nostream;         /* this member's tag */
-    uint64_t system_id;    /* the cluster's; 0: not told */
-    lsn_t confirmed;       /* S7 */
-    bool reinit;           /* was ordered, */
-    bool from_leader;      /* and by pg_basebackup from the leader */
+    uint64_t system_id;    /* the cluster's system identifier; 0: not known */
+    lsn_t confirmed;       /* the cluster's confirmed position (S7) */
+    bool reinit;           /* an administrator has requested a reinit */
+    bool from_leader;      /* that reinit must use pg_basebackup from the leader */
     struct guard_cookie cookie;
     struct slot_plan slots;
-    size_t index;    /* which of several is being tried */
-    enum fill_by by; /* what the data directory was prepared for */
+    size_t index;    /* step-specific counter, such as the method being tried */
+    enum fill_by by; /* the way of populating that the data directory was prepared for */
     bool flag;
     char name[LIMIT_NAME];
-    struct conf_role former; /* to go back to when writing failed */
+    struct conf_role former; /* the role to restore if writing the files fails */
     enum conf_signal signal;
     bool starting;
-    op_after_fn *checked;      /* of pg_write_checked */
-    op_fn *rewrite, *verified; /* of pg_verify_reload */
+    op_after_fn *checked;      /* continuation of pg_write_checked */
+    op_fn *rewrite, *verified; /* continuations of pg_verify_reload */
     unsigned rewrites;
     char loaded_at[LIMIT_NAME]; /* RELOAD: PG_LOAD_TIME before the signal; "": not known */
-    op_fn *versioned;           /* of pg_ask_version and pg_match_source */
+    op_fn *versioned;           /* continuation of pg_ask_version and pg_match_source */
     int source_major;
     bool old_source; /* see pg_retry_older_source */
-    op_fn *restored; /* of restore_run */
+    op_fn *restored; /* continuation of restore_run */
     unsigned checks;
-    int64_t round_ms, rounds_ms; /* CHECKPOINT: the last one took, and all so far */
+    int64_t round_ms, rounds_ms; /* CHECKPOINT: duration of the last one, and of all so far */
 };
 
-/* The end, told from the loop; the operation is not used afterwards. */
+/* These end the operation. The owner is notified from the loop, and `op` must not be used
+ * afterwards. */
 void op_done(struct pg_op *op);
 void op_fail(struct pg_op *op, enum err_code code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-void op_fail_with(struct pg_op *op, enum err_code code, const struct err *err); /* as it is */
+/* keeps the text of `err` */
+void op_fail_with(struct pg_op *op, enum err_code code, const struct err *err);
 op_after_fn op_finish; /* op_done or op_fail_with, depending on the code */
 
-struct op_job *op_job_new(struct pg_op *op); /* new; the work gets it, or op_job_free */
+struct op_job *op_job_new(struct pg_op *op); /* pass the job to op_work, which frees it */
 void op_work(struct pg_op *op, struct op_job *job,
              enum err_code (*work)(struct op_job *job, struct err *err), op_after_fn *after);
 
-/* `args` and `env` NULL-terminated; until the operation's deadline. */
+/* Runs a program until the operation's deadline. `args` and `env` are NULL-terminated. */
 void op_tool(struct pg_op *op, const char *program, const char *const *args, const char *const *env,
              op_line_fn *line, op_tool_fn *after);
-/* What is the user's own, or made as the user's surroundings say: locale, credentials. */
+/* Like op_tool, but inherits the user's environment, such as the locale and credentials. For user
+ * commands and initdb. */
 void op_command(struct pg_op *op, const char *program, const char *const *args,
                 const char *const *env, op_line_fn *line, op_tool_fn *after);
 
 void op_signal(struct pg_op *op, int signum, op_after_fn *after);
 void op_kill(struct pg_op *op, op_after_fn *after);
 void op_handed_over(struct pg_op *op, op_after_fn *after);
-void op_lift(struct pg_op *op, op_after_fn *after); /* L8, with op->cookie */
+void op_lift(struct pg_op *op, op_after_fn *after); /* suspends the fencing deadline (L8) */
 void op_start(struct pg_op *op, const struct guard_start *start, op_after_fn *after);
 
-/* On the admin session; `again` is for one row of the one text that it plans only once. */
+/* These run a query on the admin session. op_query_again uses a prepared statement and expects one
+ * row. */
 void op_query(struct pg_op *op, const char *sql, enum session_shape shape, int columns,
               op_answer_fn *after);
 void op_query_again(struct pg_op *op, const char *sql, int columns, op_answer_fn *after);
-/* A commit that waits as a user's would, on a session of its own (S2). */
+/* Makes a commit that waits for synchronous standbys as a client's would, on its own session
+ * (S2). */
 void op_probe_commit(struct pg_op *op, op_answer_fn *after);
 
-/* Runs `fn` after `ms`; the operation's deadline ends it with a timeout instead. */
+/* Runs `fn` after `ms`. If the deadline comes first, the operation fails with ERR_TIMEOUT. */
 void op_later(struct pg_op *op, int64_t ms, op_fn *fn);
 bool op_is_late(const struct pg_op *op);
 int64_t op_elapsed_ms(const struct pg_op *op);
@@ -147,32 +153,36 @@ static inline const struct guard_status *op_guard(const struct pg_op *op)
     return guard_client_status(op->pg->parts.guard);
 }
 
-/* step_conf.c: writes the files for postgres->role; on failure the role goes back to op->former. */
+/* step_conf.c: writes the configuration files for postgres->role. */
 void pg_write_files(struct pg_op *op, enum conf_signal signal, bool starting, op_after_fn *after);
-/* The same, and asks the server's binary what it thinks of them: what it does not take is left out and
- * the files are written again. */
+/* Like pg_write_files, and validates the files with `postgres -C`. Rejected parameters are left
+ * out, and the files are written again. */
 void pg_write_checked(struct pg_op *op, enum conf_signal signal, bool starting, op_after_fn *after);
-/* The outcome of either; false: the operation has failed, and the role is the former one. */
+/* Handles the result of pg_write_files or pg_write_checked. On an error, restores the previous
+ * role, fails the operation and returns false. */
 bool op_files_written(struct pg_op *op, enum err_code code, const struct err *err);
 
-/* step_verify.c: then() once the reload is in effect. If an error in the files blocks it, rewrite() (may be NULL)
- * writes them without the cause and reloads again. */
+/* step_verify.c: calls then() once the reload is in effect. If an error in the files blocks the
+ * reload, rewrite() (may be NULL) writes them without the cause and reloads again. */
 #define PG_LOAD_TIME "extract(epoch FROM pg_conf_load_time())"
 void pg_verify_reload(struct pg_op *op, op_fn *rewrite, op_fn *then);
 
-/* step_program.c: the arguments of the postmaster, program included; the caller frees the texts. */
+/* step_program.c: the postmaster's arguments, including the program. The caller frees the
+ * strings. */
 struct argv {
     size_t n;
     char *item[LIMIT_ARGV + 1];
 };
-/* then() with the version of the programs that the guard runs known: what may stand in the files depends on it. */
+/* Calls then() once the version of PostgreSQL's programs is known. The version determines which
+ * parameters the files may contain. */
 void pg_ask_version(struct pg_op *op, op_fn *then);
-/* then() with programs of the major version that member step.name runs; fails if there are none. `output` is
- * psql's, for PG_SHOW_VERSION on that member; without a version in it nothing is checked. */
+/* pg_match_source selects the programs of the major version that member step.name runs and calls
+ * then(), or fails if they are not installed. `output` is psql's output for PG_SHOW_VERSION on that
+ * member. If it has no version, nothing is checked. */
 #define PG_SHOW_VERSION "SHOW server_version_num"
 void pg_match_source(struct pg_op *op, const char *output, op_fn *then);
-/* A server before 17 rejects the session settings of later versions. True, once: ask again, with a
- * connection string for pg_source_version. */
+/* A server before version 17 rejects the session settings of later versions. Returns true, at most
+ * once, if the caller should retry with a connection string for pg_source_version. */
 bool pg_retry_older_source(struct pg_op *op, const struct tool_result *result);
 int pg_source_version(const struct pg_op *op);
 void pg_make_argv(const struct pg_op *op, bool primary, struct argv *ret_argv);

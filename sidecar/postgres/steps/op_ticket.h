@@ -6,7 +6,7 @@
 #include "base/mem.h"
 #include "sidecar/postgres/steps/op.h"
 
-/* A request cannot be taken back: its answer finds the ticket, and no operation in it. */
+/* A guard request cannot be cancelled, so its ticket outlives the operation. `op` is then NULL. */
 struct op_ticket {
     struct pg_op *op;
     op_after_fn *after;
@@ -34,7 +34,7 @@ static inline struct op_ticket *new_ticket(struct pg_op *op, op_after_fn *after)
     return ticket;
 }
 
-/* G3: a guard keeps the lock until it ends; one that we do not hear may have ended. */
+/* G3: a guard holds the lock until it exits, and a disconnected guard may have exited. */
 static inline bool lock_is_ours(const struct pg_op *op)
 {
     return op_guard(op)->connected && op_guard(op)->lock_held;

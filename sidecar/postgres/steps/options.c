@@ -12,7 +12,8 @@
 #include "base/mem.h"
 #include "base/text.h"
 
-/* What is cut here is still too much for the guard, so tools_run fails and never runs part of a command. */
+/* Arguments that are truncated here still exceed the guard's limits, so tools_run fails and never
+ * runs part of a command. */
 void arguments_add(struct arguments *arguments, const char *format, ...)
 {
     struct text text = text_new(LIMIT_FRAME);
@@ -32,7 +33,8 @@ void arguments_done(struct arguments *arguments)
     *arguments = (struct arguments){ .n = 0 };
 }
 
-/* A guard in another container may not have that directory. */
+/* A failure of `cd` is ignored, because a guard in another container may not have that
+ * directory. */
 void arguments_add_shell(struct arguments *arguments, const char *command, const char *name)
 {
     char directory[LIMIT_PATH];
@@ -61,7 +63,7 @@ void arguments_add_question(struct arguments *arguments, const char *conninfo, c
     arguments_add(arguments, "--command=%s", sql);
 }
 
-static bool is_in(const char *name, const char *const *list)
+static bool is_in_list(const char *name, const char *const *list)
 {
     for (; *list != NULL; list++)
         if (strcmp(name, *list) == 0)
@@ -70,7 +72,7 @@ static bool is_in(const char *name, const char *const *list)
 }
 
 /* "--data-checksums" and "data-checksums" are the same. */
-static const char *bare(const char *name)
+static const char *strip_dashes(const char *name)
 {
     return name + strspn(name, "-");
 }
@@ -79,8 +81,8 @@ static void add_option(struct arguments *arguments, const char *name, const json
                        const char *const *refused)
 {
     char text[32];
-    name = bare(name);
-    if (is_in(name, refused)) {
+    name = strip_dashes(name);
+    if (is_in_list(name, refused)) {
         log_warn("ignoring option %s, which is managed by pgvigil", name);
         return;
     }
@@ -94,18 +96,19 @@ static void add_option(struct arguments *arguments, const char *name, const json
     }
 }
 
-/* "name" or "name=value" */
-static void add_text(struct arguments *arguments, const char *text, const char *const *refused)
+/* `text` is "name" or "name=value". */
+static void add_string_option(struct arguments *arguments, const char *text,
+                              const char *const *refused)
 {
-    auto_free char *name = mem_strndup(bare(text), strcspn(bare(text), "="));
-    if (is_in(name, refused))
+    auto_free char *name = mem_strndup(strip_dashes(text), strcspn(strip_dashes(text), "="));
+    if (is_in_list(name, refused))
         log_warn("ignoring option %s, which is managed by pgvigil", name);
     else
-        arguments_add(arguments, "--%s", bare(text));
+        arguments_add(arguments, "--%s", strip_dashes(text));
 }
 
-static void add_object(struct arguments *arguments, const json_t *object,
-                       const char *const *refused)
+static void add_object_options(struct arguments *arguments, const json_t *object,
+                               const char *const *refused)
 {
     const char *name;
     json_t *value;
@@ -120,12 +123,12 @@ void arguments_add_options(struct arguments *arguments, const json_t *options,
     size_t index;
     json_t *item;
     if (json_is_object(options))
-        add_object(arguments, options, refused);
+        add_object_options(arguments, options, refused);
     json_array_foreach (options, index, item) {
         if (json_is_string(item)) {
-            add_text(arguments, json_string_value(item), refused);
+            add_string_option(arguments, json_string_value(item), refused);
         } else {
-            add_object(arguments, item, refused);
+            add_object_options(arguments, item, refused);
         }
     }
 }
@@ -136,7 +139,7 @@ void arguments_add_section(struct arguments *arguments, const json_t *section,
     const char *name;
     json_t *value;
     json_object_foreach ((json_t *)(uintptr_t)section, name, value) {
-        if (is_in(name, refused))
+        if (is_in_list(name, refused))
             continue;
         if (json_is_string(value))
             arguments_add(arguments, "--%s=%s", name, json_string_value(value));

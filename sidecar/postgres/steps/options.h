@@ -1,6 +1,6 @@
 #pragma once
-/* Options of initdb and pg_basebackup as Patroni's configuration writes them: a list of texts and
- * one-key objects, or one object (patroni-compat 1.2); and argument vectors made of them. */
+/* Builds argument vectors. Options of initdb and pg_basebackup are in the format of Patroni's
+ * configuration: a list of strings and one-key objects, or one object. */
 #include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -17,16 +17,16 @@ void arguments_add(struct arguments *arguments, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 void arguments_done(struct arguments *arguments);
 
-/* For /bin/sh: runs a user's `command` in the sidecar's working directory, with the arguments that are added
- * next. `name` is its name in the shell's messages. */
+/* For /bin/sh: runs a user's `command` in the sidecar's working directory, with the arguments that
+ * are added next. `name` is its name in the shell's messages. */
 void arguments_add_shell(struct arguments *arguments, const char *command, const char *name);
-/* As tool_verdict, for such a command: bin_dir is not what it lacks if it is not found. */
+/* Like tool_verdict, for a user's command. If it is not found, the error does not blame bin_dir. */
 enum err_code command_verdict(const struct tool_result *result, const char *name, struct err *err);
-/* psql, which prints the bare columns of one answer: a|b. */
+/* Adds the psql arguments that run `sql` and print its result unaligned, as in "a|b". */
 void arguments_add_question(struct arguments *arguments, const char *conninfo, const char *sql);
 /* Adds --name or --name=value for each; those in `refused` (NULL-terminated) are left out. */
 void arguments_add_options(struct arguments *arguments, const json_t *options,
                            const char *const *refused);
-/* Adds --name=value for each key of a user's method, but for those in `refused`. */
+/* Adds --name=value for each key in the section of a user's method, except those in `refused`. */
 void arguments_add_section(struct arguments *arguments, const json_t *section,
                            const char *const *refused);

@@ -22,30 +22,32 @@ static const char *error_line(char *output)
     return error != NULL ? error : last;
 }
 
-static bool follows(const char *line, const char *at, const char *prefix)
+static bool is_preceded_by(const char *line, const char *at, const char *prefix)
 {
     size_t len = strlen(prefix);
     return (size_t)(at - line) >= len && strncasecmp(at - len, prefix, len) == 0;
 }
 
-/* Not the apostrophe of "can't". */
+/* Returns whether an SQL string constant starts at `at`. An apostrophe inside a word does not
+ * count. */
 static bool opens_constant(const char *line, const char *at)
 {
     if (*at == '$')
-        return follows(line, at, "\"") &&
+        return is_preceded_by(line, at, "\"") &&
                at[strspn(at + 1, "abcdefghijklmnopqrstuvwxyz_") + 1] == '$';
     return *at == '\'' &&
-           (at == line || !isalpha((unsigned char)at[-1]) || follows(line, at, "\"E"));
+           (at == line || !isalpha((unsigned char)at[-1]) || is_preceded_by(line, at, "\"E"));
 }
 
-/* Bytes to mask from `at` on; 0: none. A constant may be unterminated: it takes the rest of the line. */
+/* Returns the number of bytes to mask from `at`, or 0. A string constant may be unterminated, so
+ * the rest of the line is masked. */
 static size_t sensitive_length(const char *line, const char *at)
 {
     if (opens_constant(line, at))
         return strlen(at);
-    if (follows(line, at, "password="))
+    if (is_preceded_by(line, at, "password="))
         return *at == '"' ? strlen(at) : strcspn(at, " ");
-    const char *host = follows(line, at, "://") ? memrchr(at, '@', strcspn(at, " ")) : NULL;
+    const char *host = is_preceded_by(line, at, "://") ? memrchr(at, '@', strcspn(at, " ")) : NULL;
     return host != NULL ? (size_t)(host - at) : 0;
 }
 

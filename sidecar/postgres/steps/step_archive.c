@@ -1,6 +1,6 @@
-/* STEP_ARCHIVE_WAL: before a rewind or clone replaces pg_wal, archives the files that are still marked
- * .ready. What cannot be archived quickly goes to the spool, so a broken archive does not keep the
- * member from rejoining. */
+/* STEP_ARCHIVE_WAL: before a rewind or clone replaces pg_wal, archives the files that are still
+ * marked .ready. What cannot be archived quickly goes to the spool, so a broken archive does not
+ * keep the member from rejoining. */
 #include <string.h>
 
 #include "base/clean.h"
@@ -12,38 +12,38 @@
 
 enum { START_WITHIN_MS = 5000, COMMAND_MS = 10000 };
 
-static void find_next(struct pg_op *op);
+static void archive_next_file(struct pg_op *op);
 
-static enum err_code save_rest(struct op_job *job, struct err *err)
+static enum err_code save_to_spool(struct op_job *job, struct err *err)
 {
     char wal[LIMIT_PATH];
     return spool_save(&job->place, path_join(wal, job->place.data, "pg_wal"), NULL, job->name, err);
 }
 
-static void spool_rest(struct pg_op *op)
+static void spool_remaining_files(struct pg_op *op)
 {
     const struct findings *found = &op->pg->look.found;
     struct op_job *job = op_job_new(op);
     if (found->control_known)
         controldata_redo_file(&found->control, job->name);
-    op_work(op, job, save_rest, op_finish);
+    op_work(op, job, save_to_spool, op_finish);
 }
 
-static void after_command(struct pg_op *op, const struct tool_result *result)
+static void after_archive_command(struct pg_op *op, const struct tool_result *result)
 {
     struct err err = { .code = ERR_OK };
     op->deadline = MONO_NEVER;
     if (tool_verdict(result, "archive_command", &err) != ERR_OK) {
         log_warn("archive: could not archive %s: %s; keeping the unarchived files for a retry",
                  op->name, err.text);
-        spool_rest(op);
+        spool_remaining_files(op);
         return;
     }
     log_info("archive: archived %s", op->name);
-    find_next(op);
+    archive_next_file(op);
 }
 
-static void run_command(struct pg_op *op, const char *command)
+static void run_archive_command(struct pg_op *op, const char *command)
 {
     char path[LIMIT_PATH];
     auto_text struct text script = text_new(LIMIT_FILE);
@@ -51,11 +51,12 @@ static void run_command(struct pg_op *op, const char *command)
     archive_shell_command(command, path_join(path, "pg_wal", op->name), op->name, &script);
     const char *const args[] = { "-c", text_str(&script), op->pg->place.data, NULL };
     op->deadline = mono_add(loop_now(op->pg->parts.loop), COMMAND_MS);
-    op_command(op, "/bin/sh", args, NULL, NULL, after_command);
+    op_command(op, "/bin/sh", args, NULL, NULL, after_archive_command);
 }
 
-/* The cluster's history lacks it, and in the archive it would look like a timeline that went on. */
-static bool lies_past_the_fork(const struct pg_op *op)
+/* Such a segment is not in the cluster's history, and in the archive it would make the old timeline
+ * appear to continue. */
+static bool is_past_fork(const struct pg_op *op)
 {
     uint64_t size = op->pg->look.found.control.segment_size;
     struct wal_file file;
@@ -63,7 +64,7 @@ static bool lies_past_the_fork(const struct pg_op *op)
            file.segment * size >= op->step.lsn;
 }
 
-static void after_find(struct pg_op *op, enum err_code code, const struct err *err)
+static void after_next_file_found(struct pg_op *op, enum err_code code, const struct err *err)
 {
     struct parameters parameters = { .n = 0 };
     if (code != ERR_OK) {
@@ -71,21 +72,22 @@ static void after_find(struct pg_op *op, enum err_code code, const struct err *e
         return;
     }
     if (op->name[0] == '\0') {
-        spool_rest(op); /* fails if none was found because archive_status cannot be read */
+        spool_remaining_files(
+            op); /* fails if none was found because archive_status cannot be read */
         return;
     }
     postgres_parameters(op->pg, true, &parameters);
     const char *command = parameters_get(&parameters, "archive_command");
     if (command != NULL && command[0] != '\0' && op_elapsed_ms(op) < START_WITHIN_MS &&
-        !lies_past_the_fork(op))
-        run_command(op, command);
+        !is_past_fork(op))
+        run_archive_command(op, command);
     else
-        spool_rest(op);
+        spool_remaining_files(op);
     parameters_done(&parameters);
 }
 
 /* Marks job->name as archived and replaces it with the next file. */
-static enum err_code find(struct op_job *job, struct err *err)
+static enum err_code mark_done_and_find_next(struct op_job *job, struct err *err)
 {
     char wal[LIMIT_PATH];
     struct spool_scan scan;
@@ -95,25 +97,25 @@ static enum err_code find(struct op_job *job, struct err *err)
     return code;
 }
 
-static void find_next(struct pg_op *op)
+static void archive_next_file(struct pg_op *op)
 {
     struct op_job *job = op_job_new(op);
     memcpy(job->name, op->name, sizeof(job->name));
-    op_work(op, job, find, after_find);
+    op_work(op, job, mark_done_and_find_next, after_next_file_found);
 }
 
 /* Another cluster's WAL, or a half-copied segment, must not reach the archive. */
 void pg_archive_wal(struct pg_op *op)
 {
-    const struct look *look = &op->pg->look;
-    if (!look->dir_known && op_elapsed_ms(op) < COMMAND_MS)
+    const struct look *scan = &op->pg->look;
+    if (!scan->dir_known && op_elapsed_ms(op) < COMMAND_MS)
         op_later(op, 10, pg_archive_wal);
-    else if (!look->dir_known)
+    else if (!scan->dir_known)
         op_fail(op, ERR_TIMEOUT,
                 "the data directory could not be inspected, and may have unarchived WAL");
-    else if (look->found.control_known && look->found.control.system_id == op->system_id &&
-             !look->found.dir.rewinding)
-        find_next(op);
+    else if (scan->found.control_known && scan->found.control.system_id == op->system_id &&
+             !scan->found.dir.rewinding)
+        archive_next_file(op);
     else
         op_done(op);
 }

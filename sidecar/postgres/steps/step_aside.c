@@ -8,12 +8,12 @@
 
 enum { CHECK_AGAIN_MS = 20000 };
 
-static enum err_code check_room(struct op_job *job, struct err *err)
+static enum err_code check_free_space(struct op_job *job, struct err *err)
 {
     return aside_check_room(&job->place, job->number, err);
 }
 
-static void after_check(struct pg_op *op, enum err_code code, const struct err *err)
+static void after_space_check(struct pg_op *op, enum err_code code, const struct err *err)
 {
     op->pg->no_room_until = code == ERR_LIMIT
                                 ? mono_add(loop_now(op->pg->parts.loop), CHECK_AGAIN_MS)
@@ -21,12 +21,12 @@ static void after_check(struct pg_op *op, enum err_code code, const struct err *
     op_finish(op, code, err);
 }
 
-/* Without an answer, the size of the old data is the estimate. */
-static void after_size(struct pg_op *op, const struct tool_result *result)
+/* If the source did not report its size, the size of the old data is used as the estimate. */
+static void after_size_query(struct pg_op *op, const struct tool_result *result)
 {
     struct op_job *job = op_job_new(op);
     job->number = result->exit_code == 0 ? strtoull(result->output, NULL, 10) : 0;
-    op_work(op, job, check_room, after_check);
+    op_work(op, job, check_free_space, after_space_check);
 }
 
 void pg_check_room(struct pg_op *op)
@@ -46,11 +46,11 @@ void pg_check_room(struct pg_op *op)
     postgres_conninfo(op->pg, op->step.name, &source, &conninfo);
     arguments_add_question(&arguments, text_str(&conninfo),
                            "SELECT pg_tablespace_size('pg_default')");
-    op_tool(op, "psql", (const char *const *)arguments.item, NULL, NULL, after_size);
+    op_tool(op, "psql", (const char *const *)arguments.item, NULL, NULL, after_size_query);
     arguments_done(&arguments);
 }
 
-static enum err_code move(struct op_job *job, struct err *err)
+static enum err_code move_data_aside(struct op_job *job, struct err *err)
 {
     return aside_move(&job->place, err);
 }
@@ -66,5 +66,5 @@ void pg_set_aside(struct pg_op *op)
     if (op_guard(op)->child != GUARD_CHILD_NONE)
         op_fail(op, ERR_CONFLICT, "cannot move the data directory while PostgreSQL is running");
     else
-        op_work(op, op_job_new(op), move, after_move);
+        op_work(op, op_job_new(op), move_data_aside, after_move);
 }

@@ -1,4 +1,4 @@
-/* Replacing the data directory by a copy: the replica methods, tried in order. */
+/* Clones the data directory by trying the replica methods in order. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,11 +25,11 @@ static const char *const refused[] = { "pgdata", "format",   "wal-method", "xlog
                                        "port",   "username", "password",   "help",
                                        NULL };
 
-static void begin(struct pg_op *op);
-static void next_method(struct pg_op *op);
-static void ask_source_version(struct pg_op *op);
+static void begin_method(struct pg_op *op);
+static void run_method(struct pg_op *op);
+static void query_source_version(struct pg_op *op);
 
-/* ---- which method ---- */
+/* ---- choosing a method ---- */
 
 static const struct text_list *method_names(const struct pg_op *op)
 {
@@ -37,7 +37,7 @@ static const struct text_list *method_names(const struct pg_op *op)
                       : &op->pg->parts.config->postgresql.create_replica_methods;
 }
 
-/* The one at op->index; past the end, its name is NULL. */
+/* Returns the method at op->index. Past the end of the list, its name is NULL. */
 static struct method current_method(const struct pg_op *op)
 {
     const struct config *config = op->pg->parts.config;
@@ -49,7 +49,7 @@ static struct method current_method(const struct pg_op *op)
 }
 
 /* Skips the methods that need a source, if there is none. False: no method is left. */
-static bool seek_method(struct pg_op *op)
+static bool find_usable_method(struct pg_op *op)
 {
     for (; current_method(op).name != NULL; op->index++)
         if (op->host[0] != '\0' || current_method(op).no_leader)
@@ -57,7 +57,7 @@ static bool seek_method(struct pg_op *op)
     return false;
 }
 
-static enum fill_by filler_of(struct method method)
+static enum fill_by populate_mode_of(struct method method)
 {
     if (method.basebackup)
         return FILL_BY_TOOL;
@@ -66,12 +66,12 @@ static enum fill_by filler_of(struct method method)
 
 /* ---- after a failure ---- */
 
-static enum err_code abandon(struct op_job *job, struct err *err)
+static enum err_code remove_failed_clone(struct op_job *job, struct err *err)
 {
     return fill_abandon(&job->place, err);
 }
 
-static void after_abandon(struct pg_op *op, enum err_code code, const struct err *err)
+static void after_cleanup(struct pg_op *op, enum err_code code, const struct err *err)
 {
     if (code != ERR_OK)
         log_warn("clone: %s", err->text);
@@ -79,38 +79,39 @@ static void after_abandon(struct pg_op *op, enum err_code code, const struct err
     op_fail_with(op, op->code, &op->err);
 }
 
-/* What the last method leaves is removed even with keep_data, or it could fail on it for ever. */
-static void try_another(struct pg_op *op, const struct err *failure)
+/* The last method's leftovers are removed even with keep_data, or it could fail on them forever. */
+static void try_next_method(struct pg_op *op, const struct err *failure)
 {
     op->index++;
-    if (seek_method(op)) {
+    if (find_usable_method(op)) {
         log_warn("%s; trying the next method", failure->text);
-        begin(op);
+        begin_method(op);
         return;
     }
     op->err = *failure;
     op->code = failure->code;
-    op_work(op, op_job_new(op), abandon, after_abandon);
+    op_work(op, op_job_new(op), remove_failed_clone, after_cleanup);
 }
 
-/* pg_basebackup found somebody's files in a tablespace's folder: nothing in any of them is its own. */
-static enum err_code spare_tablespaces(struct op_job *job, struct err *err)
+/* pg_basebackup found existing files in a tablespace directory. It has written to none of them, so
+ * none may be cleaned up. */
+static enum err_code keep_tablespaces(struct op_job *job, struct err *err)
 {
     return fresh_expect(&job->place, "", err);
 }
 
-static void after_spare(struct pg_op *op, enum err_code code, const struct err *err)
+static void after_tablespaces_kept(struct pg_op *op, enum err_code code, const struct err *err)
 {
     const struct err failure = op->err;
     if (code != ERR_OK)
         op_fail_with(op, code, err);
     else
-        try_another(op, &failure);
+        try_next_method(op, &failure);
 }
 
 /* ---- after a success ---- */
 
-static enum err_code take_over(struct op_job *job, struct err *err)
+static enum err_code install_clone(struct op_job *job, struct err *err)
 {
     job->flag = fill_result(&job->place) == NULL;
     if (job->flag)
@@ -128,24 +129,24 @@ static enum err_code take_over(struct op_job *job, struct err *err)
     return code == ERR_OK ? obstacles_restore(&job->place, err) : code;
 }
 
-static void after_change(struct pg_op *op, enum err_code code, const struct err *err)
+static void finish_and_rescan(struct pg_op *op, enum err_code code, const struct err *err)
 {
     postgres_data_changed(op->pg);
     op_finish(op, code, err);
 }
 
-static void after_take_over(struct pg_op *op, enum err_code code, const struct err *err)
+static void after_install(struct pg_op *op, enum err_code code, const struct err *err)
 {
     if (code != ERR_OK && op->flag)
-        try_another(op, err);
+        try_next_method(op, err);
     else
-        after_change(op, code, err);
+        finish_and_rescan(op, code, err);
 }
 
-/* ---- a method ---- */
+/* ---- running a method ---- */
 
 /* "  23456/34567 kB (67%), 0/1 tablespace" */
-static void on_line(struct pg_op *op, const char *line)
+static void on_output_line(struct pg_op *op, const char *line)
 {
     int percent = -1;
     const char *open = strchr(line, '(');
@@ -166,22 +167,22 @@ static void after_method(struct pg_op *op, const struct tool_result *result)
         struct op_job *job = op_job_new(op);
         if (op->remote)
             job->text = inherited_hba(&op->pg->parts.config->bootstrap.pg_hba);
-        op_work(op, job, take_over, after_take_over);
+        op_work(op, job, install_clone, after_install);
     } else if (basebackup && strstr(result->output, "is not empty") != NULL) {
         err_wrap(
             &err,
             "files of an earlier data directory are in the way; run \"pgvigilctl reinit %s --force\"",
             op->pg->parts.config->name);
         op->err = err;
-        op_work(op, op_job_new(op), spare_tablespaces, after_spare);
+        op_work(op, op_job_new(op), keep_tablespaces, after_tablespaces_kept);
     } else {
-        try_another(op, &err);
+        try_next_method(op, &err);
     }
 }
 
 /* Tools never use a member's name as application_name (S7). */
-static void add_source(const struct pg_op *op, const struct config_login *login,
-                       const char *database, struct text *conninfo)
+static void add_source_conninfo(const struct pg_op *op, const struct config_login *login,
+                                const char *database, struct text *conninfo)
 {
     const struct conf_target source = {
         .login = login,
@@ -196,7 +197,8 @@ static void add_source(const struct pg_op *op, const struct config_login *login,
     postgres_conninfo(op->pg, op->step.name, &source, conninfo);
 }
 
-/* A slot of this member's name on the remote would belong to a member of the remote's own cluster. */
+/* A slot of this member's name on the remote would belong to a member of the remote's own
+ * cluster. */
 static void source_slot(const struct pg_op *op, char ret_slot[LIMIT_NAME])
 {
     const char *slot = op->pg->parts.settings->standby.primary_slot_name;
@@ -213,7 +215,7 @@ static void run_base_backup(struct pg_op *op)
     char slot[LIMIT_NAME];
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     bool small = op->source_position != LSN_NONE && op->source_position < small_cluster;
-    add_source(op, &pg->replication, NULL, &conninfo);
+    add_source_conninfo(op, &pg->replication, NULL, &conninfo);
     source_slot(op, slot);
     arguments_add(&arguments, "--pgdata=%s", op->pg->place.fresh_data);
     arguments_add(&arguments, "--dbname=%s", text_str(&conninfo));
@@ -221,20 +223,21 @@ static void run_base_backup(struct pg_op *op)
     arguments_add(&arguments, "--checkpoint=%s", small ? "fast" : "spread");
     arguments_add(&arguments, "--no-password");
     arguments_add(&arguments, "--progress");
-    if (op->pg->parts.settings->use_slots && op->flag) /* free at the source */
+    if (op->pg->parts.settings->use_slots && op->flag) /* the slot is available on the source */
         arguments_add(&arguments, "--slot=%s", slot);
     arguments_add_options(&arguments, pg->basebackup, refused);
-    op_tool(op, "pg_basebackup", (const char *const *)arguments.item, NULL, on_line, after_method);
+    op_tool(op, "pg_basebackup", (const char *const *)arguments.item, NULL, on_output_line,
+            after_method);
     arguments_done(&arguments);
 }
 
-/* ---- what the source is asked before ----
- * Its tablespaces: pg_basebackup leaves what it has put there when it fails. And whether the member's slot is
- * there to keep the WAL from here to the first streaming: a standby has none, and a leader not yet. */
+/* Before pg_basebackup runs, the source is queried for two things. Its tablespaces are needed to
+ * clean up after a failure. This member's slot, if it exists, retains the WAL until streaming
+ * starts; a standby has no such slot, and a leader may not have it yet. */
 
 static const char slot_is_free[] = "slot";
 
-static void after_expect(struct pg_op *op, enum err_code code, const struct err *err)
+static void after_tablespaces_recorded(struct pg_op *op, enum err_code code, const struct err *err)
 {
     if (code != ERR_OK)
         op_fail_with(op, code, err);
@@ -242,12 +245,12 @@ static void after_expect(struct pg_op *op, enum err_code code, const struct err 
         run_base_backup(op);
 }
 
-static enum err_code expect(struct op_job *job, struct err *err)
+static enum err_code record_tablespaces(struct op_job *job, struct err *err)
 {
     return fresh_expect(&job->place, job->text, err);
 }
 
-static enum err_code move_orphans_and_expect(struct op_job *job, struct err *err)
+static enum err_code move_orphans_and_record_tablespaces(struct op_job *job, struct err *err)
 {
     auto_free char *folders = mem_strdup(job->text);
     char *rest = folders;
@@ -259,11 +262,11 @@ static enum err_code move_orphans_and_expect(struct op_job *job, struct err *err
         *slash = '\0';
         code = orphan_move_tablespace(&job->place, line, slash + 1, err);
     }
-    return code == ERR_OK ? expect(job, err) : code;
+    return code == ERR_OK ? record_tablespaces(job, err) : code;
 }
 
-/* Where --tablespace-mapping=OLD=NEW puts it. */
-static const char *mapped(const struct arguments *options, const char *location)
+/* Returns the location to which --tablespace-mapping=OLD=NEW maps `location`. */
+static const char *mapped_location(const struct arguments *options, const char *location)
 {
     static const char option[] = "--tablespace-mapping=";
     size_t len = strlen(location);
@@ -278,7 +281,7 @@ static const char *mapped(const struct arguments *options, const char *location)
     return location;
 }
 
-static void after_source(struct pg_op *op, const struct tool_result *result)
+static void after_source_query(struct pg_op *op, const struct tool_result *result)
 {
     static const char *const all[] = { NULL };
     struct err err = { .code = ERR_OK };
@@ -300,17 +303,19 @@ static void after_source(struct pg_op *op, const struct tool_result *result)
         (void)snprintf(location, sizeof(location), "%.*s", (int)len, line);
         job->flag = job->flag || strcmp(location, slot_is_free) == 0;
         if (location[0] == '/' && len < sizeof(location))
-            text_addf(&folders, "%s/PG_%d_\n", mapped(&options, location),
+            text_addf(&folders, "%s/PG_%d_\n", mapped_location(&options, location),
                       postgres_version(op->pg) / 10000);
         line += len + (line[len] == '\n');
     }
     arguments_done(&options);
     job->text = text_take(&folders);
-    op_work(op, job, op->pg->clear_orphans ? move_orphans_and_expect : expect, after_expect);
+    op_work(op, job,
+            op->pg->clear_orphans ? move_orphans_and_record_tablespaces : record_tablespaces,
+            after_tablespaces_recorded);
     op->pg->clear_orphans = false;
 }
 
-static void ask_source(struct pg_op *op)
+static void query_tablespaces_and_slot(struct pg_op *op)
 {
     const struct config_postgresql *pg = &op->pg->parts.config->postgresql;
     struct arguments arguments = { .n = 0 };
@@ -323,25 +328,27 @@ static void ask_source(struct pg_op *op)
               " SELECT '%s' FROM pg_replication_slots WHERE slot_name = '%s' AND NOT active"
               " AND slot_type = 'physical' AND wal_status IS DISTINCT FROM 'lost'",
               slot_is_free, slot);
-    add_source(op, pg->rewind.username != NULL ? &pg->rewind : &pg->superuser, pg->database,
-               &conninfo);
+    add_source_conninfo(op, pg->rewind.username != NULL ? &pg->rewind : &pg->superuser,
+                        pg->database, &conninfo);
     arguments_add_question(&arguments, text_str(&conninfo), text_str(&sql));
-    op_tool(op, "psql", (const char *const *)arguments.item, NULL, NULL, after_source);
+    op_tool(op, "psql", (const char *const *)arguments.item, NULL, NULL, after_source_query);
     arguments_done(&arguments);
 }
 
-/* patroni-compat 1.2: a user's own method. */
+/* Runs a user's own replica method, with the arguments that Patroni passes. */
 static void run_command(struct pg_op *op, const struct method *method)
 {
-    static const char *const ours[] = { "command", "scope", "role", "datadir", "connstring", NULL };
-    static const char *const ours_bare[] = { "command",   "no_params", "no_leader",
-                                             "no_master", "keep_data", NULL };
+    static const char *const reserved[] = { "command", "scope",      "role",
+                                            "datadir", "connstring", NULL };
+    static const char *const reserved_no_params[] = { "command",   "no_params", "no_leader",
+                                                      "no_master", "keep_data", NULL };
     const struct config *config = op->pg->parts.config;
     struct arguments arguments = { .n = 0 };
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     auto_text struct text passfile = text_new(LIMIT_PATH + 16);
     if (op->host[0] != '\0')
-        add_source(op, &config->postgresql.replication, config->postgresql.database, &conninfo);
+        add_source_conninfo(op, &config->postgresql.replication, config->postgresql.database,
+                            &conninfo);
     text_addf(&passfile, "PGPASSFILE=%s", op->pg->place.pgpass);
     const char *const env[] = { text_str(&passfile), NULL };
     arguments_add_shell(&arguments, method->command != NULL ? method->command : method->name,
@@ -352,15 +359,17 @@ static void run_command(struct pg_op *op, const struct method *method)
         arguments_add(&arguments, "--datadir=%s", op->pg->place.data);
         arguments_add(&arguments, "--connstring=%s", text_str(&conninfo));
     }
-    arguments_add_section(&arguments, method->section, method->no_params ? ours_bare : ours);
-    op_command(op, "/bin/sh", (const char *const *)arguments.item, env, on_line, after_method);
+    arguments_add_section(&arguments, method->section,
+                          method->no_params ? reserved_no_params : reserved);
+    op_command(op, "/bin/sh", (const char *const *)arguments.item, env, on_output_line,
+               after_method);
     arguments_done(&arguments);
 }
 
-static void next_method(struct pg_op *op)
+static void run_method(struct pg_op *op)
 {
     const struct method method = current_method(op);
-    if (method.name == NULL || filler_of(method) != op->by) {
+    if (method.name == NULL || populate_mode_of(method) != op->by) {
         op_fail(op, ERR_CANCELLED, "create_replica_methods has changed during the clone");
         return;
     }
@@ -371,7 +380,7 @@ static void next_method(struct pg_op *op)
                       "standby_cluster.create_replica_methods: this member's file has no section "
                       "postgresql.%s; add it",
                       method.name);
-        try_another(op, &err);
+        try_next_method(op, &err);
         return;
     }
     if (op->host[0] != '\0')
@@ -379,29 +388,29 @@ static void next_method(struct pg_op *op)
     else
         log_info("clone: %s without a leader", method.name);
     if (method.basebackup)
-        ask_source(op);
+        query_tablespaces_and_slot(op);
     else
         run_command(op, &method);
 }
 
-/* ---- before ---- */
+/* ---- preparation ---- */
 
-static enum err_code prepare(struct op_job *job, struct err *err)
+static enum err_code prepare_clone(struct op_job *job, struct err *err)
 {
     enum err_code code = fill_begin(&job->place, job->by, err);
     return code == ERR_OK ? conf_write_pgpass(&job->place, &job->files, err) : code;
 }
 
-/* A failure is left to the method: a user's own may not need the source at all. */
+/* A failed query is not an error here, because a user's own method may not need the source. */
 static void after_source_version(struct pg_op *op, const struct tool_result *result)
 {
     if (pg_retry_older_source(op, result))
-        ask_source_version(op);
+        query_source_version(op);
     else
-        pg_match_source(op, result->output, next_method);
+        pg_match_source(op, result->output, run_method);
 }
 
-static void ask_source_version(struct pg_op *op)
+static void query_source_version(struct pg_op *op)
 {
     struct arguments arguments = { .n = 0 };
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
@@ -424,24 +433,24 @@ static void after_prepare(struct pg_op *op, enum err_code code, const struct err
     if (code != ERR_OK)
         op_fail_with(op, code, err);
     else if (op->host[0] != '\0')
-        ask_source_version(op);
+        query_source_version(op);
     else
-        next_method(op);
+        run_method(op);
 }
 
-static void begin(struct pg_op *op)
+static void begin_method(struct pg_op *op)
 {
     struct op_job *job = op_job_new(op);
-    job->by = op->by = filler_of(current_method(op));
+    job->by = op->by = populate_mode_of(current_method(op));
     postgres_set_activity(op->pg, MEMBER_CREATING_REPLICA);
     postgres_render(op->pg, &job->files);
-    op_work(op, job, prepare, after_prepare);
+    op_work(op, job, prepare_clone, after_prepare);
 }
 
 void pg_base_backup(struct pg_op *op)
 {
-    if (seek_method(op))
-        pg_ask_version(op, begin); /* of what a connection string may hold */
+    if (find_usable_method(op))
+        pg_ask_version(op, begin_method); /* the connection string depends on the version */
     else if (op->step.name[0] != '\0')
         op_fail(op, ERR_NOT_FOUND, "the address of member %s is unknown", op->step.name);
     else
@@ -483,12 +492,13 @@ void pg_remove_data(struct pg_op *op)
         return;
     }
     struct op_job *job = op_job_new(op);
-    /* The settings remove_data_directory_on_* mean what they say. */
-    job->by = op->reinit ? filler_of(current_method(op)) : FILL_BY_TOOL;
+    /* Only a reinit honors keep_data. The remove_data_directory_on_* settings always remove the
+     * files. */
+    job->by = op->reinit ? populate_mode_of(current_method(op)) : FILL_BY_TOOL;
     log_warn("%s data directory %s", job->by == FILL_BY_DELTA ? "replacing" : "removing",
              op->pg->place.data);
     job->text = configured_waldir(op);
     job->number = op->system_id;
     op->pg->clear_orphans = op->pg->look.found.dir.dir != DATA_DIR_VALID;
-    op_work(op, job, remove_data, after_change);
+    op_work(op, job, remove_data, finish_and_rescan);
 }

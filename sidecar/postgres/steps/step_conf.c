@@ -1,4 +1,4 @@
-/* Steps that write the files of Postgres and tell it to read them again. */
+/* Steps that write PostgreSQL's configuration files and reload the server. */
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,8 +22,8 @@ static enum err_code write_files(struct op_job *job, struct err *err)
         .alone = job->starting && job->alone,
         .ret_survey = &job->survey,
     };
-    auto_close int turn = -1;
-    enum err_code code = write_turn_take(&job->place, &turn, err);
+    auto_close int lock_fd = -1;
+    enum err_code code = write_turn_take(&job->place, &lock_fd, err);
     if (code == ERR_OK)
         code = slot_files_write(job->place.data, job->place.state_dir, &job->slot_files, err);
     return code == ERR_OK ? conf_write(&write, err) : code;
@@ -45,22 +45,22 @@ void pg_write_files(struct pg_op *op, enum conf_signal signal, bool starting, op
     op_work(op, job, write_files, after);
 }
 
-/* ---- and asking the server's binary ---- */
+/* ---- validation with postgres -C ---- */
 
 enum { CHECKS_MAX = 8 };
 
-static void write_and_check(struct pg_op *op);
+static void write_and_validate(struct pg_op *op);
 
-static void when_checked(struct pg_op *op, const struct tool_result *result)
+static void after_validation(struct pg_op *op, const struct tool_result *result)
 {
     struct err err = { .code = ERR_OK };
     enum err_code code = tool_verdict(result, "postgres -C", &err);
     if (code != ERR_OK && result->code == ERR_OK && op->checks < CHECKS_MAX &&
         reject_output(op->pg, result->output)) {
-        write_and_check(op);
+        write_and_validate(op);
         return;
     }
-    /* What is left Postgres must say itself; the check is no condition of a start. */
+    /* A failed check does not prevent a start. PostgreSQL reports any remaining error itself. */
     if (code != ERR_OK)
         log_warn("%s", err.text);
     op->pg->checked = code == ERR_OK;
@@ -68,10 +68,10 @@ static void when_checked(struct pg_op *op, const struct tool_result *result)
 }
 
 /* "-C" reads everything that a start would read, and prints one parameter. */
-static void check(struct pg_op *op, enum err_code code, const struct err *err)
+static void validate_files(struct pg_op *op, enum err_code code, const struct err *err)
 {
     struct argv argv = { .n = 0 };
-    /* A failover does not ask again what has not changed. */
+    /* Settings that have not changed are not validated again, which saves time in a failover. */
     if (code != ERR_OK || op->pg->checked) {
         op->checked(op, code, err);
         return;
@@ -82,15 +82,15 @@ static void check(struct pg_op *op, enum err_code code, const struct err *err)
         argv.item[argv.n++] = mem_strdup("-C");
         argv.item[argv.n++] = mem_strdup("data_directory");
     }
-    op_tool(op, "postgres", (const char *const *)args, NULL, NULL, when_checked);
+    op_tool(op, "postgres", (const char *const *)args, NULL, NULL, after_validation);
     for (size_t i = 0; i < argv.n; i++)
         free(argv.item[i]);
 }
 
-static void write_and_check(struct pg_op *op)
+static void write_and_validate(struct pg_op *op)
 {
     op->checks++;
-    pg_write_files(op, op->signal, op->starting, check);
+    pg_write_files(op, op->signal, op->starting, validate_files);
 }
 
 void pg_write_checked(struct pg_op *op, enum conf_signal signal, bool starting, op_after_fn *after)
@@ -98,12 +98,12 @@ void pg_write_checked(struct pg_op *op, enum conf_signal signal, bool starting, 
     op->signal = signal;
     op->starting = starting;
     op->checked = after;
-    write_and_check(op);
+    write_and_validate(op);
 }
 
 /* ---- write, then reload ---- */
 
-static void when_ended(struct pg_op *op, const struct session_answer *answer)
+static void after_sessions_terminated(struct pg_op *op, const struct session_answer *answer)
 {
     if (answer->code == ERR_OK)
         op_done(op);
@@ -111,9 +111,9 @@ static void when_ended(struct pg_op *op, const struct session_answer *answer)
         op_fail_with(op, answer->code, answer->err);
 }
 
-/* A replay that waits for a session already does not read the new delay before that one ends: who
- * is in a transaction then is in its way. */
-static void end_sessions(struct pg_op *op)
+/* A startup process that is already waiting for a session does not read the new delay until that
+ * session ends. If it is waiting, terminate every client that is in a transaction. */
+static void terminate_blocking_sessions(struct pg_op *op)
 {
     op_query(
         op,
@@ -122,7 +122,7 @@ static void end_sessions(struct pg_op *op)
         " AND application_name NOT LIKE 'pgvigil%' AND EXISTS"
         " (SELECT FROM pg_stat_get_activity(NULL) AS s WHERE s.backend_type = 'startup'"
         " AND (s.wait_event LIKE 'RecoveryConflict%' OR s.wait_event_type IN ('Lock', 'BufferPin')))",
-        SESSION_ROW, 1, when_ended);
+        SESSION_ROW, 1, after_sessions_terminated);
 }
 
 static void after_write(struct pg_op *op, enum err_code code, const struct err *err);
@@ -132,12 +132,12 @@ static void write_and_reload(struct pg_op *op)
     pg_write_files(op, CONF_SIGNAL_KEEP, false, after_write);
 }
 
-static void when_in_effect(struct pg_op *op)
+static void after_reload_verified(struct pg_op *op)
 {
     probe_look_at_settings(op->pg->probe);
     watch_reloaded(op->pg, op->step.kind == STEP_RELOAD);
     if (op->step.kind == STEP_END_BLOCKERS)
-        end_sessions(op);
+        terminate_blocking_sessions(op);
     else
         op_done(op);
 }
@@ -149,7 +149,7 @@ static void after_signal(struct pg_op *op, enum err_code code, const struct err 
         return;
     }
     op->pg->reload_due = false;
-    pg_verify_reload(op, op->writes ? write_and_reload : NULL, when_in_effect);
+    pg_verify_reload(op, op->writes ? write_and_reload : NULL, after_reload_verified);
 }
 
 bool op_files_written(struct pg_op *op, enum err_code code, const struct err *err)
@@ -169,14 +169,15 @@ static void after_write(struct pg_op *op, enum err_code code, const struct err *
 {
     if (!op_files_written(op, code, err))
         return;
-    op->pg->reload_due = true; /* until the server was told */
+    op->pg->reload_due = true; /* until SIGHUP has been sent */
     if (op->step.kind == STEP_WRITE_CONF)
-        op_done(op); /* RELOAD is a step of its own */
+        op_done(op); /* STEP_RELOAD follows as a separate step */
     else
         op_signal(op, SIGHUP, after_signal);
 }
 
-/* Nothing is written before we know what stands there: an SSN that we did not read would be lost. */
+/* The files must be read before they are written, or an existing synchronous_standby_names would be
+ * lost. */
 static bool may_write(struct pg_op *op)
 {
     op->former = op->pg->role;
@@ -186,7 +187,7 @@ static bool may_write(struct pg_op *op)
     return false;
 }
 
-/* S2: "on disk before the reload". */
+/* S2: synchronous_standby_names is on disk before the reload. */
 void pg_set_ssn(struct pg_op *op)
 {
     if (!may_write(op))
@@ -199,8 +200,8 @@ void pg_set_ssn(struct pg_op *op)
     write_and_reload(op);
 }
 
-/* Design part 6: "new leader appears: change primary_conninfo by reload, no restart". Without a name:
- * nobody is followed. */
+/* Changes primary_conninfo with a reload, not a restart. Without step.name, the standby gets no
+ * upstream. */
 void pg_follow(struct pg_op *op)
 {
     struct conf_role *role = &op->pg->role;
@@ -214,7 +215,7 @@ void pg_follow(struct pg_op *op)
     memcpy(role->upstream_host, op->host, sizeof(role->upstream_host));
     role->upstream_port = op->port;
     role->end_blockers = false;
-    role->ssn = SSN_EMPTY; /* of a promotion that was given up */
+    role->ssn = SSN_EMPTY; /* may be left from an abandoned promotion */
     probe_restart_follow(op->pg->probe);
     upstream_forget(op->pg);
     if (op->pg->state == PG_UP)
@@ -223,7 +224,7 @@ void pg_follow(struct pg_op *op)
         pg_write_checked(op, CONF_SIGNAL_KEEP, false, after_write);
 }
 
-static enum err_code write_soon(struct op_job *job, struct err *err)
+static enum err_code write_files_unsynced(struct op_job *job, struct err *err)
 {
     const struct conf_write write = { .place = &job->place,
                                       .files = &job->files,
@@ -231,8 +232,9 @@ static enum err_code write_soon(struct op_job *job, struct err *err)
     return conf_write_soon(&write, err);
 }
 
-/* Everything that was received is replayed: nobody blocks, and the failover need not wait for a file. */
-static void when_compared(struct pg_op *op, const struct session_answer *answer)
+/* If all received WAL is replayed, no session blocks replay, and the failover need not wait for a
+ * file write. */
+static void after_replay_checked(struct pg_op *op, const struct session_answer *answer)
 {
     struct op_job *job;
     if (answer->code != ERR_OK) {
@@ -247,16 +249,16 @@ static void when_compared(struct pg_op *op, const struct session_answer *answer)
     op->pg->writing = true;
     job = op_job_new(op);
     postgres_render(op->pg, &job->files);
-    op_work(op, job, write_soon, after_write);
+    op_work(op, job, write_files_unsynced, after_write);
 }
 
-/* Design part 6: "sessions that block replay are ended first (max_standby_*_delay = 0 by reload)". It
- * is undone when the role changes, or by the next reload. */
+/* Ends the sessions that block replay, by reloading with max_standby_*_delay = 0. A role change or
+ * the next reload undoes the setting. */
 void pg_end_blockers(struct pg_op *op)
 {
     if (may_write(op))
         op_query(op, "SELECT pg_last_wal_replay_lsn() >= pg_last_wal_receive_lsn()", SESSION_ROW, 1,
-                 when_compared);
+                 after_replay_checked);
 }
 
 static void write_conf(struct pg_op *op)
@@ -267,13 +269,13 @@ static void write_conf(struct pg_op *op)
 
 void pg_write_conf(struct pg_op *op)
 {
-    if (postgres_version(op->pg) == 0) /* a server that refuses our sessions */
+    if (postgres_version(op->pg) == 0) /* the server may be refusing the sidecar's sessions */
         pg_ask_version(op, write_conf);
     else
         write_conf(op);
 }
 
-static void when_load_time_read(struct pg_op *op, const struct session_answer *answer)
+static void after_load_time_read(struct pg_op *op, const struct session_answer *answer)
 {
     if (answer->code == ERR_OK)
         session_text(answer->result, 0, op->loaded_at, sizeof(op->loaded_at));
@@ -283,7 +285,7 @@ static void when_load_time_read(struct pg_op *op, const struct session_answer *a
 void pg_reload(struct pg_op *op)
 {
     if (op->pg->state == PG_UP)
-        op_query(op, "SELECT " PG_LOAD_TIME, SESSION_ROW, 1, when_load_time_read);
+        op_query(op, "SELECT " PG_LOAD_TIME, SESSION_ROW, 1, after_load_time_read);
     else
         op_signal(op, SIGHUP, after_signal);
 }

@@ -1,9 +1,11 @@
-/* Keeps helpers from delaying the fast shutdown of a primary while clients wait for the next one.
+/* Keeps WAL senders and the archiver from delaying the fast shutdown of a primary while clients
+ * wait for the next primary.
  *
- * PostgreSQL waits for logical WAL senders before the shutdown checkpoint, and for physical ones and the
- * archiver after it. Only the standbys in step.names need the shutdown record. The other senders are
- * terminated; their slots keep their positions. Once the checkpoint is written and those standbys have it,
- * the archiver is all that is left, and storage/archiver.c takes over its files. */
+ * PostgreSQL waits for logical WAL senders before the shutdown checkpoint, and for physical ones
+ * and the archiver after it. Only the standbys in step.names need the shutdown record. The other
+ * senders are terminated; their slots keep their positions. Once the checkpoint is written and
+ * those standbys have it, only the archiver is left, and storage/archiver.c takes over its
+ * files. */
 #include "base/clean.h"
 #include "base/log.h"
 #include "sidecar/postgres/processes.h"
@@ -11,9 +13,9 @@
 
 enum {
     SENDERS_MS = 400,  /* a healthy consumer has confirmed everything by then */
-    ARCHIVER_MS = 800, /* and a healthy archiver has finished */
+    ARCHIVER_MS = 800, /* a healthy archiver has finished by then */
     ROUND_MS = 100,
-    ARCHIVER_ROUNDS = 3, /* its share after a long checkpoint */
+    ARCHIVER_ROUNDS = 3, /* rounds that the archiver still gets after a long checkpoint */
 };
 
 static void after_kill(struct pg_op *op, enum err_code code, const struct err *err)
@@ -23,7 +25,7 @@ static void after_kill(struct pg_op *op, enum err_code code, const struct err *e
         log_debug("could not stop the archiver: %s", err->text);
 }
 
-static void after_control(struct pg_op *op, const struct tool_result *result)
+static void after_controldata(struct pg_op *op, const struct tool_result *result)
 {
     struct controldata control;
     if (result->exit_code != 0 || controldata_parse(result->output, &control, NULL) != ERR_OK ||
@@ -35,12 +37,12 @@ static void after_control(struct pg_op *op, const struct tool_result *result)
     op_kill(op, after_kill);
 }
 
-static void after_senders(struct pg_op *op, const struct tool_result *result)
+static void after_senders_terminated(struct pg_op *op, const struct tool_result *result)
 {
     const char *const args[] = { op->pg->place.data, NULL };
     bool standbys_done = result->exit_code == 0 && result->output[0] == '\0';
     if (standbys_done)
-        op_tool(op, "pg_controldata", args, NULL, NULL, after_control);
+        op_tool(op, "pg_controldata", args, NULL, NULL, after_controldata);
 }
 
 void pg_hurry_stop(struct pg_op *op)
@@ -58,5 +60,5 @@ void pg_hurry_stop(struct pg_op *op)
             text_addf(&spare, "%d ", facts->walsenders[i].pid);
     const char *const args[] = { "-c", TERMINATE_WALSENDERS, op->pg->place.data, NULL };
     const char *const env[] = { text_str(&spare), NULL };
-    op_tool(op, "/bin/sh", args, env, NULL, after_senders);
+    op_tool(op, "/bin/sh", args, env, NULL, after_senders_terminated);
 }

@@ -1,4 +1,4 @@
-/* Making the first data directory of a cluster: initdb, or a user's command. */
+/* Creates the first data directory of a cluster, with initdb, a restore or a user's command. */
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,15 +20,16 @@
 static const char *const refused[] = { "pgdata",   "nosync",  "no-sync", "pwfile", "sync-only",
                                        "username", "version", "help",    NULL };
 
-static const char *pwfile_path(char *buffer, const struct place *place)
+static const char *pwfile_path(char *buffer, const struct place *paths)
 {
-    return path_join(buffer, place->state_dir, "pwfile");
+    return path_join(buffer, paths->state_dir, "pwfile");
 }
 
-/* ---- afterwards ---- */
+/* ---- completion ---- */
 
-/* patroni-compat 1.2: bootstrap.pg_hba comes after initdb's lines; postgresql.pg_hba replaces the file. */
-static enum err_code add_hba(struct op_job *job, const char *data, struct err *err)
+/* As in Patroni, bootstrap.pg_hba is appended to initdb's lines, whereas postgresql.pg_hba replaces
+ * the file. */
+static enum err_code append_pg_hba(struct op_job *job, const char *data, struct err *err)
 {
     char path[LIMIT_PATH];
     auto_text struct text text = text_new(LIMIT_FILE);
@@ -37,13 +38,14 @@ static enum err_code add_hba(struct op_job *job, const char *data, struct err *e
     text_add(&text, job->text);
     if (text.overflow)
         return err_set(err, ERR_LIMIT, "%s would exceed %zu bytes", path, text.max);
-    return code == ERR_OK || code == ERR_NOT_FOUND /* Debian keeps it elsewhere: no backup has it */
+    return code == ERR_OK || code == ERR_NOT_FOUND /* a backup from Debian has no pg_hba.conf */
                ? file_replace(path, text_str(&text), text.len, 0600, err)
                : code;
 }
 
-/* patroni-compat 1.2: recovery_conf is "written before start"; the last file that Postgres reads has it. */
-static enum err_code order_recovery(struct op_job *job, const char *data, struct err *err)
+/* As in Patroni, recovery_conf is written before the first start. It goes into
+ * postgresql.auto.conf, which PostgreSQL reads last. */
+static enum err_code write_recovery_settings(struct op_job *job, const char *data, struct err *err)
 {
     char path[LIMIT_PATH];
     auto_text struct text text = text_new(LIMIT_FILE);
@@ -58,8 +60,9 @@ static enum err_code order_recovery(struct op_job *job, const char *data, struct
     return code == ERR_OK ? file_replace(path, "", 0, 0600, err) : code;
 }
 
-/* A new cluster's recovery has an end, also if the command has prepared a standby. */
-static enum err_code end_as_primary(const char *data, struct err *err)
+/* The recovery of a new cluster must end in a promotion, even if the command has prepared a
+ * standby. */
+static enum err_code convert_standby_signal(const char *data, struct err *err)
 {
     char standby[LIMIT_PATH], recovery[LIMIT_PATH];
     if (!file_exists(path_join(standby, data, "standby.signal")))
@@ -67,32 +70,32 @@ static enum err_code end_as_primary(const char *data, struct err *err)
     return dir_rename(standby, path_join(recovery, data, "recovery.signal"), err);
 }
 
-static enum err_code abandon(struct op_job *job, struct err *err)
+static enum err_code remove_failed_bootstrap(struct op_job *job, struct err *err)
 {
     char path[LIMIT_PATH];
     enum err_code code = file_remove(pwfile_path(path, &job->place), err);
     return code == ERR_OK ? fill_abandon(&job->place, err) : code;
 }
 
-static enum err_code complete(struct op_job *job, struct err *err)
+static enum err_code complete_data_dir(struct op_job *job, struct err *err)
 {
     char path[LIMIT_PATH];
     const char *data = fill_result(&job->place);
     if (data == NULL) {
-        (void)abandon(job, NULL);
+        (void)remove_failed_bootstrap(job, NULL);
         return err_set(err, ERR_INVALID, "bootstrap did not create a data directory in %s",
                        job->place.data);
     }
     enum err_code code = file_remove(pwfile_path(path, &job->place), err);
     if (code == ERR_OK && job->text != NULL)
-        code = add_hba(job, data, err);
+        code = append_pg_hba(job, data, err);
     if (code == ERR_OK && job->recovery != NULL)
-        code = order_recovery(job, data, err);
+        code = write_recovery_settings(job, data, err);
     if (code == ERR_OK && job->number != 0)
-        code = end_as_primary(data, err);
-    if (code == ERR_OK) /* a restored backup brings that of the cluster it was taken of */
+        code = convert_standby_signal(data, err);
+    if (code == ERR_OK) /* a restored backup has its source cluster's dynamic configuration */
         code = file_remove(path_join(path, data, DATADIR_DYNAMIC), err);
-    if (code == ERR_OK) /* a restored database has been set up before */
+    if (code == ERR_OK) /* a restored database does not need post_bootstrap */
         code = job->flag ? file_remove(job->place.post_bootstrap, err)
                          : file_replace(job->place.post_bootstrap, "", 0, 0600, err);
     if (code == ERR_OK)
@@ -100,7 +103,7 @@ static enum err_code complete(struct op_job *job, struct err *err)
     return code == ERR_OK ? fill_finish_bootstrap(&job->place, err) : code;
 }
 
-static void after_complete(struct pg_op *op, enum err_code code, const struct err *err)
+static void finish_and_rescan(struct pg_op *op, enum err_code code, const struct err *err)
 {
     if (code != ERR_OK) {
         op_fail_with(op, code, err);
@@ -110,9 +113,9 @@ static void after_complete(struct pg_op *op, enum err_code code, const struct er
     op_done(op);
 }
 
-/* Without lines of the user's own: passwords from everywhere, also for replication, so that a cluster of
- * several nodes forms at all. */
-static char *first_hba(const struct text_list *lines)
+/* Without configured lines, password logins are allowed from any address, including for
+ * replication, so that the other members can join. */
+static char *initial_hba_lines(const struct text_list *lines)
 {
     static const char open[] = "\n# Added by pgvigil: no pg_hba is configured.\n"
                                "host replication all all scram-sha-256\n"
@@ -124,14 +127,14 @@ static char *first_hba(const struct text_list *lines)
     return text_take(&text);
 }
 
-static bool is_custom(const struct config_bootstrap *bootstrap)
+static bool is_custom_method(const struct config_bootstrap *bootstrap)
 {
     return bootstrap->method != NULL && strcmp(bootstrap->method, "initdb") != 0;
 }
 
 static bool runs_command(const struct config_bootstrap *bootstrap)
 {
-    return is_custom(bootstrap) && !restore_is_method(bootstrap);
+    return is_custom_method(bootstrap) && !restore_is_method(bootstrap);
 }
 
 static char *recovery_settings(const json_t *wanted)
@@ -142,16 +145,16 @@ static char *recovery_settings(const json_t *wanted)
     if (!json_is_object(wanted))
         return NULL;
     json_object_foreach ((json_t *)(uintptr_t)wanted, name, value) {
-        auto_text struct text word = text_new(LIMIT_FILE);
+        auto_text struct text json_text = text_new(LIMIT_FILE);
         if (!json_is_string(value))
-            json_write(&word, value);
+            json_write(&json_text, value);
         conf_add_setting(&text, name,
-                         json_is_string(value) ? json_string_value(value) : text_str(&word));
+                         json_is_string(value) ? json_string_value(value) : text_str(&json_text));
     }
     return text_take(&text);
 }
 
-static void finish(struct pg_op *op)
+static void finish_bootstrap(struct pg_op *op)
 {
     struct op_job *job = op_job_new(op);
     const struct config *config = op->pg->parts.config;
@@ -162,8 +165,8 @@ static void finish(struct pg_op *op)
     job->flag = restore_is_method(&op->pg->parts.config->bootstrap);
     job->recovery = recovery_settings(json_object_get(section, "recovery_conf"));
     if (op->pg->parts.settings->pg_hba.n == 0)
-        job->text = first_hba(&op->pg->parts.config->bootstrap.pg_hba);
-    op_work(op, job, complete, after_complete);
+        job->text = initial_hba_lines(&op->pg->parts.config->bootstrap.pg_hba);
+    op_work(op, job, complete_data_dir, finish_and_rescan);
 }
 
 /* ---- initdb ---- */
@@ -173,7 +176,7 @@ static void after_initdb(struct pg_op *op, const struct tool_result *result)
     struct err err = { .code = ERR_OK };
     enum err_code code = tool_verdict(result, "initdb", &err);
     if (code == ERR_OK)
-        finish(op);
+        finish_bootstrap(op);
     else if (result->exit_code == 1 && op->pg->parts.config->bootstrap.initdb != NULL)
         op_fail(op, code,
                 "%.330s. If an option is the cause, correct bootstrap.initdb (Helm: "
@@ -214,9 +217,9 @@ static void run_initdb(struct pg_op *op)
     arguments_done(&arguments);
 }
 
-/* ---- a user's command (patroni-compat 1.2) ---- */
+/* ---- a user's bootstrap command, as in Patroni ---- */
 
-static void after_abandon(struct pg_op *op, enum err_code code, const struct err *err)
+static void after_cleanup(struct pg_op *op, enum err_code code, const struct err *err)
 {
     if (code != ERR_OK)
         log_warn("bootstrap: %s", err->text);
@@ -228,12 +231,12 @@ static void after_command(struct pg_op *op, const struct tool_result *result)
 {
     op->code = command_verdict(result, "bootstrap command", &op->err);
     if (op->code == ERR_OK)
-        finish(op);
+        finish_bootstrap(op);
     else
-        op_work(op, op_job_new(op), abandon, after_abandon);
+        op_work(op, op_job_new(op), remove_failed_bootstrap, after_cleanup);
 }
 
-static void on_line(struct pg_op *op, const char *line)
+static void on_output_line(struct pg_op *op, const char *line)
 {
     (void)op;
     log_debug("bootstrap: %s", line);
@@ -241,7 +244,7 @@ static void on_line(struct pg_op *op, const char *line)
 
 static void run_command(struct pg_op *op, const struct method *method)
 {
-    static const char *const ours[] = {
+    static const char *const reserved[] = {
         "command", "no_params", "keep_existing_recovery_conf", "recovery_conf", "scope",
         "datadir", NULL
     };
@@ -251,18 +254,20 @@ static void run_command(struct pg_op *op, const struct method *method)
         arguments_add(&arguments, "--scope=%s", op->pg->parts.config->scope);
         arguments_add(&arguments, "--datadir=%s", op->pg->place.data);
     }
-    arguments_add_section(&arguments, method->section, ours);
+    arguments_add_section(&arguments, method->section, reserved);
     postgres_set_activity(op->pg, MEMBER_CUSTOM_BOOTSTRAP);
-    op_command(op, "/bin/sh", (const char *const *)arguments.item, NULL, on_line, after_command);
+    op_command(op, "/bin/sh", (const char *const *)arguments.item, NULL, on_output_line,
+               after_command);
     arguments_done(&arguments);
 }
 
-/* ---- before ---- */
+/* ---- preparation ---- */
 
-static enum err_code prepare(struct op_job *job, struct err *err)
+static enum err_code prepare_bootstrap(struct op_job *job, struct err *err)
 {
     char path[LIMIT_PATH];
-    /* Made before a crash: the same again would only give another system id. */
+    /* Reuse a cluster that was created before a crash. Another run would only change the system
+     * ID. */
     job->flag = fill_waiting(&job->place) != NULL;
     if (job->flag)
         return ERR_OK;
@@ -280,13 +285,13 @@ static void after_prepare(struct pg_op *op, enum err_code code, const struct err
     const struct config_bootstrap *bootstrap = &op->pg->parts.config->bootstrap;
     const struct method method = method_for_bootstrap(op->pg->parts.config);
     char path[LIMIT_PATH];
-    bool custom = is_custom(bootstrap);
+    bool custom = is_custom_method(bootstrap);
     if (code != ERR_OK)
         op_fail_with(op, code, err);
     else if (op->flag)
         op_done(op);
     else if (restore_is_method(bootstrap))
-        restore_run(op, pwfile_path(path, &op->pg->place), finish);
+        restore_run(op, pwfile_path(path, &op->pg->place), finish_bootstrap);
     else if (custom && method.command == NULL)
         op_fail(op, ERR_INVALID, "bootstrap.%s.command is missing", bootstrap->method);
     else if (custom)
@@ -295,7 +300,7 @@ static void after_prepare(struct pg_op *op, enum err_code code, const struct err
         run_initdb(op);
 }
 
-static void begin(struct pg_op *op)
+static void begin_bootstrap(struct pg_op *op)
 {
     const char *password = op->pg->parts.config->postgresql.superuser.password;
     struct op_job *job = op_job_new(op);
@@ -303,22 +308,22 @@ static void begin(struct pg_op *op)
     postgres_render(op->pg, &job->files);
     job->text = mem_strdup(password);
     job->by = runs_command(&op->pg->parts.config->bootstrap) ? FILL_BY_COMMAND : FILL_BY_TOOL;
-    op_work(op, job, prepare, after_prepare);
+    op_work(op, job, prepare_bootstrap, after_prepare);
 }
 
 void pg_initdb(struct pg_op *op)
 {
-    pg_ask_version(op, begin);
+    pg_ask_version(op, begin_bootstrap);
 }
 
 /* ---- ADOPT_NEW ---- */
 
-static enum err_code adopt(struct op_job *job, struct err *err)
+static enum err_code install_new_cluster(struct op_job *job, struct err *err)
 {
     return fill_adopt(&job->place, err);
 }
 
 void pg_adopt_new(struct pg_op *op)
 {
-    op_work(op, op_job_new(op), adopt, after_complete);
+    op_work(op, op_job_new(op), install_new_cluster, finish_and_rescan);
 }

@@ -14,7 +14,9 @@ op_fn pg_archive_wal, pg_check_room, pg_set_aside, pg_bypass_archive;
 op_fn pg_stop_unmanaged;
 op_fn pg_seal_wal;
 
-/* Called repeatedly while a STOP_FAST with `hurry` waits. */
+/* Called repeatedly while the fast shutdown of a primary is awaited, to stop the processes that
+ * delay it. */
 op_fn pg_hurry_stop;
-/* The same for one with `until_inert`: sets postgres->shutdown_at. */
+/* Called repeatedly during a fast shutdown. Sets postgres->shutdown_at once the shutdown checkpoint
+ * is complete. */
 op_fn pg_watch_shutdown;

@@ -1,4 +1,4 @@
-/* The postgres program as the steps run it: its arguments and its version. */
+/* The arguments and the version of the postgres program that the steps run. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,8 +21,8 @@ void add_arg(struct argv *argv, const char *format, ...)
     argv->item[argv->n++] = text_take(&text);
 }
 
-/* patroni-compat 1.3: what only the store may set goes on the command line, so that ALTER SYSTEM
- * cannot win. */
+/* As in Patroni, parameters that may only be set in etcd go on the command line, so that ALTER
+ * SYSTEM cannot override them. */
 void pg_make_argv(const struct pg_op *op, bool primary, struct argv *ret_argv)
 {
     struct parameters parameters = { .n = 0 };
@@ -38,14 +38,14 @@ void pg_make_argv(const struct pg_op *op, bool primary, struct argv *ret_argv)
     parameters_done(&parameters);
 }
 
-static void look_up(struct pg_op *op, op_tool_fn *after)
+static void locate_programs(struct pg_op *op, op_tool_fn *after)
 {
     const struct tool_spec spec = programs_lookup(op->pg);
     op_tool(op, spec.program, spec.args, NULL, NULL, after);
 }
 
-/* False: the operation has failed. */
-static bool take_programs(struct pg_op *op, const struct tool_result *result, int major)
+/* Returns false after failing the operation. */
+static bool store_programs(struct pg_op *op, const struct tool_result *result, int major)
 {
     struct err err = { .code = ERR_OK };
     enum err_code code = programs_take(op->pg, result, major, &err);
@@ -54,9 +54,9 @@ static bool take_programs(struct pg_op *op, const struct tool_result *result, in
     return code == ERR_OK;
 }
 
-static void when_version(struct pg_op *op, const struct tool_result *result)
+static void after_programs_located(struct pg_op *op, const struct tool_result *result)
 {
-    if (take_programs(op, result, op->pg->look.found.dir.major))
+    if (store_programs(op, result, op->pg->look.found.dir.major))
         op->versioned(op);
 }
 
@@ -66,10 +66,10 @@ void pg_ask_version(struct pg_op *op, op_fn *then)
     if (programs_are(op->pg, 0))
         then(op);
     else
-        look_up(op, when_version);
+        locate_programs(op, after_programs_located);
 }
 
-static void check_source(struct pg_op *op)
+static void check_source_version(struct pg_op *op)
 {
     char owner[LIMIT_NAME + 8];
     struct err err = { .code = ERR_OK };
@@ -80,14 +80,14 @@ static void check_source(struct pg_op *op)
         op_fail_with(op, err.code, &err);
 }
 
-static void when_source_version(struct pg_op *op, const struct tool_result *result)
+static void after_source_programs_located(struct pg_op *op, const struct tool_result *result)
 {
-    if (take_programs(op, result, op->source_major))
-        check_source(op);
+    if (store_programs(op, result, op->source_major))
+        check_source_version(op);
 }
 
-/* psql's output also has the server's warnings. */
-static int major_in(const char *output)
+/* The output may also contain warnings from the server. */
+static int parse_major_version(const char *output)
 {
     for (const char *line = output; *line != '\0';) {
         size_t len = strcspn(line, "\n");
@@ -101,13 +101,13 @@ static int major_in(const char *output)
 void pg_match_source(struct pg_op *op, const char *output, op_fn *then)
 {
     op->versioned = then;
-    op->source_major = major_in(output);
+    op->source_major = parse_major_version(output);
     if (op->source_major == 0)
         then(op);
     else if (programs_are(op->pg, op->source_major))
-        check_source(op);
+        check_source_version(op);
     else
-        look_up(op, when_source_version);
+        locate_programs(op, after_source_programs_located);
 }
 
 bool pg_retry_older_source(struct pg_op *op, const struct tool_result *result)

@@ -1,5 +1,5 @@
-/* The leader's keys live until its lease ends, and come back with a restored etcd: before data is
- * replaced for its sake, its server is asked. */
+/* STEP_REACH_LEADER. The leader's keys remain until its lease expires, and reappear if etcd is
+ * restored. So the leader's server is contacted before local data is replaced to follow it. */
 #include <stdlib.h>
 
 #include "base/clean.h"
@@ -7,13 +7,13 @@
 #include "sidecar/postgres/steps/op.h"
 #include "sidecar/postgres/steps/options.h"
 
-static void ask(struct pg_op *op);
+static void identify_leader(struct pg_op *op);
 
-static void after_answer(struct pg_op *op, const struct tool_result *result)
+static void after_identify(struct pg_op *op, const struct tool_result *result)
 {
     struct err err = { .code = ERR_OK };
     if (pg_retry_older_source(op, result)) {
-        ask(op);
+        identify_leader(op);
         return;
     }
     if (tool_verdict(result, "psql", &err) != ERR_OK) {
@@ -31,7 +31,7 @@ static void after_answer(struct pg_op *op, const struct tool_result *result)
         pg_match_source(op, result->output, op_done);
 }
 
-static void ask(struct pg_op *op)
+static void identify_leader(struct pg_op *op)
 {
     struct arguments arguments = { .n = 0 };
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
@@ -47,21 +47,21 @@ static void ask(struct pg_op *op)
     postgres_conninfo(op->pg, op->step.name, &leader, &conninfo);
     arguments_add_question(&arguments, text_str(&conninfo), "IDENTIFY_SYSTEM");
     arguments_add(&arguments, "--command=" PG_SHOW_VERSION);
-    op_tool(op, "psql", (const char *const *)arguments.item, NULL, NULL, after_answer);
+    op_tool(op, "psql", (const char *const *)arguments.item, NULL, NULL, after_identify);
     arguments_done(&arguments);
 }
 
-static enum err_code write_password(struct op_job *job, struct err *err)
+static enum err_code write_pgpass(struct op_job *job, struct err *err)
 {
     return conf_write_pgpass(&job->place, &job->files, err);
 }
 
-static void after_password(struct pg_op *op, enum err_code code, const struct err *err)
+static void after_pgpass_written(struct pg_op *op, enum err_code code, const struct err *err)
 {
     if (code != ERR_OK)
         op_fail_with(op, code, err);
     else
-        pg_ask_version(op, ask);
+        pg_ask_version(op, identify_leader);
 }
 
 void pg_reach_leader(struct pg_op *op)
@@ -72,5 +72,5 @@ void pg_reach_leader(struct pg_op *op)
     }
     struct op_job *job = op_job_new(op);
     postgres_render(op->pg, &job->files);
-    op_work(op, job, write_password, after_password);
+    op_work(op, job, write_pgpass, after_pgpass_written);
 }

@@ -6,12 +6,13 @@
 #include "base/text.h"
 #include "sidecar/postgres/steps/options.h"
 
-/* An attempt may download the whole database, so the pause after a failure grows with its duration. */
+/* An attempt may download the whole database, so the pause after a failure grows with its
+ * duration. */
 enum { PAUSE_FACTOR = 4, PAUSE_MIN_MS = 10000, PAUSE_MAX_MS = 900000 };
 
 static const char error_prefix[] = "error: ";
 
-static const json_t *section_of(const struct config_bootstrap *bootstrap)
+static const json_t *restore_section(const struct config_bootstrap *bootstrap)
 {
     return json_object_get(bootstrap->tree, "restore");
 }
@@ -19,18 +20,18 @@ static const json_t *section_of(const struct config_bootstrap *bootstrap)
 bool restore_is_method(const struct config_bootstrap *bootstrap)
 {
     return text_equal(bootstrap->method, "restore") &&
-           json_object_get(section_of(bootstrap), "command") == NULL;
+           json_object_get(restore_section(bootstrap), "command") == NULL;
 }
 
 /* ---- failure ---- */
 
-static void give_up(struct pg_op *op)
+static void fail_with_last_error(struct pg_op *op)
 {
     op_fail(op, ERR_SYSTEM, "%s", op->pg->trouble);
 }
 
 /* The cause is reported at once, as the alarm operation-failed. */
-static void fail_slowly(struct pg_op *op, const char *cause, size_t len)
+static void fail_after_backoff(struct pg_op *op, const char *cause, size_t len)
 {
     struct err err;
     int64_t pause_ms = PAUSE_FACTOR * op_elapsed_ms(op);
@@ -40,12 +41,12 @@ static void fail_slowly(struct pg_op *op, const char *cause, size_t len)
     log_error("%s; retrying in %lld s", err.text, (long long)(pause_ms / 1000));
     postgres_set_trouble(op->pg, err.text);
     postgres_set_activity(op->pg, MEMBER_STATE_UNKNOWN);
-    op_later(op, pause_ms, give_up);
+    op_later(op, pause_ms, fail_with_last_error);
 }
 
 /* ---- the program ---- */
 
-static void on_line(struct pg_op *op, const char *line)
+static void on_output_line(struct pg_op *op, const char *line)
 {
     if (text_starts_with(line, error_prefix))
         return;
@@ -80,12 +81,12 @@ static void after_program(struct pg_op *op, const struct tool_result *result)
         line = "pgvigil-restore is not in PATH; set bootstrap.restore.program to its path";
     else
         line = err.text;
-    fail_slowly(op, line, strcspn(line, "\n"));
+    fail_after_backoff(op, line, strcspn(line, "\n"));
 }
 
-/* ---- its arguments ---- */
+/* ---- arguments ---- */
 
-/* A key that is dropped could turn a point in time into another, so each one must be understood. */
+/* Unknown keys are errors, because ignoring one could restore to the wrong point in time. */
 static enum err_code add_key(struct arguments *arguments, const char *key, const json_t *value,
                              struct err *err)
 {
@@ -138,7 +139,7 @@ static void add_defaults(const struct pg_op *op, struct arguments *arguments)
 void restore_run(struct pg_op *op, const char *password_file, op_fn *restored)
 {
     const struct config *config = op->pg->parts.config;
-    const json_t *section = section_of(&config->bootstrap);
+    const json_t *section = restore_section(&config->bootstrap);
     const char *program = json_string_value(json_object_get(section, "program"));
     struct arguments arguments = { .n = 0 };
     struct err err = { .code = ERR_OK };
@@ -157,9 +158,9 @@ void restore_run(struct pg_op *op, const char *password_file, op_fn *restored)
     }
     postgres_set_activity(op->pg, MEMBER_CUSTOM_BOOTSTRAP);
     if (err.code != ERR_OK)
-        fail_slowly(op, err.text, strlen(err.text));
+        fail_after_backoff(op, err.text, strlen(err.text));
     else
-        op_command(op, "/bin/sh", (const char *const *)arguments.item, NULL, on_line,
+        op_command(op, "/bin/sh", (const char *const *)arguments.item, NULL, on_output_line,
                    after_program);
     arguments_done(&arguments);
 }

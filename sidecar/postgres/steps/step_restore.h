@@ -3,9 +3,10 @@
  * repository. */
 #include "sidecar/postgres/steps/op.h"
 
-/* A section bootstrap.restore with a command remains a user's own method. */
+/* Returns whether the built-in restore method is configured. A bootstrap.restore section with a
+ * command is a user's own method. */
 bool restore_is_method(const struct config_bootstrap *bootstrap);
 
-/* Fills <data>.new and calls `restored`, or fails the operation. `password_file` holds the superuser's
- * password, if there is one. */
+/* Fills <data>.new and calls `restored`, or fails the operation. `password_file` holds the
+ * superuser's password, if there is one. */
 void restore_run(struct pg_op *op, const char *password_file, op_fn *restored);

@@ -1,4 +1,4 @@
-/* pg_rewind: makes a data directory that has gone its own way follow the leader's again. */
+/* Runs pg_rewind, so that a diverged data directory can follow the leader again. */
 #include <stdio.h>
 #include <string.h>
 
@@ -18,22 +18,23 @@ enum { AS_REWIND_ROLE, AS_SUPERUSER }; /* op->index */
 
 static void write_files(struct pg_op *op);
 
-/* After this it changes the directory, and what it leaves when it fails can only be replaced. */
+/* After printing this, pg_rewind modifies the directory. If it then fails, the directory must be
+ * replaced. */
 static const char point_of_no_return[] = "rewinding from last common checkpoint";
 
-/* What libpq says where the source went away or did not let us in: that tells nothing of our WAL, and
- * nothing is to be cloned for it. */
-static bool source_went_away(const char *output)
+/* Recognizes libpq's messages for a lost or refused connection. Such a failure says nothing about
+ * the local WAL, and must not lead to a clone. */
+static bool is_connection_failure(const char *output)
 {
-    static const char *const words[] = { "connection to server", "server closed the connection",
-                                         "terminating connection", "the database system is " };
-    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
-        if (strstr(output, words[i]) != NULL)
+    static const char *const messages[] = { "connection to server", "server closed the connection",
+                                            "terminating connection", "the database system is " };
+    for (size_t i = 0; i < sizeof(messages) / sizeof(messages[0]); i++)
+        if (strstr(output, messages[i]) != NULL)
             return true;
     return false;
 }
 
-static lsn_t fork_of(const char *output)
+static lsn_t parse_fork_lsn(const char *output)
 {
     char text[LSN_TEXT_MAX];
     lsn_t fork = LSN_NONE;
@@ -42,7 +43,8 @@ static lsn_t fork_of(const char *output)
     return found && lsn_parse(text, &fork) ? fork : LSN_NONE;
 }
 
-/* pg_rewind keeps the WAL from the last common checkpoint record on, but replay starts at its redo point. */
+/* pg_rewind keeps the WAL from the last common checkpoint record on, but replay starts at its redo
+ * point. */
 static enum err_code restore_wal(const struct op_job *job, struct err *err)
 {
     lsn_t start = LSN_NONE, fork = job->number;
@@ -51,9 +53,10 @@ static enum err_code restore_wal(const struct op_job *job, struct err *err)
     return wal_pin_restore(&job->place, job->control.segment_size, start, fork, err);
 }
 
-/* Where it only recovered a crashed directory it did so without fsync, and has left it at that: the control
- * file calls it clean, so that after a power cut nobody would write again what was lost. */
-static enum err_code end_rewind(struct op_job *job, struct err *err)
+/* If pg_rewind only ran crash recovery, it did so without fsync. The control file then shows a
+ * clean shutdown, so writes lost in a power failure would never be replayed. The file system is
+ * therefore synced here. */
+static enum err_code clean_up_after_rewind(struct op_job *job, struct err *err)
 {
     char wal[LIMIT_PATH];
     enum err_code code = obstacles_restore(&job->place, err);
@@ -69,7 +72,7 @@ static enum err_code end_rewind(struct op_job *job, struct err *err)
     return code == ERR_OK ? file_remove(job->place.rewinding, err) : code;
 }
 
-static void after_end(struct pg_op *op, enum err_code code, const struct err *err)
+static void after_cleanup(struct pg_op *op, enum err_code code, const struct err *err)
 {
     postgres_data_changed(op->pg);
     if (op->code != ERR_OK)
@@ -80,7 +83,7 @@ static void after_end(struct pg_op *op, enum err_code code, const struct err *er
         op_done(op);
 }
 
-static void retry(struct pg_op *op, enum err_code code, const struct err *err)
+static void retry_rewind(struct pg_op *op, enum err_code code, const struct err *err)
 {
     if (code != ERR_OK)
         op_fail_with(op, code, err);
@@ -106,15 +109,15 @@ static void after_rewind(struct pg_op *op, const struct tool_result *result)
 {
     struct err err = { .code = ERR_OK };
     op->code = tool_verdict(result, "pg_rewind", &err);
-    if (op->code != ERR_OK && source_went_away(result->output))
+    if (op->code != ERR_OK && is_connection_failure(result->output))
         err.code = op->code = ERR_UNREACHABLE;
     op->err = err;
     bool touched =
         strstr(result->output, point_of_no_return) != NULL &&
-        strstr(result->output, "could not fetch file list") == NULL; /* still only reading */
-    /* Else the guard did not start it at all. */
-    bool cut_short = result->code == ERR_CANCELLED || result->code == ERR_TIMEOUT;
-    if (op->code != ERR_OK && (touched || cut_short)) {
+        strstr(result->output, "could not fetch file list") == NULL; /* it has only read so far */
+    /* With any other error code, the guard did not start pg_rewind. */
+    bool interrupted = result->code == ERR_CANCELLED || result->code == ERR_TIMEOUT;
+    if (op->code != ERR_OK && (touched || interrupted)) {
         postgres_data_changed(op->pg);
         op_fail(op, op->code, "%s", err.text);
         return;
@@ -123,20 +126,20 @@ static void after_rewind(struct pg_op *op, const struct tool_result *result)
                                         fallback_after_recovery(op->pg, result->output));
     struct op_job *job = op_job_new(op);
     job->control = op->pg->look.found.control;
-    job->number = fork_of(result->output);
+    job->number = parse_fork_lsn(result->output);
     if (op->remote && op->code == ERR_OK)
         job->text = inherited_hba(&op->pg->parts.config->bootstrap.pg_hba);
-    op_work(op, job, end_rewind, again ? retry : after_end);
+    op_work(op, job, clean_up_after_rewind, again ? retry_rewind : after_cleanup);
 }
 
-static void on_line(struct pg_op *op, const char *line)
+static void on_output_line(struct pg_op *op, const char *line)
 {
     log_info("%s", line);
     postgres_set_progress(op->pg, line, -1);
 }
 
-/* The superuser's options are often meant for the local server alone. The source must be verified as
- * it was for the rewind role. The result borrows its strings. */
+/* The superuser's options are often meant for the local server alone. The source must be verified
+ * as it was for the rewind role. The result borrows its strings. */
 static struct config_login remote_superuser(const struct config_postgresql *pg)
 {
     struct config_login login = pg->superuser;
@@ -177,7 +180,8 @@ static void run_rewind(struct pg_op *op)
     const char *restore = parameters_get(&parameters, "restore_command");
     if (restore != NULL && restore[0] != '\0' && !op->pg->restore.bypassed)
         arguments_add(&arguments, "--restore-target-wal");
-    op_tool(op, "pg_rewind", (const char *const *)arguments.item, NULL, on_line, after_rewind);
+    op_tool(op, "pg_rewind", (const char *const *)arguments.item, NULL, on_output_line,
+            after_rewind);
     arguments_done(&arguments);
     parameters_done(&parameters);
 }
@@ -201,20 +205,22 @@ static enum err_code write_for_recovery(struct op_job *job, struct err *err)
     return code == ERR_OK ? conf_write(&write, err) : code;
 }
 
-/* pg_rewind recovers an unclean directory itself, in single-user mode, which standby.signal forbids;
- * a start as standby makes it again. Files of ours are written first: the recovery reads them.
+/* pg_rewind runs crash recovery itself, in single-user mode, which standby.signal forbids. The file
+ * is removed here, and the next start as a standby recreates it. The configuration is written
+ * first, because that recovery reads it.
  *
- * One that was cut short is never run again. It recovers without fsync, then replaces the very WAL that a
- * second run would read, and at its end this recovery would take the leader's backup_label for its own. */
-static enum err_code prepare(struct op_job *job, struct err *err)
+ * An interrupted pg_rewind is never run again. It recovers without fsync and then replaces the WAL
+ * that a second run would read. Near its end it also writes a backup_label, which a second crash
+ * recovery would misuse. */
+static enum err_code prepare_rewind(struct op_job *job, struct err *err)
 {
-    static const char word[] = "pg_rewind\n";
+    static const char content[] = "pg_rewind\n";
     enum err_code code = write_for_recovery(job, err);
     if (code == ERR_OK)
         code = obstacles_remove(&job->place, err);
     if (code == ERR_OK)
         wal_pin(&job->place);
-    return code == ERR_OK ? file_replace(job->place.rewinding, word, strlen(word), 0600, err)
+    return code == ERR_OK ? file_replace(job->place.rewinding, content, strlen(content), 0600, err)
                           : code;
 }
 
@@ -242,7 +248,7 @@ static struct op_job *job_with_files(struct pg_op *op)
 
 static void write_files(struct pg_op *op)
 {
-    op_work(op, job_with_files(op), prepare, after_prepare);
+    op_work(op, job_with_files(op), prepare_rewind, after_prepare);
 }
 
 void pg_rewind(struct pg_op *op)
@@ -255,7 +261,7 @@ void pg_rewind(struct pg_op *op)
         op_fail(op, ERR_NOT_FOUND, "the address of member %s is unknown", op->step.name);
         return;
     }
-    pg_ask_version(op, write_files); /* of what the files may hold */
+    pg_ask_version(op, write_files); /* the parameters in the files depend on the version */
 }
 
 /* ---- crash recovery ahead of pg_rewind ---- */
@@ -266,7 +272,8 @@ static void after_recovery(struct pg_op *op, const struct tool_result *result)
     op_finish(op, tool_verdict(result, "postgres --single", &err), &err);
 }
 
-/* With fsync, unlike pg_rewind's own, so that it may be interrupted at any time. */
+/* Unlike pg_rewind's own crash recovery, this one uses fsync, so it may be interrupted at any
+ * time. */
 static void run_recovery(struct pg_op *op, enum err_code code, const struct err *err)
 {
     struct arguments arguments = { .n = 0 };
@@ -278,18 +285,19 @@ static void run_recovery(struct pg_op *op, enum err_code code, const struct err 
     arguments_add(&arguments, "-D%s", op->pg->place.data);
     arguments_add(&arguments, "--config-file=%s/postgresql.conf", op->pg->place.conf_dir);
     arguments_add(&arguments, "template1");
-    op_tool(op, "postgres", (const char *const *)arguments.item, NULL, on_line, after_recovery);
+    op_tool(op, "postgres", (const char *const *)arguments.item, NULL, on_output_line,
+            after_recovery);
     arguments_done(&arguments);
 }
 
-static void look_at_result(struct pg_op *op)
+static void rescan_data_dir(struct pg_op *op)
 {
     postgres_data_changed(op->pg);
 }
 
 static void prepare_recovery(struct pg_op *op)
 {
-    op->cleanup = look_at_result;
+    op->cleanup = rescan_data_dir;
     op_work(op, job_with_files(op), write_for_recovery, run_recovery);
 }
 

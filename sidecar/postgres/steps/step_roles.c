@@ -1,4 +1,4 @@
-/* Roles of a new cluster (patroni-compat 1.2), and the user's command after the bootstrap. */
+/* Creates the roles of a new cluster, as Patroni does, and runs the post_bootstrap command. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,7 +13,7 @@
 #include "sidecar/postgres/steps/options.h"
 #include "sidecar/postgres/steps/script_error.h"
 
-/* The password leaves us only as its SCRAM verifier: it is in no statement and in no log. */
+/* Only the SCRAM verifier is sent, so the password appears in no statement and no log. */
 static void add_role(const struct pg_op *op, struct text *sql, const struct config_login *login)
 {
     const struct config_postgresql *pg = &op->pg->parts.config->postgresql;
@@ -24,7 +24,7 @@ static void add_role(const struct pg_op *op, struct text *sql, const struct conf
         (void)role_password_add_sql(sql, op->steps->admin, login->username, login->password, NULL);
 }
 
-static void when_made(struct pg_op *op, const struct session_answer *answer)
+static void after_roles_created(struct pg_op *op, const struct session_answer *answer)
 {
     if (answer->code == ERR_OK)
         op_done(op);
@@ -37,24 +37,24 @@ static void reload_hba(struct pg_op *op, enum err_code code, const struct err *e
     if (code != ERR_OK)
         op_fail_with(op, code, err);
     else
-        op_query(op, "SELECT pg_catalog.pg_reload_conf()", SESSION_ANY, 0, when_made);
+        op_query(op, "SELECT pg_catalog.pg_reload_conf()", SESSION_ANY, 0, after_roles_created);
 }
 
-static enum err_code end_trust(struct op_job *job, struct err *err)
+static enum err_code remove_trust_line(struct op_job *job, struct err *err)
 {
     return bootstrap_trust_end(&job->place, err);
 }
 
-static void when_password_set(struct pg_op *op, const struct session_answer *answer)
+static void after_password_set(struct pg_op *op, const struct session_answer *answer)
 {
     if (answer->code == ERR_OK)
-        op_work(op, op_job_new(op), end_trust, reload_hba);
+        op_work(op, op_job_new(op), remove_trust_line, reload_hba);
     else
         op_fail_with(op, answer->code, answer->err);
 }
 
-/* Connected: the verifier is made with the server's number of iterations. */
-static void make_roles(struct pg_op *op, const struct session_answer *answer)
+/* Runs once connected, so that the verifiers use the server's SCRAM iteration count. */
+static void create_roles(struct pg_op *op, const struct session_answer *answer)
 {
     if (answer->code != ERR_OK) {
         op_fail_with(op, answer->code, answer->err);
@@ -70,10 +70,11 @@ static void make_roles(struct pg_op *op, const struct session_answer *answer)
         (void)role_password_add_sql(&sql, op->steps->admin, pg->superuser.username,
                                     pg->superuser.password, NULL);
     text_add(&sql, "SELECT 1");
-    op_query(op, text_str(&sql), SESSION_ANY, 0, op->flag ? when_password_set : when_made);
+    op_query(op, text_str(&sql), SESSION_ANY, 0,
+             op->flag ? after_password_set : after_roles_created);
 }
 
-static enum err_code look_for_trust(struct op_job *job, struct err *err)
+static enum err_code check_trust_line(struct op_job *job, struct err *err)
 {
     (void)err;
     job->flag = bootstrap_trust_is_on(&job->place);
@@ -85,19 +86,18 @@ static void connect_for_roles(struct pg_op *op, enum err_code code, const struct
     if (code != ERR_OK)
         op_fail_with(op, code, err);
     else
-        op_query(op, "SELECT 1", SESSION_ROW, 1, make_roles);
+        op_query(op, "SELECT 1", SESSION_ROW, 1, create_roles);
 }
 
 void pg_create_roles(struct pg_op *op)
 {
-    op_work(op, op_job_new(op), look_for_trust, connect_for_roles);
+    op_work(op, op_job_new(op), check_trust_line, connect_for_roles);
 }
 
-/* ---- POST_BOOTSTRAP ----
- * A mark says that it is due: it is run again only where it did not succeed, and never on data that were there
- * before the cluster. */
+/* STEP_POST_BOOTSTRAP. A marker file records that the command is due. It is therefore repeated only
+ * until it succeeds, and never runs on data that existed before the cluster. */
 
-static void after_unmark(struct pg_op *op, enum err_code code, const struct err *err)
+static void after_marker_removed(struct pg_op *op, enum err_code code, const struct err *err)
 {
     alarm_clear(&op->pg->alarms, ALARM_BOOTSTRAP_FAILED);
     if (code == ERR_OK)
@@ -106,7 +106,7 @@ static void after_unmark(struct pg_op *op, enum err_code code, const struct err 
         op_fail_with(op, code, err);
 }
 
-static enum err_code unmark(struct op_job *job, struct err *err)
+static enum err_code remove_marker(struct op_job *job, struct err *err)
 {
     return file_remove(job->place.post_bootstrap, err);
 }
@@ -133,7 +133,7 @@ static void after_command(struct pg_op *op, const struct tool_result *result)
     else if (result->exit_code != 0)
         report_failure(op, result);
     else
-        op_work(op, op_job_new(op), unmark, after_unmark);
+        op_work(op, op_job_new(op), remove_marker, after_marker_removed);
 }
 
 static void run_command(struct pg_op *op)
@@ -168,26 +168,26 @@ static void run_command(struct pg_op *op)
     arguments_done(&arguments);
 }
 
-static enum err_code look_for_mark(struct op_job *job, struct err *err)
+static enum err_code check_marker(struct op_job *job, struct err *err)
 {
     (void)err;
     job->flag = file_exists(job->place.post_bootstrap);
     return ERR_OK;
 }
 
-static void after_look(struct pg_op *op, enum err_code code, const struct err *err)
+static void after_marker_checked(struct pg_op *op, enum err_code code, const struct err *err)
 {
     if (code != ERR_OK)
         op_fail_with(op, code, err);
     else if (!op->flag)
-        after_unmark(op, ERR_OK, NULL);
+        after_marker_removed(op, ERR_OK, NULL);
     else if (op->pg->parts.config->bootstrap.post_bootstrap == NULL)
-        op_work(op, op_job_new(op), unmark, after_unmark);
+        op_work(op, op_job_new(op), remove_marker, after_marker_removed);
     else
         run_command(op);
 }
 
 void pg_post_bootstrap(struct pg_op *op)
 {
-    op_work(op, op_job_new(op), look_for_mark, after_look);
+    op_work(op, op_job_new(op), check_marker, after_marker_checked);
 }

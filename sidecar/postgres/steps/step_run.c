@@ -1,4 +1,4 @@
-/* Steps that start and end the postmaster, through the guard that owns it. */
+/* Steps that start and stop the postmaster through the guard, which is its parent. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,7 +18,7 @@ static void send_start(struct pg_op *op);
 
 static void after_start(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    /* A tool of ours runs (somebody looks at pg_control): it ends soon. */
+    /* The guard is running a short program, such as pg_controldata. Retry when it has finished. */
     if (code == ERR_REFUSED && tools_busy(op->pg->tools) && !op_is_late(op)) {
         op_later(op, RETRY_MS, send_start);
         return;
@@ -36,8 +36,8 @@ static void send_start(struct pg_op *op)
     bool primary = op->step.kind == STEP_START_PRIMARY;
     struct argv argv = { .n = 0 };
     pg_make_argv(op, primary, &argv);
-    if (op->signal ==
-        CONF_SIGNAL_RECOVERY) { /* nobody is to see it, or to promote it, before its end */
+    /* No client may connect to the server, or promote it, before its recovery ends. */
+    if (op->signal == CONF_SIGNAL_RECOVERY) {
         add_arg(&argv, "--hot_standby=off");
         add_arg(&argv, "--recovery_target_action=promote");
     }
@@ -55,13 +55,13 @@ static void send_start(struct pg_op *op)
         free(argv.item[i]);
 }
 
-static void after_files(struct pg_op *op, enum err_code code, const struct err *err)
+static void after_files_written(struct pg_op *op, enum err_code code, const struct err *err)
 {
     if (op_files_written(op, code, err))
         send_start(op);
 }
 
-static enum conf_signal signal_of(const struct pg_op *op)
+static enum conf_signal signal_file_for(const struct pg_op *op)
 {
     if (op->step.kind != STEP_START_PRIMARY)
         return CONF_SIGNAL_STANDBY;
@@ -70,14 +70,14 @@ static enum conf_signal signal_of(const struct pg_op *op)
 
 static void write_files(struct pg_op *op)
 {
-    (void)place_take_address(op->pg->parts.config, &op->pg->place); /* checked when it was read */
+    (void)place_take_address(op->pg->parts.config, &op->pg->place); /* already validated */
     listen_name_resolve(op->pg, true);
-    pg_write_checked(op, signal_of(op), true, after_files);
+    pg_write_checked(op, signal_file_for(op), true, after_files_written);
 }
 
-/* Design part 5: "Minor releases of PostgreSQL with the SSN start-up race are refused in synchronous
- * mode." */
-static void with_version(struct pg_op *op)
+/* Synchronous mode refuses minor releases that may ignore synchronous_standby_names just after a
+ * start. */
+static void check_version_and_write(struct pg_op *op)
 {
     int version = op->pg->binary_version;
     bool synchronous = op->pg->parts.settings->synchronous_mode != SYNC_OFF;
@@ -85,7 +85,7 @@ static void with_version(struct pg_op *op)
         write_files(op);
         return;
     }
-    op->pg->binary_version = 0; /* asked again: a person updates it now */
+    op->pg->binary_version = 0; /* look it up again, since the administrator may upgrade it */
     op_fail(op, ERR_REFUSED,
             "PostgreSQL %d.%d may acknowledge commits before it applies "
             "synchronous_standby_names; update it to a release of May 2025 or later, "
@@ -93,43 +93,45 @@ static void with_version(struct pg_op *op)
             version / 10000, version % 10000);
 }
 
-/* What is known of the directory must be of now: a clone or a rewind has just changed it. */
-static void when_looked(struct pg_op *op)
+/* Waits for a current scan of the data directory, which a clone or rewind may just have changed. */
+static void wait_for_scan(struct pg_op *op)
 {
-    const struct look *look = &op->pg->look;
-    if (!look->dir_known || op->pg->fallback.failed) {
-        op_later(op, POLL_MS, when_looked);
+    const struct look *scan = &op->pg->look;
+    if (!scan->dir_known || op->pg->fallback.failed) {
+        op_later(op, POLL_MS, wait_for_scan);
         return;
     }
-    if (look->found.dir.dir != DATA_DIR_VALID) {
+    if (scan->found.dir.dir != DATA_DIR_VALID) {
         op_fail(op, ERR_INVALID, "%s",
-                look->found.dir.trouble[0] != '\0' ? look->found.dir.trouble
+                scan->found.dir.trouble[0] != '\0' ? scan->found.dir.trouble
                                                    : "there is no data directory");
         return;
     }
-    if (look->found.dir.rewinding) {
+    if (scan->found.dir.rewinding) {
         op_fail(op, ERR_INVALID,
                 "pg_rewind was interrupted and has left %s unusable; clone this member "
                 "again with \"pgvigilctl reinit\"",
                 op->pg->place.data);
         return;
     }
-    pg_ask_version(op, with_version);
+    pg_ask_version(op, check_version_and_write);
 }
 
 static bool may_start(struct pg_op *op)
 {
     op->former = op->pg->role;
     if (op_guard(op)->child == GUARD_CHILD_NONE) {
-        op->pg->writing = true; /* a look must not put the disk's role in place of the new one */
+        /* keeps a scan from replacing the new role with the one on disk */
+        op->pg->writing = true;
         return true;
     }
     op_fail(op, ERR_CONFLICT, "PostgreSQL is already running");
     return false;
 }
 
-/* S2: "A standby runs with an empty SSN." Nobody to follow: the former upstream's address stays, so
- * that a standby may find its WAL when that one comes back. */
+/* S2: a standby runs with an empty synchronous_standby_names. If there is no member to follow, the
+ * previous upstream's address is kept, so that the standby can get its WAL if that member
+ * returns. */
 void pg_start_standby(struct pg_op *op)
 {
     struct conf_role *role = &op->pg->role;
@@ -150,10 +152,10 @@ void pg_start_standby(struct pg_op *op)
     } else if (op->nostream) {
         role->upstream[0] = role->upstream_host[0] = '\0';
     }
-    when_looked(op);
+    wait_for_scan(op);
 }
 
-/* "A restart in place as primary needs an SSN on disk that covers /sync" (S2). */
+/* S2: a restart as a primary needs a synchronous_standby_names on disk that covers /sync. */
 void pg_start_primary(struct pg_op *op)
 {
     if (!may_start(op))
@@ -163,7 +165,7 @@ void pg_start_primary(struct pg_op *op)
                                        .ssn_any = op->step.any };
     if (op->step.ssn == SSN_EMPTY && op->step.names.n > 0)
         op->pg->role.ssn = SSN_NAMES;
-    when_looked(op);
+    wait_for_scan(op);
 }
 
 /* ---- stop ---- */
@@ -173,8 +175,9 @@ static bool is_shut_down(const struct pg_op *op)
     return op->step.until_inert && op->pg->shutdown_at != LSN_NONE;
 }
 
-/* G1: only the guard's word counts, or a finished shutdown checkpoint. */
-static void wait_until_gone(struct pg_op *op)
+/* G1: the server counts as stopped only when the guard reports it, or the shutdown checkpoint is
+ * complete. */
+static void wait_until_stopped(struct pg_op *op)
 {
     const struct guard_status *guard = op_guard(op);
     if (guard->child == GUARD_CHILD_NONE || is_shut_down(op) ||
@@ -186,7 +189,7 @@ static void wait_until_gone(struct pg_op *op)
         pg_hurry_stop(op);
     if (op->step.until_inert && op->step.kind == STEP_STOP_FAST)
         pg_watch_shutdown(op);
-    op_later(op, op->step.until_inert ? INERT_POLL_MS : POLL_MS, wait_until_gone);
+    op_later(op, op->step.until_inert ? INERT_POLL_MS : POLL_MS, wait_until_stopped);
 }
 
 static void after_stop(struct pg_op *op, enum err_code code, const struct err *err)
@@ -194,10 +197,10 @@ static void after_stop(struct pg_op *op, enum err_code code, const struct err *e
     if (code != ERR_OK && op_guard(op)->child != GUARD_CHILD_NONE)
         op_fail_with(op, code, err);
     else
-        wait_until_gone(op);
+        wait_until_stopped(op);
 }
 
-static bool gone_already(struct pg_op *op)
+static bool finish_if_nothing_to_stop(struct pg_op *op)
 {
     const struct guard_status *guard = op_guard(op);
     if (!guard->connected)
@@ -211,7 +214,7 @@ static bool gone_already(struct pg_op *op)
 
 void pg_stop_fast(struct pg_op *op)
 {
-    if (gone_already(op))
+    if (finish_if_nothing_to_stop(op))
         return;
     postgres_told_to_stop(op->pg);
     op_signal(op, SIGINT, after_stop);
@@ -222,11 +225,11 @@ static void after_kill(struct pg_op *op, enum err_code code, const struct err *e
     if (code != ERR_OK)
         op_fail_with(op, code, err);
     else
-        wait_until_gone(op);
+        wait_until_stopped(op);
 }
 
-/* Asked also where nothing seems to run: the socket keeps the order, so that the guard's answer comes
- * after whatever was sent to it before, a start without an answer included (I1, G1). */
+/* The request is sent even if nothing seems to be running. The guard handles requests in order, so
+ * its response also covers an earlier start request that is still unanswered (I1, G1). */
 void pg_kill_tree(struct pg_op *op)
 {
     if (!op_guard(op)->connected) {

@@ -1,5 +1,6 @@
-/* STEP_SEAL_WAL. PostgreSQL writes the shutdown checkpoint into a new segment, which it does not archive.
- * A site that reads only the archive would fork before that record, and this member could not follow it. */
+/* STEP_SEAL_WAL. PostgreSQL writes the shutdown checkpoint into a new segment, which it does not
+ * archive. A site that reads only the archive would fork before that record, and this member could
+ * not follow it. */
 #include <string.h>
 
 #include "base/text.h"
@@ -9,7 +10,7 @@
 #include "sidecar/postgres/storage/spool.h"
 
 /* With standby.signal the data can only continue on a new timeline, so the segment is final. */
-static enum err_code seal(struct op_job *job, struct err *err)
+static enum err_code mark_last_segment_ready(struct op_job *job, struct err *err)
 {
     char path[LIMIT_PATH];
     enum err_code code = manual_restore_disown(job->place.data, err);
@@ -18,13 +19,13 @@ static enum err_code seal(struct op_job *job, struct err *err)
                : code;
 }
 
-static void after_seal(struct pg_op *op, enum err_code code, const struct err *err)
+static void finish_and_rescan(struct pg_op *op, enum err_code code, const struct err *err)
 {
     postgres_data_changed(op->pg);
     op_finish(op, code, err);
 }
 
-static bool archives(const struct postgres *postgres)
+static bool is_archiving_enabled(const struct postgres *postgres)
 {
     struct parameters parameters = { .n = 0 };
     bool on = false;
@@ -40,11 +41,11 @@ void pg_seal_wal(struct pg_op *op)
 {
     const struct findings *found = &op->pg->look.found;
     if (op_guard(op)->child != GUARD_CHILD_NONE || !found->control_known ||
-        found->control.state != CONTROL_SHUT_DOWN || !archives(op->pg)) {
+        found->control.state != CONTROL_SHUT_DOWN || !is_archiving_enabled(op->pg)) {
         op_done(op);
         return;
     }
     struct op_job *job = op_job_new(op);
     controldata_redo_file(&found->control, job->name);
-    op_work(op, job, seal, after_seal);
+    op_work(op, job, mark_last_segment_ready, finish_and_rescan);
 }

@@ -1,6 +1,7 @@
-/* STEP_SEEK_END: has a stopped server any WAL past the point where the leader forked off? If a crashed primary
- * has none, no page on its disk is newer than that point, and it can follow without crash recovery and
- * pg_rewind. STEP_TRIM_WAL: a standby that has some, and has not replayed it, can follow without it. */
+/* STEP_SEEK_END checks whether a stopped server has WAL past the point where the leader's timeline
+ * forked. If a crashed primary has none, no page on its disk is newer than that point, and it can
+ * follow without crash recovery and pg_rewind. STEP_TRIM_WAL removes such WAL from a standby that
+ * has not replayed it, so that the standby can follow. */
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
@@ -13,8 +14,9 @@
 #include "sidecar/postgres/steps/options.h"
 #include "sidecar/postgres/storage/wal_files.h"
 
-/* With a checkpoint of the timeline before, crash recovery would not begin on the one that was read. */
-static void note(struct pg_op *op, enum fact has_record)
+/* If the latest checkpoint is on an earlier timeline, crash recovery would not start on the
+ * timeline that was read, so the absence of a record proves nothing. */
+static void record_search_result(struct pg_op *op, enum fact has_record)
 {
     const struct controldata *control = &op->pg->look.found.control;
     bool ends =
@@ -29,14 +31,14 @@ static void note(struct pg_op *op, enum fact has_record)
     postgres_changed(op->pg);
 }
 
-static void give_up(struct pg_op *op)
+static void record_timeout(struct pg_op *op)
 {
     if (op_is_late(op))
-        note(op, FACT_UNKNOWN);
+        record_search_result(op, FACT_UNKNOWN);
 }
 
-/* A file that cannot be read has other messages, and proves nothing. */
-static void after_reading(struct pg_op *op, const struct tool_result *result)
+/* An unreadable file gives other messages, and proves nothing. */
+static void after_waldump(struct pg_op *op, const struct tool_result *result)
 {
     enum fact has_record = FACT_UNKNOWN;
     if (result->code == ERR_OK && result->exit_code == 0)
@@ -44,18 +46,19 @@ static void after_reading(struct pg_op *op, const struct tool_result *result)
     else if (result->code == ERR_OK && result->exit_code == 1 &&
              strstr(result->output, "could not find a valid record after") != NULL)
         has_record = FACT_FALSE;
-    note(op, has_record);
+    record_search_result(op, has_record);
     op_done(op);
 }
 
-/* No end position or file name: pg_waldump would take a record that reaches beyond them for none. */
+/* No end position or file name is given, because pg_waldump would ignore a record that extends
+ * beyond them. */
 static void read_from_fork(struct pg_op *op, enum err_code code, const struct err *err)
 {
     struct arguments arguments = { .n = 0 };
     char position[LSN_TEXT_MAX];
     (void)err;
     if (code != ERR_OK) {
-        note(op, code == ERR_NOT_FOUND ? FACT_FALSE : FACT_UNKNOWN);
+        record_search_result(op, code == ERR_NOT_FOUND ? FACT_FALSE : FACT_UNKNOWN);
         op_done(op);
         return;
     }
@@ -64,13 +67,13 @@ static void read_from_fork(struct pg_op *op, enum err_code code, const struct er
     arguments_add(&arguments, "--path=%s/pg_wal", op->pg->place.data);
     arguments_add(&arguments, "--timeline=%u", controldata_timeline(&op->pg->look.found.control));
     arguments_add(&arguments, "--start=%s", lsn_format(op->step.lsn, position));
-    op_tool(op, "pg_waldump", (const char *const *)arguments.item, NULL, NULL, after_reading);
+    op_tool(op, "pg_waldump", (const char *const *)arguments.item, NULL, NULL, after_waldump);
     arguments_done(&arguments);
 }
 
-/* ERR_NOT_FOUND: the WAL ends in an earlier segment. No checkpoint has removed the fork's segment, because the
- * latest one lies before it. pg_waldump would wait 5 s for the file. */
-static enum err_code find_segment(struct op_job *job, struct err *err)
+/* ERR_NOT_FOUND: the WAL ends in an earlier segment. No checkpoint has removed the fork's segment,
+ * because the latest one lies before it. pg_waldump would wait 5 s for the file. */
+static enum err_code find_fork_segment(struct op_job *job, struct err *err)
 {
     char wal[LIMIT_PATH], path[LIMIT_PATH], name[WAL_NAME_MAX];
     const struct controldata *control = &job->control;
@@ -96,16 +99,16 @@ static struct op_job *job_at_fork(struct pg_op *op)
 
 void pg_seek_end(struct pg_op *op)
 {
-    op->cleanup = give_up;
+    op->cleanup = record_timeout;
     if (op_guard(op)->child != GUARD_CHILD_NONE || !op->pg->look.found.control_known) {
-        note(op, FACT_UNKNOWN);
+        record_search_result(op, FACT_UNKNOWN);
         op_done(op);
         return;
     }
-    op_work(op, job_at_fork(op), find_segment, read_from_fork);
+    op_work(op, job_at_fork(op), find_fork_segment, read_from_fork);
 }
 
-static enum err_code trim(struct op_job *job, struct err *err)
+static enum err_code trim_wal_at_fork(struct op_job *job, struct err *err)
 {
     enum err_code code = datadir_check_unused(&job->place, err);
     if (code != ERR_OK)
@@ -114,24 +117,25 @@ static enum err_code trim(struct op_job *job, struct err *err)
                     job->number, err);
 }
 
-static void look_at_result(struct pg_op *op)
+static void rescan_data_dir(struct pg_op *op)
 {
     postgres_data_changed(op->pg);
 }
 
-/* Recovery advances the minimum recovery point before it writes a page, so none is newer than the fork. */
+/* Recovery advances the minimum recovery point before it writes a page, so none is newer than the
+ * fork. */
 void pg_trim_wal(struct pg_op *op)
 {
-    const struct look *look = &op->pg->look;
+    const struct look *scan = &op->pg->look;
     char position[LSN_TEXT_MAX];
-    if (op_guard(op)->child != GUARD_CHILD_NONE || !look->dir_known || !look->found.control_known ||
-        findings_in_backup(&look->found) || findings_was_primary(&look->found) ||
-        controldata_position(&look->found.control) > op->step.lsn) {
+    if (op_guard(op)->child != GUARD_CHILD_NONE || !scan->dir_known || !scan->found.control_known ||
+        findings_in_backup(&scan->found) || findings_was_primary(&scan->found) ||
+        controldata_position(&scan->found.control) > op->step.lsn) {
         op_fail(op, ERR_CONFLICT, "the data directory has changed since its WAL was searched");
         return;
     }
     log_info("WAL: discarding what this standby has received past the leader's fork at %s",
              lsn_format(op->step.lsn, position));
-    op->cleanup = look_at_result;
-    op_work(op, job_at_fork(op), trim, op_finish);
+    op->cleanup = rescan_data_dir;
+    op_work(op, job_at_fork(op), trim_wal_at_fork, op_finish);
 }

@@ -1,8 +1,9 @@
-/* Notices that a primary in fast shutdown has finished its shutdown checkpoint (G1). Nothing commits after
- * that, but with large shared buffers it takes several hundred milliseconds more to exit.
+/* Detects that a primary in fast shutdown has finished its shutdown checkpoint (G1). Nothing
+ * commits after that, but with large shared buffers the server takes several hundred milliseconds
+ * more to exit.
  *
- * The checkpoint that ends crash recovery also writes "shut down". So this runs only after the shutdown
- * signal, from when the postmaster admits no client. */
+ * The checkpoint that ends crash recovery also writes "shut down". This check therefore runs only
+ * after the shutdown signal, when the postmaster no longer accepts clients. */
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
@@ -15,8 +16,9 @@
 /* ControlFileData.state and DB_SHUTDOWNED. Only a hint for when to run pg_controldata. */
 enum { STATE_OFFSET = 16, STATE_SHUT_DOWN = 1 };
 
-/* The archiver must have finished, or the successor would archive the same files beside it. */
-static enum err_code peek(struct op_job *job, struct err *err)
+/* The archiver must also have finished, or the next primary would archive the same files
+ * concurrently. */
+static enum err_code peek_control_state(struct op_job *job, struct err *err)
 {
     char path[LIMIT_PATH];
     struct spool_scan scan;
@@ -32,10 +34,10 @@ static enum err_code peek(struct op_job *job, struct err *err)
     return ERR_OK;
 }
 
-static void after_control(struct pg_op *op, const struct tool_result *result)
+static void after_controldata(struct pg_op *op, const struct tool_result *result)
 {
     struct controldata control;
-    /* pg_controldata only warns of a wrong checksum, as when it read during a write. */
+    /* pg_controldata only warns about a wrong checksum, which a concurrent write can cause. */
     if (result->code != ERR_OK || result->exit_code != 0 ||
         strstr(result->output, "CRC checksum does not match") != NULL ||
         controldata_parse(result->output, &control, NULL) != ERR_OK ||
@@ -51,11 +53,11 @@ static void after_peek(struct pg_op *op, enum err_code code, const struct err *e
     (void)err;
     if (code == ERR_OK && op->flag && op->tool == NULL &&
         op_guard(op)->child == GUARD_CHILD_RUNNING)
-        op_tool(op, "pg_controldata", args, NULL, NULL, after_control);
+        op_tool(op, "pg_controldata", args, NULL, NULL, after_controldata);
 }
 
 void pg_watch_shutdown(struct pg_op *op)
 {
     if (op->work == NULL && op->tool == NULL)
-        op_work(op, op_job_new(op), peek, after_peek);
+        op_work(op, op_job_new(op), peek_control_state, after_peek);
 }

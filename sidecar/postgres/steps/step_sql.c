@@ -11,9 +11,9 @@
 #include "sidecar/postgres/steps/op.h"
 #include "sidecar/postgres/storage/reserved_timelines.h"
 
-enum { PROBE_POLL_MS = 10, PROMOTE_POLL_MS = 4, PROMOTE_LOOKS = 40 };
+enum { PROBE_POLL_MS = 10, PROMOTE_POLL_MS = 4, PROMOTE_POLLS = 40 };
 
-static void when_answered(struct pg_op *op, const struct session_answer *answer)
+static void finish_with_answer(struct pg_op *op, const struct session_answer *answer)
 {
     if (answer->code == ERR_OK)
         op_done(op);
@@ -23,62 +23,63 @@ static void when_answered(struct pg_op *op, const struct session_answer *answer)
 
 /* ---- promotion ---- */
 
-/* Watched closely: clients wait for it. Where it takes long, AWAIT_PRIMARY goes on at leisure. */
-static void look_at_recovery(struct pg_op *op);
+/* Clients are waiting for the promotion, so it is polled at a short interval. If it takes long,
+ * STEP_AWAIT_PRIMARY continues the wait. */
+static void poll_recovery_state(struct pg_op *op);
 
-static void promotion_seen(struct pg_op *op)
+static void finish_promotion(struct pg_op *op)
 {
     probe_look(op->pg->probe);
     op_done(op);
 }
 
-static void when_reloaded(struct pg_op *op, enum err_code code, const struct err *err)
+static void after_reload(struct pg_op *op, enum err_code code, const struct err *err)
 {
     (void)code;
-    (void)err; /* it wakes by itself a bit later */
-    look_at_recovery(op);
+    (void)err; /* without the signal, the startup process wakes a little later */
+    poll_recovery_state(op);
 }
 
-/* Where the request comes while a connection to the lost upstream is being tried, the startup process
- * notes it and then sleeps for what is left of wal_retrieve_retry_interval (PostgreSQL 15 to 17;
- * measured: up to 190 ms). A reload wakes it. */
-static void when_recovery_seen(struct pg_op *op, const struct session_answer *answer)
+/* If the promotion request arrives during a connection attempt to the lost upstream, the startup
+ * process notes it and then sleeps for the rest of wal_retrieve_retry_interval (PostgreSQL 15 to
+ * 17; up to 190 ms was measured). A reload wakes it. */
+static void after_recovery_polled(struct pg_op *op, const struct session_answer *answer)
 {
     bool answered = answer->code == ERR_OK;
     bool recovers = answered && strcmp(PQgetvalue(answer->result, 0, 0), "t") == 0;
     bool sleeps = answered && strcmp(PQgetvalue(answer->result, 0, 1), "t") == 0;
-    if (!recovers || ++op->index >= PROMOTE_LOOKS) {
-        promotion_seen(op);
+    if (!recovers || ++op->index >= PROMOTE_POLLS) {
+        finish_promotion(op);
     } else if (sleeps && !op->flag) {
         op->flag = true;
-        op_signal(op, SIGHUP, when_reloaded);
+        op_signal(op, SIGHUP, after_reload);
     } else {
-        op_later(op, PROMOTE_POLL_MS, look_at_recovery);
+        op_later(op, PROMOTE_POLL_MS, poll_recovery_state);
     }
 }
 
-static void look_at_recovery(struct pg_op *op)
+static void poll_recovery_state(struct pg_op *op)
 {
     op_query_again(op,
                    "SELECT pg_is_in_recovery(), EXISTS (SELECT FROM pg_stat_get_activity(NULL)"
                    " WHERE backend_type = 'startup'"
                    " AND wait_event = 'RecoveryRetrieveRetryInterval')",
-                   2, when_recovery_seen);
+                   2, after_recovery_polled);
 }
 
-static void when_promoting(struct pg_op *op, const struct session_answer *answer)
+static void after_promotion_requested(struct pg_op *op, const struct session_answer *answer)
 {
     if (answer->code != ERR_OK) {
         op_fail_with(op, answer->code, answer->err);
         return;
     }
-    op_later(op, PROMOTE_POLL_MS, look_at_recovery);
+    op_later(op, PROMOTE_POLL_MS, poll_recovery_state);
 }
 
 static void request_promotion(struct pg_op *op)
 {
     op_query(op, "SELECT CASE WHEN pg_is_in_recovery() THEN pg_promote(false) ELSE true END",
-             SESSION_ROW, 1, when_promoting);
+             SESSION_ROW, 1, after_promotion_requested);
 }
 
 static enum err_code reserve_timelines(struct op_job *job, struct err *err)
@@ -87,7 +88,8 @@ static enum err_code reserve_timelines(struct op_job *job, struct err *err)
                              err);
 }
 
-/* A primary that cannot archive is better than none, and has its alarm. */
+/* Promote even after a failure: a primary that cannot archive is better than none, and raises an
+ * alarm. */
 static void after_reserving(struct pg_op *op, enum err_code code, const struct err *err)
 {
     if (code != ERR_OK)
@@ -109,7 +111,7 @@ void pg_promote(struct pg_op *op)
     op_work(op, job, reserve_timelines, after_reserving);
 }
 
-static void when_checkpointed(struct pg_op *op, const struct session_answer *answer)
+static void after_checkpoint(struct pg_op *op, const struct session_answer *answer)
 {
     int64_t previous_ms = op->round_ms;
     op->round_ms = op_elapsed_ms(op) - op->rounds_ms;
@@ -118,65 +120,65 @@ static void when_checkpointed(struct pg_op *op, const struct session_answer *ans
         checkpoint_repeats(++op->checks, previous_ms, op->round_ms))
         pg_checkpoint(op);
     else
-        when_answered(op, answer);
+        finish_with_answer(op, answer);
 }
 
 void pg_checkpoint(struct pg_op *op)
 {
-    op_query(op, "CHECKPOINT", SESSION_ANY, 0, when_checkpointed);
+    op_query(op, "CHECKPOINT", SESSION_ANY, 0, after_checkpoint);
 }
 
-/* S2: "see a probe commit not wait". */
+/* S2: verifies that a probe commit completes without waiting. */
 void pg_probe_free(struct pg_op *op)
 {
-    op_probe_commit(op, when_answered);
+    op_probe_commit(op, finish_with_answer);
 }
 
-/* ---- S2: see a commit wait ---- */
+/* ---- S2: verifying that a commit waits ---- */
 
-static void look_at_waiting(struct pg_op *op);
-static void when_not_waiting(struct pg_op *op, const struct session_answer *answer);
+static void poll_commit_wait(struct pg_op *op);
+static void after_probe_commit_returned(struct pg_op *op, const struct session_answer *answer);
 
-static void when_terminated(struct pg_op *op, const struct session_answer *answer)
+static void after_probe_terminated(struct pg_op *op, const struct session_answer *answer)
 {
-    (void)answer; /* seen is seen; the session is closed with the operation */
+    (void)answer; /* the wait was observed; the session is closed with the operation */
     op_done(op);
 }
 
-/* Ends the commit that waits: nobody is told that it was done. */
+/* Terminates the backend of the waiting probe commit, so that the commit is never acknowledged. */
 static void terminate_probe(struct pg_op *op)
 {
     char sql[80];
     op->flag = true;
     snprintf(sql, sizeof(sql), "SELECT pg_terminate_backend(%d)",
              session_backend_pid(op->steps->probe));
-    op_query(op, sql, SESSION_ANY, 0, when_terminated);
+    op_query(op, sql, SESSION_ANY, 0, after_probe_terminated);
 }
 
-static void when_looked_at(struct pg_op *op, const struct session_answer *answer)
+static void after_commit_wait_polled(struct pg_op *op, const struct session_answer *answer)
 {
     if (answer->code != ERR_OK) {
         op_fail_with(op, answer->code, answer->err);
         return;
     }
     bool waits = strcmp(PQgetvalue(answer->result, 0, 0), "t") == 0;
-    bool nobody_counts = strcmp(PQgetvalue(answer->result, 0, 1), "0") == 0;
-    if (waits && nobody_counts)
+    bool no_sync_standby = strcmp(PQgetvalue(answer->result, 0, 1), "0") == 0;
+    if (waits && no_sync_standby)
         terminate_probe(op);
     else
-        op_later(op, PROBE_POLL_MS, look_at_waiting);
+        op_later(op, PROBE_POLL_MS, poll_commit_wait);
 }
 
-/* "see it wait (`wait_event = SyncRep`) and every walsender at `sync_priority` 0" */
-static void look_at_waiting(struct pg_op *op)
+/* Polls until the probe commit waits in SyncRep and every WAL sender has sync_priority 0. */
+static void poll_commit_wait(struct pg_op *op)
 {
     char sql[256];
     int pid = session_backend_pid(op->steps->probe);
     bool asked = session_busy(op->steps->probe);
     if (!asked)
-        op_probe_commit(op, when_not_waiting);
+        op_probe_commit(op, after_probe_commit_returned);
     if (!asked || pid == 0) {
-        op_later(op, PROBE_POLL_MS, look_at_waiting);
+        op_later(op, PROBE_POLL_MS, poll_commit_wait);
         return;
     }
     snprintf(
@@ -184,25 +186,26 @@ static void look_at_waiting(struct pg_op *op)
         "SELECT EXISTS (SELECT FROM pg_stat_activity WHERE pid = %d AND wait_event = 'SyncRep'),"
         " (SELECT count(*) FROM pg_stat_replication WHERE sync_priority > 0)",
         pid);
-    op_query(op, sql, SESSION_ROW, 2, when_looked_at);
+    op_query(op, sql, SESSION_ROW, 2, after_commit_wait_polled);
 }
 
-/* It returned: this backend, or the flag that the checkpointer sets, is not there yet. */
-static void when_not_waiting(struct pg_op *op, const struct session_answer *answer)
+/* The probe commit returned, so its backend or the checkpointer has not applied the new
+ * synchronous_standby_names yet. */
+static void after_probe_commit_returned(struct pg_op *op, const struct session_answer *answer)
 {
-    /* Ended by us: how it learns of that does not matter. Otherwise the next look tries again. */
+    /* An error is expected after terminate_probe. After a success, the next poll commits again. */
     if (!op->flag && answer->code != ERR_OK)
         op_fail_with(op, answer->code, answer->err);
 }
 
 void pg_probe_waits(struct pg_op *op)
 {
-    look_at_waiting(op);
+    poll_commit_wait(op);
 }
 
 /* ---- positions ---- */
 
-static void when_read(struct pg_op *op, const struct session_answer *answer)
+static void after_flush_lsn_read(struct pg_op *op, const struct session_answer *answer)
 {
     lsn_t flush = LSN_NONE;
     if (answer->code != ERR_OK) {
@@ -219,49 +222,50 @@ static void when_read(struct pg_op *op, const struct session_answer *answer)
 
 void pg_read_flush(struct pg_op *op)
 {
-    op_query(op, "SELECT pg_current_wal_flush_lsn()", SESSION_ROW, 1, when_read);
+    op_query(op, "SELECT pg_current_wal_flush_lsn()", SESSION_ROW, 1, after_flush_lsn_read);
 }
 
-/* ---- commits that wait under former names ---- */
+/* ---- waking commits after a change of synchronous_standby_names ---- */
 
-static void look_at_sync(struct pg_op *op);
+static void poll_sync_standbys(struct pg_op *op);
 
-static void when_sync_seen(struct pg_op *op, const struct session_answer *answer)
+static void after_sync_standbys_polled(struct pg_op *op, const struct session_answer *answer)
 {
     if (answer->code != ERR_OK)
         op_fail_with(op, answer->code, answer->err);
     else if (strtol(PQgetvalue(answer->result, 0, 0), NULL, 10) >=
              ssn_rule(&op->step.names, op->step.any).needed)
         op_query(op, "SELECT pg_logical_emit_message(true, 'pgvigil', 'wake')", SESSION_ANY, 0,
-                 when_answered);
+                 finish_with_answer);
     else
-        op_later(op, PROBE_POLL_MS, look_at_sync);
+        op_later(op, PROBE_POLL_MS, poll_sync_standbys);
 }
 
-/* A walsender counts an answer only after it has read the new names itself. */
-static void look_at_sync(struct pg_op *op)
+/* A WAL sender releases waiting commits only after it has itself reloaded
+ * synchronous_standby_names. */
+static void poll_sync_standbys(struct pg_op *op)
 {
     op_query(op, "SELECT count(*) FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum')",
-             SESSION_ROW, 1, when_sync_seen);
+             SESSION_ROW, 1, after_sync_standbys_polled);
 }
 
 void pg_wake_waiters(struct pg_op *op)
 {
-    look_at_sync(op);
+    poll_sync_standbys(op);
 }
 
 /* ---- member slots ---- */
 
-static void when_slots_done(struct pg_op *op, const struct session_answer *answer)
+static void after_slots_changed(struct pg_op *op, const struct session_answer *answer)
 {
     if (answer->code == ERR_OK)
         for (size_t i = 0; i < op->slots.n_drop; i++)
             slots_forget(op->pg->slots, op->slots.drop[i]);
     probe_look(op->pg->probe);
-    when_answered(op, answer);
+    finish_with_answer(op, answer);
 }
 
-static void add_create(struct text *sql, const char *slot)
+static void add_create_slot_sql(struct text *sql, const char *slot)
 {
     auto_free char *name = session_quote_literal(slot);
     text_addf(sql,
@@ -270,7 +274,7 @@ static void add_create(struct text *sql, const char *slot)
               name, name);
 }
 
-static void add_drop(struct text *sql, const char *slot)
+static void add_drop_slot_sql(struct text *sql, const char *slot)
 {
     auto_free char *name = session_quote_literal(slot);
     text_addf(sql,
@@ -279,7 +283,7 @@ static void add_drop(struct text *sql, const char *slot)
               name);
 }
 
-static void when_remembered(void *arg, enum err_code code, const struct err *err)
+static void after_slots_recorded(void *arg, enum err_code code, const struct err *err)
 {
     struct pg_op *op = arg;
     auto_text struct text sql = text_new(1 << 14);
@@ -290,20 +294,21 @@ static void when_remembered(void *arg, enum err_code code, const struct err *err
     }
     text_add(&sql, "SELECT 1;");
     for (size_t i = 0; i < op->slots.n_create; i++)
-        add_create(&sql, op->slots.create[i]);
+        add_create_slot_sql(&sql, op->slots.create[i]);
     for (size_t i = 0; i < op->slots.n_drop; i++)
-        add_drop(&sql, op->slots.drop[i]);
-    op_query(op, text_str(&sql), SESSION_ANY, 0, when_slots_done);
+        add_drop_slot_sql(&sql, op->slots.drop[i]);
+    op_query(op, text_str(&sql), SESSION_ANY, 0, after_slots_changed);
 }
 
-static void forget_remembering(struct pg_op *op)
+static void cancel_slot_recording(struct pg_op *op)
 {
     slots_cancel(op->pg->slots);
 }
 
-/* A slot is noted as ours before it exists: one that we forgot would hold WAL for ever. */
+/* A slot is recorded as pgvigil's before it is created. An unrecorded slot would retain WAL
+ * forever. */
 void pg_slots(struct pg_op *op)
 {
-    op->cleanup = forget_remembering;
-    slots_remember(op->pg->slots, &op->slots, when_remembered, op);
+    op->cleanup = cancel_slot_recording;
+    slots_remember(op->pg->slots, &op->slots, after_slots_recorded, op);
 }

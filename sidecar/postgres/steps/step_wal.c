@@ -1,32 +1,32 @@
-/* Reading local WAL while Postgres is down (S7). pg_control tells the latest checkpoint only; what a crash
- * left behind it is known once it was read. pg_waldump walks from record to record as recovery does and
- * fails where the chain ends before the position that it was given. */
+/* Verifies the local WAL while PostgreSQL is down (S7). pg_control shows only the latest
+ * checkpoint, so the WAL that a crash left after it must be read. pg_waldump follows the records as
+ * recovery does, and fails if they end before the given position. */
 #include "base/log.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/steps/op.h"
 #include "sidecar/postgres/steps/options.h"
 #include "sidecar/postgres/storage/wal_files.h"
 
-static void note(struct pg_op *op, lsn_t whole_to)
+static void record_verified_lsn(struct pg_op *op, lsn_t verified_to)
 {
     op->pg->wal_read = true;
-    op->pg->wal_whole = whole_to;
+    op->pg->wal_whole = verified_to;
     postgres_changed(op->pg);
 }
 
-/* What could not be read in time proves nothing, and is not read again. */
-static void give_up(struct pg_op *op)
+/* A read that timed out proves nothing, and is not repeated. */
+static void record_timeout(struct pg_op *op)
 {
     if (op_is_late(op))
-        note(op, LSN_NONE);
+        record_verified_lsn(op, LSN_NONE);
 }
 
-static void after_reading(struct pg_op *op, const struct tool_result *result)
+static void after_waldump(struct pg_op *op, const struct tool_result *result)
 {
     char position[LSN_TEXT_MAX];
     struct err err = { .code = ERR_OK };
     enum err_code code = tool_verdict(result, "pg_waldump", &err);
-    if (result->code != ERR_OK) { /* the guard went away, or a stop came between */
+    if (result->code != ERR_OK) { /* the guard disconnected, or a stop interrupted the program */
         op_fail_with(op, code, &err);
         return;
     }
@@ -38,7 +38,7 @@ static void after_reading(struct pg_op *op, const struct tool_result *result)
         log_warn("WAL: could not verify that it reaches the cluster's confirmed position "
                  "%s: %s",
                  lsn_format(op->confirmed, position), err.text);
-    note(op, code == ERR_OK ? op->confirmed : LSN_NONE);
+    record_verified_lsn(op, code == ERR_OK ? op->confirmed : LSN_NONE);
     op_done(op);
 }
 
@@ -62,24 +62,25 @@ static void read_to_confirmed(struct pg_op *op, enum err_code code, const struct
     arguments_add(&arguments, "--timeline=%u", control->checkpoint_tli);
     arguments_add(&arguments, "--start=%s", lsn_format(control->redo, position));
     arguments_add(&arguments, "--end=%s", lsn_format(op->confirmed, position));
-    op_tool(op, "pg_waldump", (const char *const *)arguments.item, NULL, NULL, after_reading);
+    op_tool(op, "pg_waldump", (const char *const *)arguments.item, NULL, NULL, after_waldump);
     arguments_done(&arguments);
 }
 
 void pg_read_wal(struct pg_op *op)
 {
-    const struct look *look = &op->pg->look;
-    const struct controldata *control = &look->found.control;
-    op->cleanup = give_up;
-    if (op_guard(op)->child != GUARD_CHILD_NONE || !look->found.control_known) {
+    const struct look *scan = &op->pg->look;
+    const struct controldata *control = &scan->found.control;
+    op->cleanup = record_timeout;
+    if (op_guard(op)->child != GUARD_CHILD_NONE || !scan->found.control_known) {
         op_fail(op, ERR_CONFLICT,
                 "cannot verify WAL: PostgreSQL is running or pg_control has not been "
                 "read yet");
         return;
     }
-    /* A checkpoint of the timeline before: files of two timelines would have to be read. */
+    /* With a checkpoint on an earlier timeline, the files of two timelines would have to be
+     * read. */
     if (control->checkpoint_tli != controldata_timeline(control) || op->confirmed < control->redo) {
-        note(op, LSN_NONE);
+        record_verified_lsn(op, LSN_NONE);
         op_done(op);
         return;
     }

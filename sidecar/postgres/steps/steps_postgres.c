@@ -8,7 +8,7 @@
 #include "sidecar/postgres/steps/op.h"
 #include "sidecar/postgres/steps/op_ticket.h"
 
-/* ---- life ---- */
+/* ---- end of an operation ---- */
 
 static void on_finish(void *arg)
 {
@@ -29,11 +29,12 @@ static void free_op(struct step_op *base)
         op->ticket->op = NULL;
     if (op->pg->writing) {
         op->pg->writing = false;
-        /* Out of time, and still writing: what stands there in the end is not what we have asked for. */
+        /* The step timed out while still writing, so it is not known what the files will
+         * contain. */
         bool unfinished = op->work != NULL;
         if (unfinished)
             op->pg->role = op->former;
-        /* What a look has found meanwhile was not taken over. */
+        /* A scan that finished during the write was not applied, so scan again. */
         if (unfinished || op->code != ERR_OK)
             postgres_data_changed(op->pg);
         conf_compare(op->pg);
@@ -53,21 +54,21 @@ static void free_op(struct step_op *base)
 
 /* ---- steps_postgres ---- */
 
-enum { ADMIN_LOOK_MS = 2000, ADMIN_SLACK_MS = 1000, ADMIN_CONNECT_MS = 3000 };
+enum { ADMIN_CHECK_MS = 2000, ADMIN_SLACK_MS = 1000, ADMIN_CONNECT_MS = 3000 };
 
-static void when_connected(void *arg, const struct session_answer *answer)
+static void on_admin_connected(void *arg, const struct session_answer *answer)
 {
     (void)arg;
-    (void)answer; /* tried again at the next look */
+    (void)answer; /* a failure is retried by the next keep_connected */
 }
 
-/* The admin session is kept open while Postgres is up: a failover must not wait for a new backend and
- * its password. */
+/* The admin session is kept open while PostgreSQL is up, so that a failover does not wait for a new
+ * backend and its authentication. */
 static void keep_connected(void *arg)
 {
     struct steps_postgres *steps = arg;
     struct session *admin = steps->admin;
-    source_arm_loosely(steps->rest, ADMIN_LOOK_MS, ADMIN_SLACK_MS);
+    source_arm_loosely(steps->rest, ADMIN_CHECK_MS, ADMIN_SLACK_MS);
     if (steps->op != NULL || session_busy(admin))
         return;
     if (steps->postgres->state != PG_UP) {
@@ -79,7 +80,7 @@ static void keep_connected(void *arg)
     const struct session_query query = {
         .sql = "SELECT 1",
         .deadline = mono_add(loop_now(steps->postgres->parts.loop), ADMIN_CONNECT_MS),
-        .done = when_connected,
+        .done = on_admin_connected,
         .arg = steps,
     };
     session_query(admin, &query);
@@ -101,7 +102,7 @@ struct steps_postgres *steps_postgres_new(struct postgres *postgres)
     options.settings = "-c synchronous_commit=on";
     steps->probe = session_new(postgres->parts.loop, &options, NULL, NULL);
     steps->rest = loop_timer(postgres->parts.loop, keep_connected, steps);
-    source_arm_loosely(steps->rest, ADMIN_LOOK_MS, ADMIN_SLACK_MS);
+    source_arm_loosely(steps->rest, ADMIN_CHECK_MS, ADMIN_SLACK_MS);
     return steps;
 }
 
@@ -118,7 +119,7 @@ struct steps_postgres *steps_postgres_free(struct steps_postgres *steps)
     return NULL;
 }
 
-static void take_view(struct pg_op *op, const struct view *view)
+static void copy_from_view(struct pg_op *op, const struct view *view)
 {
     const struct peer *peer = view_peer(view, op->step.name);
     if (peer != NULL && conf_parse_url(peer->member.conn_url, op->host, &op->port))
@@ -145,11 +146,12 @@ static void take_view(struct pg_op *op, const struct view *view)
                    op->pg->parts.settings->member_slots_ttl_s, &op->slots);
 }
 
-/* `writes`: it changes something in PGDATA or what will become it, hence not without the lock (G3). */
+/* `writes` means that the step modifies PGDATA or the staging directory, and so needs the lock
+ * (G3). */
 static const struct {
     op_fn *begin;
     bool writes;
-} beginnings[STEP_MAX] = {
+} step_handlers[STEP_MAX] = {
     [STEP_START_STANDBY] = { .begin = pg_start_standby, .writes = true },
     [STEP_START_PRIMARY] = { .begin = pg_start_primary, .writes = true },
     [STEP_STOP_FAST] = { .begin = pg_stop_fast },
@@ -160,7 +162,7 @@ static const struct {
     [STEP_INITDB] = { .begin = pg_initdb, .writes = true },
     [STEP_ADOPT_NEW] = { .begin = pg_adopt_new, .writes = true },
     [STEP_CREATE_ROLES] = { .begin = pg_create_roles, .writes = true },
-    [STEP_POST_BOOTSTRAP] = { .begin = pg_post_bootstrap, .writes = true }, /* its mark */
+    [STEP_POST_BOOTSTRAP] = { .begin = pg_post_bootstrap, .writes = true }, /* its marker file */
     [STEP_REACH_LEADER] = { .begin = pg_reach_leader, .writes = true },     /* the password file */
     [STEP_BASE_BACKUP] = { .begin = pg_base_backup, .writes = true },
     [STEP_REMOVE_DATA] = { .begin = pg_remove_data, .writes = true },
@@ -190,27 +192,28 @@ static const struct {
 
 bool steps_postgres_has(enum step_kind kind)
 {
-    return kind < STEP_MAX && beginnings[kind].begin != NULL;
+    return kind < STEP_MAX && step_handlers[kind].begin != NULL;
 }
 
-/* The status decides: it came before the answer, and an old guard answers for a tool. */
+/* The guard's status decides, not `code`. The status arrives before the response, and an older
+ * guard responds with the result of a program. */
 static void after_lock(struct pg_op *op, enum err_code code, const struct err *err)
 {
     if (lock_is_ours(op))
-        beginnings[op->step.kind].begin(op);
+        step_handlers[op->step.kind].begin(op);
     else
         op_fail(op, code != ERR_OK ? code : ERR_REFUSED, "cannot modify %s: %s", op->pg->place.data,
                 err->text[0] != '\0' ? err->text : "the guard does not hold its lock");
 }
 
-/* The first thing that an operation does runs in the loop, too: it may end at once. */
-static void begin(struct pg_op *op)
+/* Runs from the loop, like the rest of the operation, because the operation may finish at once. */
+static void begin_operation(struct pg_op *op)
 {
-    op->writes = beginnings[op->step.kind].writes;
+    op->writes = step_handlers[op->step.kind].writes;
     if (op->writes && !lock_is_ours(op))
         guard_hold_lock(op->pg->parts.guard, on_guard, new_ticket(op, after_lock));
     else
-        beginnings[op->step.kind].begin(op);
+        step_handlers[op->step.kind].begin(op);
 }
 
 struct step_op *steps_postgres_start(struct steps_postgres *steps, const struct step_call *call)
@@ -227,9 +230,9 @@ struct step_op *steps_postgres_start(struct steps_postgres *steps, const struct 
     op->arg = call->arg;
     op->finish = loop_defer(op->pg->parts.loop, on_finish, op);
     steps->op = op;
-    take_view(op, call->view);
-    if (session_busy(steps->admin)) /* it was only connecting */
+    copy_from_view(op, call->view);
+    if (session_busy(steps->admin)) /* only keep_connected can be using it */
         session_close(steps->admin);
-    op_later(op, 0, begin);
+    op_later(op, 0, begin_operation);
     return &op->base;
 }

@@ -10,11 +10,12 @@
 
 enum { TRIES = 200, PAUSE_MS = 5 };
 
-/* The guard may lock the data directory itself (G3). A file system without such locks has no turns. */
-enum err_code write_turn_take(const struct place *place, int *ret_fd, struct err *err)
+/* Locks "global", because the guard may lock the data directory itself (G3). On a file system
+ * without flock, writers are not serialized. */
+enum err_code write_turn_take(const struct place *paths, int *ret_fd, struct err *err)
 {
     char path[LIMIT_PATH];
-    int fd = open(path_join(path, place->data, "global"), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd = open(path_join(path, paths->data, "global"), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     for (int i = 0; fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK; i++) {
         if (i == TRIES) {
             close(fd);
