@@ -11,9 +11,9 @@
 #include "sidecar/postgres/context.h"
 #include "sidecar/postgres/steps/options.h"
 
-enum { AGAIN_MS = 2000, ASK_MS = 30000, FETCH_MS = 60000, DOUBLINGS_MAX = 4 };
+enum { RETRY_MS = 2000, QUERY_TIMEOUT_MS = 30000, FETCH_MS = 60000, DOUBLINGS_MAX = 4 };
 
-static void end_call(struct postgres *postgres, bool advanced, int64_t pause_ms)
+static void finish_check(struct postgres *postgres, bool advanced, int64_t pause_ms)
 {
     struct drain *drain = &postgres->drain;
     struct mono now = loop_now(postgres->parts.loop);
@@ -26,23 +26,23 @@ static void end_call(struct postgres *postgres, bool advanced, int64_t pause_ms)
 
 /* ---- the remote ---- */
 
-/* Asks the servers in $@ at once, and prints a line for each: "<system identifier>|<timeline>|<position>| <on or
- * off>", or psql's error. */
-static const char ask_script[] =
+/* Asks the servers in $@ at once, and prints a line for each: "<system
+ * identifier>|<timeline>|<position>| <on or off>", or psql's error. */
+static const char identify_script[] =
     "set -f; for server; do echo $(psql -XwtA -d \"$server\" -c IDENTIFY_SYSTEM"
     " -c 'SHOW in_hot_standby' 2>&1) & done; wait";
 
 /* Any other error may come from a running server. */
 static bool is_unreachable(const char *error)
 {
-    static const char *const signs[] = {
+    static const char *const messages[] = {
         "Connection refused",    "timeout expired",       "timed out",
         "No route to host",      "is unreachable",        "Connection reset",
         "could not translate",   "closed the connection", "SSL SYSCALL",
         "Is the server running",
     };
-    for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++)
-        if (strstr(error, signs[i]) != NULL)
+    for (size_t i = 0; i < sizeof(messages) / sizeof(messages[0]); i++)
+        if (strstr(error, messages[i]) != NULL)
             return true;
     return false;
 }
@@ -70,7 +70,7 @@ static enum remote_answer read_answer(struct drain *drain, char *line)
     return strcmp(field[3], " off") == 0 ? REMOTE_IS_PRIMARY : REMOTE_IS_STANDBY;
 }
 
-static void on_answers(void *arg, const struct tool_result *result)
+static void on_remote_answers(void *arg, const struct tool_result *result)
 {
     struct postgres *postgres = arg;
     struct drain *drain = &postgres->drain;
@@ -85,18 +85,19 @@ static void on_answers(void *arg, const struct tool_result *result)
         best = answer > best ? answer : best;
         at += len + (at[len] == '\n');
     }
-    bool news = best != drain->seen.remote;
+    bool changed = best != drain->seen.remote;
     drain->seen.remote = best;
-    end_call(postgres, news, news ? 0 : AGAIN_MS);
+    finish_check(postgres, changed, changed ? 0 : RETRY_MS);
 }
 
-/* Each host by itself: after a demotion none is a primary, and any may have the last WAL. */
-static void ask_remote(struct postgres *postgres, struct mono now)
+/* Each host is queried separately: after a demotion none is a primary, and any may have the latest
+ * WAL. */
+static void query_remote_hosts(struct postgres *postgres, struct mono now)
 {
     const struct standby_cluster *standby = &postgres->parts.settings->standby;
     struct arguments arguments = { .n = 0 };
     arguments_add(&arguments, "-c");
-    arguments_add(&arguments, "%s", ask_script);
+    arguments_add(&arguments, "%s", identify_script);
     arguments_add(&arguments, "remote");
     for (size_t i = 0; i == 0 || i < standby->hosts.n; i++) {
         auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
@@ -114,8 +115,8 @@ static void ask_remote(struct postgres *postgres, struct mono now)
     postgres->drain.tool =
         tools_run(postgres->tools, &(struct tool_spec){ .program = "/bin/sh",
                                                         .args = (const char *const *)arguments.item,
-                                                        .deadline = mono_add(now, ASK_MS),
-                                                        .done = on_answers,
+                                                        .deadline = mono_add(now, QUERY_TIMEOUT_MS),
+                                                        .done = on_remote_answers,
                                                         .arg = postgres });
     arguments_done(&arguments);
 }
@@ -125,8 +126,8 @@ static void ask_remote(struct postgres *postgres, struct mono now)
 /* PostgreSQL empties that directory at each start, and backups leave it out. */
 #define FETCHED "base/pgsql_tmp/pgsql_tmp.pgvigil"
 
-/* $0 is PGDATA and $1 the file. The command and its output may contain secrets. As in recovery, an exit status
- * above 125 is a failure, and a short segment is one that is still being archived. */
+/* $0 is PGDATA and $1 the file. The command and its output may contain secrets. As in recovery, an
+ * exit status above 125 is a failure, and a short segment is one that is still being archived. */
 static const char fetch_script[] =
     "cd \"$0\" && mkdir -p base/pgsql_tmp && rm -f " FETCHED " || exit 1;"
     " (eval \"$PGVIGIL_FETCH\") >/dev/null 2>&1 </dev/null; status=$?;"
@@ -157,7 +158,8 @@ static struct fetch read_fetch(const struct tool_result *result)
     return fetch;
 }
 
-/* The last verdict stands while the search is repeated, which is no progress. */
+/* The last verdict stays valid while the search is repeated. A repetition does not count as
+ * progress. */
 static void on_fetched(void *arg, const struct tool_result *result)
 {
     struct postgres *postgres = arg;
@@ -172,7 +174,7 @@ static void on_fetched(void *arg, const struct tool_result *result)
     drain->searching = verdict == ARCHIVE_UNCHECKED;
     if (!drain->searching)
         drain->seen.archive = verdict;
-    end_call(postgres, first && fetch.outcome != FETCH_BROKEN, drain->searching ? 0 : AGAIN_MS);
+    finish_check(postgres, first && fetch.outcome != FETCH_BROKEN, drain->searching ? 0 : RETRY_MS);
 }
 
 static const char *placeholder_value(char letter, const char *name)
@@ -236,14 +238,15 @@ static void fetch_next(struct postgres *postgres, const struct view *view)
 
 /* ---- the cycle ---- */
 
-static void cancel(struct drain *drain)
+static void cancel_check(struct drain *drain)
 {
     drain->tool = tool_call_free(drain->tool);
     drain->searching = false;
 }
 
-/* What was found out about the archive holds for one segment. */
-static void follow_position(struct drain *drain, const struct view *view)
+/* The result of the archive search is valid only while the standby's position stays in the same
+ * segment. */
+static void track_position(struct drain *drain, const struct view *view)
 {
     uint64_t size = drain->search.segment_size;
     const struct pg_view *pg = &view->pg;
@@ -252,7 +255,7 @@ static void follow_position(struct drain *drain, const struct view *view)
     if (size != 0 &&
         (pg->position / size != drain->position / size || pg->timeline.tli != drain->tli)) {
         if (drain->searching)
-            cancel(drain);
+            cancel_check(drain);
         if (drain->seen.archive != ARCHIVE_HAS_MORE)
             drain->seen.archive = ARCHIVE_UNCHECKED;
     }
@@ -269,7 +272,7 @@ static void continue_checks(struct postgres *postgres, const struct view *view)
     if (!promotion_has_remote_wal(view)) {
         postgres->drain.searching = false;
         if (!answered)
-            ask_remote(postgres, view->now);
+            query_remote_hosts(postgres, view->now);
     } else if (view->policy.remote_archive && postgres->look.found.control_known) {
         fetch_next(postgres, view);
     }
@@ -278,11 +281,12 @@ static void continue_checks(struct postgres *postgres, const struct view *view)
 void drain_update(struct postgres *postgres, struct view *view)
 {
     struct drain *drain = &postgres->drain;
-    follow_position(drain, view);
+    track_position(drain, view);
     bool waits = view->policy.promoting && remote_self_leads(view);
-    /* A reload needs the guard's one command, and may bring another restore_command. */
+    /* The guard runs one command at a time and a reload needs it. The reload may also change
+     * restore_command. */
     if (!waits || (view->pg.pending_reload && drain->searching))
-        cancel(drain);
+        cancel_check(drain);
     if (!waits) {
         drain->seen = (struct drain_view){ .remote = REMOTE_UNASKED };
         drain->advanced_at = view->now;

@@ -1,6 +1,7 @@
 #pragma once
-/* For a standby leader that is to be promoted (core/promotion.h): asks the remote for its WAL position, and
- * then looks for the end of the archive (core/archive_end.h). */
+/* Checks that a standby leader has all WAL before its promotion (core/promotion.h). It asks the
+ * remote for its WAL position, and then searches for the end of the archive
+ * (core/archive_end.h). */
 #include "sidecar/core/archive_end.h"
 #include "sidecar/core/view.h"
 

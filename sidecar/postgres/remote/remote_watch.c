@@ -10,10 +10,13 @@
 #include "sidecar/postgres/context.h"
 #include "sidecar/postgres/steps/options.h"
 
-enum { ASK_EVERY_MS = 5000, ASK_MS = 30000 }; /* libpq may try several hosts, 5 s each */
+enum {
+    QUERY_INTERVAL_MS = 5000,
+    QUERY_TIMEOUT_MS = 30000
+}; /* libpq may try several hosts, 5 s each */
 
-/* Only a primary is asked: the history of a standby may yet change. */
-static void ask(struct postgres *postgres, const char *command, tool_done_fn *done)
+/* Only a primary is queried, because the history of a standby may still change. */
+static void query_remote(struct postgres *postgres, const char *command, tool_done_fn *done)
 {
     const struct standby_cluster *standby = &postgres->parts.settings->standby;
     struct arguments arguments = { .n = 0 };
@@ -32,7 +35,7 @@ static void ask(struct postgres *postgres, const char *command, tool_done_fn *do
     const struct tool_spec spec = {
         .program = "psql",
         .args = (const char *const *)arguments.item,
-        .deadline = mono_add(loop_now(postgres->parts.loop), ASK_MS),
+        .deadline = mono_add(loop_now(postgres->parts.loop), QUERY_TIMEOUT_MS),
         .done = done,
         .arg = postgres,
     };
@@ -40,7 +43,7 @@ static void ask(struct postgres *postgres, const char *command, tool_done_fn *do
     arguments_done(&arguments);
 }
 
-static void end_question(struct postgres *postgres, enum err_code code, const struct err *err)
+static void finish_query(struct postgres *postgres, enum err_code code, const struct err *err)
 {
     struct remote_watch *watch = &postgres->remote;
     if (code != ERR_OK)
@@ -51,7 +54,8 @@ static void end_question(struct postgres *postgres, enum err_code code, const st
     postgres_changed(postgres);
 }
 
-/* "<file name>|<content>". Of a long reply the output has the end, which begins inside a line. */
+/* The reply is "<file name>|<content>". Of a long reply only the end is kept, which starts inside a
+ * line. */
 static void on_history(void *arg, const struct tool_result *result)
 {
     struct postgres *postgres = arg;
@@ -63,30 +67,30 @@ static void on_history(void *arg, const struct tool_result *result)
     if (code == ERR_OK)
         code = bar != NULL ? timeline_parse(timeline->tli, bar + 1, timeline, &err)
                            : err_set(&err, ERR_PROTOCOL, "unexpected reply to TIMELINE_HISTORY");
-    end_question(postgres, code, &err);
+    finish_query(postgres, code, &err);
 }
 
 /* "<system identifier>|<timeline>|<position>|" */
 static void on_identified(void *arg, const struct tool_result *result)
 {
     struct postgres *postgres = arg;
-    struct remote_view *coming = &postgres->remote.coming;
+    struct remote_view *partial = &postgres->remote.coming;
     struct err err = { .code = ERR_OK };
     char command[LIMIT_NAME], *rest;
-    *coming = (struct remote_view){ .system_id = strtoull(result->output, &rest, 10) };
+    *partial = (struct remote_view){ .system_id = strtoull(result->output, &rest, 10) };
     if (*rest == '|')
-        coming->timeline.tli = (uint32_t)strtoul(rest + 1, NULL, 10);
+        partial->timeline.tli = (uint32_t)strtoul(rest + 1, NULL, 10);
     enum err_code code = tool_verdict(result, "psql", &err);
-    if (code != ERR_OK || coming->timeline.tli <= 1) {
-        end_question(postgres, code, &err);
+    if (code != ERR_OK || partial->timeline.tli <= 1) {
+        finish_query(postgres, code, &err);
         return;
     }
     tool_call_free(postgres->remote.tool);
-    (void)snprintf(command, sizeof(command), "TIMELINE_HISTORY %u", coming->timeline.tli);
-    ask(postgres, command, on_history);
+    (void)snprintf(command, sizeof(command), "TIMELINE_HISTORY %u", partial->timeline.tli);
+    query_remote(postgres, command, on_history);
 }
 
-static void forget(struct remote_watch *watch)
+static void reset_watch(struct remote_watch *watch)
 {
     watch->tool = tool_call_free(watch->tool);
     watch->told.system_id = 0;
@@ -94,7 +98,7 @@ static void forget(struct remote_watch *watch)
     watch->asked_at = (struct mono){ 0 };
 }
 
-static json_t *recovery_of(const struct standby_cluster *standby)
+static json_t *recovery_parameters(const struct standby_cluster *standby)
 {
     return json_pack("{s:s*,s:s*,s:s*,s:s*}", "restore_command", standby->restore_command,
                      "archive_cleanup_command", standby->archive_cleanup_command,
@@ -102,8 +106,10 @@ static json_t *recovery_of(const struct standby_cluster *standby)
                      "primary_slot_name", standby->primary_slot_name);
 }
 
-/* What a promotion rewrites must still have restore_command, or the rest of the archive is lost. */
-static void follow_settings(struct postgres *postgres)
+/* Follows a change of the remote's address. Nothing changes once standby_cluster is removed: the
+ * files that a promotion writes must still have restore_command, or the rest of the archive is
+ * lost. */
+static void update_remote_address(struct postgres *postgres)
 {
     const struct standby_cluster *standby = &postgres->parts.settings->standby;
     struct remote_watch *watch = &postgres->remote;
@@ -118,7 +124,7 @@ static void follow_settings(struct postgres *postgres)
         role->upstream_port = (int)standby->port;
         probe_restart_follow(postgres->probe);
         upstream_forget(postgres);
-        forget(watch);
+        reset_watch(watch);
         conf_compare(postgres);
     }
 }
@@ -129,7 +135,7 @@ void remote_watch_settings(struct postgres *postgres)
     if (!standby->active)
         return;
     json_decref(postgres->remote.recovery);
-    postgres->remote.recovery = recovery_of(standby);
+    postgres->remote.recovery = recovery_parameters(standby);
 }
 
 void remote_watch_update(struct postgres *postgres, struct view *view)
@@ -137,19 +143,20 @@ void remote_watch_update(struct postgres *postgres, struct view *view)
     struct remote_watch *watch = &postgres->remote;
     watch->leads = view_self_leads(view) && view->pg.in_recovery &&
                    (view->policy.standby_cluster || watch->leads);
-    follow_settings(postgres);
+    update_remote_address(postgres);
     if (!remote_is_wanted(view))
-        forget(watch);
+        reset_watch(watch);
     else if (watch->tool == NULL && !tools_busy(postgres->tools) &&
-             (watch->asked_at.ms == 0 || mono_diff(view->now, watch->asked_at) >= ASK_EVERY_MS))
-        ask(postgres, "IDENTIFY_SYSTEM", on_identified);
+             (watch->asked_at.ms == 0 ||
+              mono_diff(view->now, watch->asked_at) >= QUERY_INTERVAL_MS))
+        query_remote(postgres, "IDENTIFY_SYSTEM", on_identified);
     view->remote = watch->told;
     drain_update(postgres, view);
 }
 
 void remote_watch_end(struct postgres *postgres)
 {
-    forget(&postgres->remote);
+    reset_watch(&postgres->remote);
     tool_call_free(postgres->drain.tool);
     json_decref(postgres->remote.recovery);
 }

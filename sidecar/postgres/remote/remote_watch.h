@@ -1,5 +1,5 @@
 #pragma once
-/* What struct postgres knows of a standby cluster's remote. Between its sources only. */
+/* Tracks the remote primary of a standby cluster. Private to the sources under sidecar/postgres. */
 #include <jansson.h>
 
 #include "sidecar/core/view.h"
@@ -7,16 +7,16 @@
 struct postgres;
 
 struct remote_watch {
-    bool leads;       /* the role is standby_leader; it stays so until the promotion is complete */
-    json_t *recovery; /* the recovery parameters of standby_cluster; kept until then, too */
+    bool leads;       /* the role is standby_leader, until the promotion is complete */
+    json_t *recovery; /* standby_cluster's recovery parameters; kept until promotion */
     struct tool_call *tool;
     struct mono asked_at;
     struct remote_view coming, told;
 };
 
-/* In every cycle, once view->pg is filled: fills view->remote and view->drain. A server that cannot go on has the remote
- * asked for its timeline history. */
+/* Call once per cycle, after view->pg is filled. Sets view->remote and view->drain. If the local
+ * server cannot continue replication, queries the remote for its timeline history. */
 void remote_watch_update(struct postgres *postgres, struct view *view);
-/* The settings are new. */
+/* Call when the settings have changed. */
 void remote_watch_settings(struct postgres *postgres);
 void remote_watch_end(struct postgres *postgres);

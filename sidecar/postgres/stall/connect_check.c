@@ -38,13 +38,13 @@ static void on_socket(void *arg, int events)
         connect_check_end(attempt->check);
 }
 
-/* Returns its size; 0: there is none. */
-static socklen_t find_address(const struct place *place, struct sockaddr_storage *ret_address)
+/* Returns the size of the address, or 0 if there is none. */
+static socklen_t find_address(const struct place *paths, struct sockaddr_storage *ret_address)
 {
-    if (place->local_host[0] == '/') {
+    if (paths->local_host[0] == '/') {
         struct sockaddr_un local = { .sun_family = AF_UNIX };
         int len = snprintf(local.sun_path, sizeof(local.sun_path), "%s/.s.PGSQL.%d",
-                           place->local_host, place->port);
+                           paths->local_host, paths->port);
         memcpy(ret_address, &local, sizeof(local));
         return (size_t)len < sizeof(local.sun_path) ? sizeof(local) : 0;
     }
@@ -52,8 +52,8 @@ static socklen_t find_address(const struct place *place, struct sockaddr_storage
                                     .ai_socktype = SOCK_STREAM };
     struct addrinfo *found;
     char port[12];
-    (void)snprintf(port, sizeof(port), "%d", place->port);
-    if (getaddrinfo(place->local_host, port, &hints, &found) != 0)
+    (void)snprintf(port, sizeof(port), "%d", paths->port);
+    if (getaddrinfo(paths->local_host, port, &hints, &found) != 0)
         return 0;
     socklen_t size = found->ai_addrlen;
     memcpy(ret_address, found->ai_addr, size);
@@ -61,11 +61,11 @@ static socklen_t find_address(const struct place *place, struct sockaddr_storage
     return size;
 }
 
-void connect_check_begin(struct connect_check *check, struct loop *loop, const struct place *place)
+void connect_check_begin(struct connect_check *check, struct loop *loop, const struct place *paths)
 {
     struct connect_attempt *attempt = &check->attempts[check->attempts[0].source != NULL];
     struct sockaddr_storage address = { .ss_family = AF_UNSPEC };
-    socklen_t size = find_address(place, &address);
+    socklen_t size = find_address(paths, &address);
     end_attempt(attempt);
     int fd = socket(address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
@@ -78,6 +78,6 @@ void connect_check_begin(struct connect_check *check, struct loop *loop, const s
         return;
     }
     close(fd);
-    if (error != EAGAIN) /* the listen queue is full */
+    if (error != EAGAIN) /* EAGAIN means that the listen queue is full */
         connect_check_end(check);
 }

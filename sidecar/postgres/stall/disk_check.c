@@ -37,13 +37,13 @@ static void on_written(void *arg, const void *value);
 
 static void begin_write(struct disk_check *check)
 {
-    const struct place *place = check->place;
+    const struct place *paths = check->place;
     struct test_write job = { .passed = false };
     if (check->volume == VOLUME_WAL)
-        path_join(job.directory, place->data, "pg_wal");
+        path_join(job.directory, paths->data, "pg_wal");
     else
         (void)text_copy(job.directory, sizeof(job.directory),
-                        check->volume == VOLUME_DATA ? place->data : place->state_dir);
+                        check->volume == VOLUME_DATA ? paths->data : paths->state_dir);
     check->write =
         detached_start(check->loop, write_and_sync, &job, sizeof(job), on_written, check);
     mono_keep_since(&check->since, check->write != NULL, loop_now(check->loop));

@@ -1,6 +1,7 @@
 #pragma once
-/* Tests that the volumes of the WAL, the data and the state directory complete a write, one after another.
- * It runs on a thread of its own, because a hung disk can occupy the whole pool. It leaves no file. */
+/* Tests that the volumes of the WAL, the data and the state directory complete a write, one after
+ * another. It runs on a thread of its own, because a hung disk can occupy the whole pool. It leaves
+ * no file. */
 #include <stdbool.h>
 
 #include "loop/detached.h"

@@ -11,16 +11,18 @@
 #include "sidecar/postgres/stall/disk_check.h"
 
 enum {
-    TICK_MS = 200,     /* between cycles while something is outstanding */
-    SILENT_MS = 1500,  /* the probe is normally answered at least once a second */
-    PAUSED_MS = 2000,  /* between two cycles: the sidecar itself did not run */
-    VERIFY_MS = 500,   /* between the tests of a standby whose leader is stalled */
-    ANSWER_MS = 60000, /* a backend that waits for the disk stays, so a query is rarely repeated */
+    TICK_MS = 200,       /* between cycles while something is outstanding */
+    SILENT_MS = 1500,    /* the probe is normally answered at least once a second */
+    TIME_JUMP_MS = 2000, /* a longer gap between cycles means that the sidecar itself stalled */
+    VERIFY_MS = 500,     /* between the tests of a standby whose leader is stalled */
+    /* query timeout; long, because a backend that waits for the disk would stay */
+    QUERY_TIMEOUT_MS = 60000,
 };
 
 /* A transactional message makes a commit record and touches no table. */
 static const char commit_sql[] = "SELECT pg_logical_emit_message(true, 'pgvigil', 'stall')";
-/* The one way to make PostgreSQL itself call fsync without WAL. The slot ends with the session. */
+/* The only way to make PostgreSQL itself call fsync without writing WAL. The temporary slot is
+ * dropped with the session. */
 static const char fsync_sql[] =
     "SELECT pg_create_physical_replication_slot('pgvigil_test_' || pg_backend_pid(), false, true)";
 
@@ -30,11 +32,11 @@ struct stall_watch {
     struct connect_check connect;
     struct disk_check disk;
     struct session *commit, *fsync;
-    struct policy policy; /* of the last cycle */
-    bool verifies;        /* stall_wants_verification */
+    struct policy policy; /* copied in the last cycle */
+    bool verifies;        /* the last result of stall_wants_verification */
     struct mono updated_at, resumed_at;
 
-    /* Of the postmaster that runs now. */
+    /* State that is reset for each new postmaster. */
     struct stall_run {
         int64_t guard_ms;
         uint64_t child;
@@ -43,54 +45,58 @@ struct stall_watch {
         struct mono sampled_at;
         size_t n_walsenders;
         lsn_t received; /* the sum of the positions that the standbys publish */
-        struct mono connect_at, disk_at, fsync_at, commit_at; /* no test before */
+        /* earliest time of each next test */
+        struct mono connect_at, disk_at, fsync_at, commit_at;
         bool committed; /* a test commit was made during these waits for I/O */
     } run;
 };
 
-static struct mono now_of(const struct stall_watch *watch)
+static struct mono current_time(const struct stall_watch *watch)
 {
     return loop_now(watch->pg->parts.loop);
 }
 
-static void ask(struct stall_watch *watch, struct session *session, const char *sql,
-                session_done_fn *done)
+static void send_query(struct stall_watch *watch, struct session *session, const char *sql,
+                       session_done_fn *done)
 {
-    const struct session_query query = {
-        .sql = sql, .deadline = mono_add(now_of(watch), ANSWER_MS), .done = done, .arg = watch
-    };
+    const struct session_query query = { .sql = sql,
+                                         .deadline =
+                                             mono_add(current_time(watch), QUERY_TIMEOUT_MS),
+                                         .done = done,
+                                         .arg = watch };
     session_query(session, &query);
 }
 
-static bool is_silent(const struct stall_watch *watch)
+static bool is_probe_unanswered(const struct stall_watch *watch)
 {
     struct mono answered_at = probe_state(watch->pg->probe)->answered_at;
     struct mono since = answered_at.ms == MONO_NEVER.ms ? watch->pg->state_since : answered_at;
-    return mono_diff(now_of(watch), since) > SILENT_MS;
+    return mono_diff(current_time(watch), since) > SILENT_MS;
 }
 
 /* ---- the test commit ---- */
 
-/* An error is an answer of a working server, or shows that there is none. */
+/* Only a timeout indicates a stall. An error comes from a working server, or shows that none is
+ * running. */
 static void on_committed(void *arg, const struct session_answer *answer)
 {
     struct stall_watch *watch = arg;
-    if (answer->code != ERR_TIMEOUT && is_silent(watch))
+    if (answer->code != ERR_TIMEOUT && is_probe_unanswered(watch))
         stall_track_reset(&watch->run.tracker, &watch->run.facts);
-    watch->run.commit_at = mono_add(now_of(watch), SILENT_MS);
+    watch->run.commit_at = mono_add(current_time(watch), SILENT_MS);
     session_close(watch->commit);
 }
 
-/* If the probe gets no answer, only a commit can tell a slow server from a stalled one. If processes wait
- * for I/O and no client writes, one commit gives the samples something to show. */
+/* If the probe gets no response, only a commit can distinguish a slow server from a stalled one. If
+ * processes wait for I/O and no client writes, one commit makes a stall visible in the samples. */
 static void test_commit(struct stall_watch *watch)
 {
     struct stall_run *run = &watch->run;
-    struct mono now = now_of(watch);
+    struct mono now = current_time(watch);
     const struct probe_state *probe = probe_state(watch->pg->probe);
     bool standby = probe->answered ? probe->view.in_recovery : watch->pg->role.standby;
     bool waits = mono_is_so_for(run->tracker.io_since, now, watch->policy.ttl_ms / 4);
-    bool silent = is_silent(watch);
+    bool silent = is_probe_unanswered(watch);
     run->committed &= run->tracker.last.io_waits;
     if (standby || watch->pg->state == PG_STOPPING || mono_before(now, run->commit_at))
         return;
@@ -100,18 +106,19 @@ static void test_commit(struct stall_watch *watch)
     if (!useful || session_busy(watch->commit))
         return;
     run->committed = true;
-    ask(watch, watch->commit, commit_sql, on_committed);
+    send_query(watch, watch->commit, commit_sql, on_committed);
 }
 
 /* ---- test writes ---- */
 
-/* Without a free replication slot (53400, 55000), the new session and our own writes must do. */
+/* If no replication slot can be created (53400, 55000), the new session and the sidecar's own test
+ * writes count as verification. */
 static void on_synced(void *arg, const struct session_answer *answer)
 {
     struct stall_watch *watch = arg;
     if (answer->code == ERR_OK || strcmp(answer->sqlstate, "53400") == 0 ||
         strcmp(answer->sqlstate, "55000") == 0)
-        watch->run.facts.verified_at = now_of(watch);
+        watch->run.facts.verified_at = current_time(watch);
     if (answer->code != ERR_TIMEOUT)
         watch->run.facts.fsync_since = (struct mono){ 0 };
     session_close(watch->fsync);
@@ -121,19 +128,19 @@ static void on_synced(void *arg, const struct session_answer *answer)
 static void on_disk_checked(void *arg, bool passed)
 {
     struct stall_watch *watch = arg;
-    struct mono now = now_of(watch);
+    struct mono now = current_time(watch);
     bool due = watch->pg->state == PG_UP && !mono_before(now, watch->run.fsync_at);
     if (!passed || !(watch->verifies || due) || session_busy(watch->fsync))
         return;
     watch->run.fsync_at = mono_add(now, watch->policy.ttl_ms);
-    mono_keep_since(&watch->run.facts.fsync_since, true, now_of(watch));
-    ask(watch, watch->fsync, fsync_sql, on_synced);
+    mono_keep_since(&watch->run.facts.fsync_since, true, current_time(watch));
+    send_query(watch, watch->fsync, fsync_sql, on_synced);
 }
 
-static bool doubts_disk(const struct stall_watch *watch)
+static bool suspects_disk_stall(const struct stall_watch *watch)
 {
     const struct stall_run *run = &watch->run;
-    struct mono now = now_of(watch);
+    struct mono now = current_time(watch);
     int64_t after_ms = watch->policy.ttl_ms / 4;
     return run->facts.fsync_since.ms != 0 || mono_is_so_for(run->tracker.io_since, now, after_ms) ||
            mono_is_so_for(run->tracker.sync_since, now, after_ms) ||
@@ -142,9 +149,9 @@ static bool doubts_disk(const struct stall_watch *watch)
 
 static void test_disk(struct stall_watch *watch)
 {
-    struct mono now = now_of(watch);
+    struct mono now = current_time(watch);
     if (watch->disk.write != NULL || mono_before(now, watch->run.disk_at) ||
-        !(watch->verifies || doubts_disk(watch)))
+        !(watch->verifies || suspects_disk_stall(watch)))
         return;
     watch->run.disk_at =
         mono_add(now, watch->verifies ? VERIFY_MS : stall_test_interval_ms(&watch->policy));
@@ -155,7 +162,7 @@ static void test_disk(struct stall_watch *watch)
 
 static void test_connect(struct stall_watch *watch)
 {
-    struct mono now = now_of(watch);
+    struct mono now = current_time(watch);
     /* A full listen queue is tried again at once. */
     bool queued = watch->connect.attempts[0].source != NULL || watch->connect.since.ms == 0;
     if (queued && mono_before(now, watch->run.connect_at))
@@ -171,19 +178,20 @@ static void take_sample(struct stall_watch *watch)
     if (!probe->answered || probe->viewed_at.ms == run->sampled_at.ms) {
         /* After an error, for example during a shutdown, the last sample no longer counts. */
         bool refused = !probe->answered || mono_before(probe->viewed_at, probe->answered_at);
-        if (refused && !is_silent(watch) && !session_busy(watch->commit))
+        if (refused && !is_probe_unanswered(watch) && !session_busy(watch->commit))
             stall_track_reset(&run->tracker, &run->facts);
         return;
     }
     run->sampled_at = probe->viewed_at;
     stall_track(&run->tracker, &run->facts, &probe->stall, probe->viewed_at, watch->policy.ttl_ms);
-    /* Before a standby is blamed for not reconnecting. */
+    /* A WAL sender is gone. Test connections now, before its standby is blamed for not
+     * reconnecting. */
     if (probe->view.n_walsenders < run->n_walsenders)
         run->connect_at = probe->viewed_at;
     run->n_walsenders = probe->view.n_walsenders;
 }
 
-static void follow_guard(struct stall_watch *watch, const struct guard_status *guard)
+static void apply_guard_status(struct stall_watch *watch, const struct guard_status *guard)
 {
     struct stall_run *run = &watch->run;
     bool same = run->guard_ms == guard->guard_since.ms && run->child == guard->children;
@@ -197,10 +205,10 @@ static void follow_guard(struct stall_watch *watch, const struct guard_status *g
                                    .facts.killed_since = killed_since };
     }
     bool lingers = guard->connected && guard->child == GUARD_CHILD_DYING && !guard->exiting;
-    mono_keep_since(&run->facts.killed_since, lingers, now_of(watch));
+    mono_keep_since(&run->facts.killed_since, lingers, current_time(watch));
 }
 
-static bool is_outstanding(const struct stall_watch *watch)
+static bool has_outstanding_test(const struct stall_watch *watch)
 {
     const struct stall_facts *facts = &watch->run.facts;
     return watch->verifies || watch->connect.since.ms != 0 || watch->disk.since.ms != 0 ||
@@ -210,31 +218,32 @@ static bool is_outstanding(const struct stall_watch *watch)
 static void on_tick(void *arg)
 {
     struct stall_watch *watch = arg;
-    if (is_outstanding(watch))
+    if (has_outstanding_test(watch))
         postgres_changed(watch->pg);
 }
 
 void stall_watch_probed(struct stall_watch *watch)
 {
     const struct guard_status *guard = guard_client_status(watch->pg->parts.guard);
-    follow_guard(watch, guard);
+    apply_guard_status(watch, guard);
     if (guard->child != GUARD_CHILD_RUNNING || watch->policy.ttl_ms == 0)
         return;
     take_sample(watch);
     test_connect(watch);
     test_commit(watch);
     test_disk(watch);
-    if (is_outstanding(watch) && !source_armed(watch->tick))
+    if (has_outstanding_test(watch) && !source_armed(watch->tick))
         source_arm_loosely(watch->tick, TICK_MS, TICK_MS);
 }
 
-/* A primary that does not answer the sidecar may still serve clients, and then its standbys receive WAL. */
-static void see_standbys(struct stall_watch *watch, const struct view *view)
+/* A primary that does not answer the sidecar may still serve clients, and then its standbys receive
+ * WAL. */
+static void reset_if_standbys_advance(struct stall_watch *watch, const struct view *view)
 {
     lsn_t received = 0;
     for (size_t i = 0; i < view->store.n_peers; i++)
         received += view->store.peers[i].member.receive_lsn;
-    if (received > watch->run.received && !view->pg.in_recovery && is_silent(watch))
+    if (received > watch->run.received && !view->pg.in_recovery && is_probe_unanswered(watch))
         stall_track_reset(&watch->run.tracker, &watch->run.facts);
     watch->run.received = received;
 }
@@ -247,12 +256,12 @@ void stall_watch_update(struct stall_watch *watch, struct view *view)
         watch->run.disk_at = view->now;
     watch->verifies = verifies;
     watch->policy = view->policy;
-    see_standbys(watch, view);
+    reset_if_standbys_advance(watch, view);
     stall_watch_probed(watch);
     facts->connect_since = watch->connect.since;
     facts->disk_since = watch->disk.since;
     view->pg.stall = *facts;
-    if (mono_diff(view->now, watch->updated_at) > PAUSED_MS)
+    if (mono_diff(view->now, watch->updated_at) > TIME_JUMP_MS)
         watch->resumed_at = view->now;
     watch->updated_at = view->now;
     stall_facts_discount(&view->pg.stall, watch->resumed_at);

@@ -1,6 +1,6 @@
 #pragma once
-/* Collects the stall facts of the view (design H1). A healthy server costs one test connection every
- * 0.3 ttl. Test writes and test commits are made only when the probe's samples give a reason. */
+/* Collects the facts for stall detection (H1). A healthy server costs one test connection every 0.3
+ * ttl. Test writes and test commits are made only when the probe's samples suggest a stall. */
 #include "sidecar/core/view.h"
 
 struct postgres;
@@ -9,7 +9,7 @@ struct stall_watch;
 struct stall_watch *stall_watch_new(struct postgres *postgres);
 struct stall_watch *stall_watch_free(struct stall_watch *watch);
 
-/* After each round of the probe. */
+/* Call after each probe round. */
 void stall_watch_probed(struct stall_watch *watch);
 /* Once per cycle, after view->pg is filled. Sets view->pg.stall. */
 void stall_watch_update(struct stall_watch *watch, struct view *view);
