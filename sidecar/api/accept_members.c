@@ -42,7 +42,7 @@ static void add_configured(const struct cluster *cluster, const struct config *c
     }
 }
 
-/* Self goes in first, so that it is not added by another way, and out again. */
+/* This member is added first, so that no other source can add it, and is removed at the end. */
 void accept_members(const struct machine *machine, const struct cluster *cluster,
                     const struct config *config, const char *own_url, struct known_members *list)
 {

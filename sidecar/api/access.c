@@ -1,4 +1,4 @@
-/* Allow-list, client certificate, basic authentication: in this order (patroni-compat 2.1). */
+/* Checks the allow-list, the client certificate and basic authentication, in Patroni's order. */
 #include "sidecar/api/access.h"
 
 #include <arpa/inet.h>
@@ -11,7 +11,7 @@
 #include "base/url.h"
 #include "json/json.h"
 
-/* An address as 16 bytes; IPv4 in its mapped form. */
+/* Parses an IP address into 16 bytes, using the IPv4-mapped form for IPv4. */
 static bool parse_address(const char *text, size_t len, unsigned char ret_bytes[16], bool *ret_v4)
 {
     char copy[INET6_ADDRSTRLEN];
@@ -96,8 +96,8 @@ static bool comes_from_member(const struct origin *origin, const struct api_stat
     return false;
 }
 
-static bool allowed(const struct api_settings *settings, const struct api_state *state,
-                    const struct origin *origin, bool open_to_peers)
+static bool is_allowlisted(const struct api_settings *settings, const struct api_state *state,
+                           const struct origin *origin, bool open_to_peers)
 {
     bool members = open_to_peers && settings->allowlist_include_members;
     if (settings->n_allowlist == 0 && !members)
@@ -108,14 +108,15 @@ static bool allowed(const struct api_settings *settings, const struct api_state 
     return members && comes_from_member(origin, state);
 }
 
-/* Compared in constant time; lengths may be learned. */
+/* Compares in constant time. Only the length can leak. */
 static bool same_secret(const char *a, size_t a_len, const char *b)
 {
     size_t b_len = strlen(b);
     return a_len == b_len && CRYPTO_memcmp(a, b, a_len) == 0;
 }
 
-static bool authenticated(const struct api_settings *settings, const char *header, struct mono now)
+static bool is_authenticated(const struct api_settings *settings, const char *header,
+                             struct mono now)
 {
     static const char scheme[] = "Basic ";
     unsigned char decoded[768];
@@ -155,7 +156,7 @@ static struct reply refuse_login(const char *text)
 bool access_granted(const struct api_settings *settings, const struct api_state *state,
                     const struct origin *origin, bool open_to_peers, struct reply *ret_reply)
 {
-    if (!allowed(settings, state, origin, open_to_peers)) {
+    if (!is_allowlisted(settings, state, origin, open_to_peers)) {
         *ret_reply = reply_text(403, "Access is denied");
         return false;
     }
@@ -169,7 +170,7 @@ bool access_granted(const struct api_settings *settings, const struct api_state 
         *ret_reply = refuse_login("no auth header received");
         return false;
     }
-    if (!authenticated(settings, origin->authorization, origin->now)) {
+    if (!is_authenticated(settings, origin->authorization, origin->now)) {
         *ret_reply = refuse_login("not authenticated");
         return false;
     }

@@ -4,7 +4,7 @@
 
 api_handler_fn api_get_backup;
 api_handler_fn api_post_backup;
-/* What anonymous replies show. New reference; NULL: backups are not enabled. */
+/* The backup status for unauthenticated replies. New reference; NULL: backups are not enabled. */
 json_t *backup_summary(const struct api_state *state);
 
 struct backup_gauge {
@@ -12,5 +12,5 @@ struct backup_gauge {
     uint64_t value;
 };
 enum { BACKUP_GAUGES_MAX = 16 };
-/* Returns their number, which is 0 except on a primary with backups. */
+/* Fills `ret` and returns the number of gauges, which is 0 except on a primary with backups. */
 size_t backup_gauges(const struct api_state *state, struct backup_gauge ret[BACKUP_GAUGES_MAX]);

@@ -1,4 +1,4 @@
-/* GET /cluster (patroni-compat 2.4), from the members' keys as they are in the store. */
+/* GET /cluster in Patroni's format, built from the member keys in etcd. */
 #include <string.h>
 
 #include "cluster/cluster_json.h"
@@ -17,12 +17,12 @@ static json_t *parse_key(const struct api_key *key)
 
 static json_t *members_list(const struct api_state *state)
 {
-    const struct store_view *store = state->view != NULL ? &state->view->store : NULL;
+    const struct store_view *dcs = state->view != NULL ? &state->view->store : NULL;
     const struct cluster_facts facts = {
-        .leader = store != NULL && store->leader_exists ? store->leader : "",
-        .sync = store != NULL ? &store->sync : NULL,
+        .leader = dcs != NULL && dcs->leader_exists ? dcs->leader : "",
+        .sync = dcs != NULL ? &dcs->sync : NULL,
         .optime = state->store.optime,
-        .quorum_mode = store != NULL && state->view->policy.sync_quorum,
+        .quorum_mode = dcs != NULL && state->view->policy.sync_quorum,
     };
     json_t *list = json_array();
     for (size_t i = 0; i < state->store.n_members; i++) {
@@ -42,7 +42,7 @@ static void add_schedule(json_t *body, const char *failover)
         cluster_add_schedule(body, request);
 }
 
-/* Design part 8: the witness has no members/ key; it shows here. */
+/* A witness has no key under members/, so witnesses are listed separately. */
 static void add_witnesses(json_t *body, const struct api_state *state)
 {
     json_t *list = json_array();

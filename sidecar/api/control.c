@@ -1,5 +1,5 @@
-/* State-changing requests (patroni-compat 2.5): what can be judged from memory is answered here, in
- * Patroni's order and words; the rest becomes an order. */
+/* Validates state-changing requests, with Patroni's messages and order of checks. A request that
+ * cannot be answered from memory becomes a control request (control.h). */
 #include <stdio.h>
 #include <string.h>
 
@@ -10,23 +10,23 @@
 #include "sidecar/core/promotion.h"
 #include "json/json.h"
 
-#define API_ORDER_NAME(name, text) [API_##name] = (text),
-static const char *const order_names[] = { API_ORDERS(API_ORDER_NAME) };
-_Static_assert(sizeof(order_names) / sizeof(order_names[0]) == API_ORDER_MAX, "every order");
+#define API_REQUEST_NAME(name, text) [API_##name] = (text),
+static const char *const request_names[] = { API_ORDERS(API_REQUEST_NAME) };
+_Static_assert(sizeof(request_names) / sizeof(request_names[0]) == API_ORDER_MAX, "every order");
 
 const char *api_order_name(enum api_order_kind kind)
 {
-    return order_names[kind];
+    return request_names[kind];
 }
 
-/* Text of a key; "" when it is absent, null, empty or no text. */
-static const char *text_of(const json_t *body, const char *key)
+/* Returns the string value of a key, or "" if it is absent or not a string. */
+static const char *string_field(const json_t *body, const char *key)
 {
     const char *text = json_string_value(json_object_get(body, key));
     return text != NULL ? text : "";
 }
 
-/* Python's idea of "given": not absent, null, empty, zero or false. */
+/* Python's truth test, as in Patroni: the value is not absent, null, "", zero or false. */
 static bool is_given(const json_t *body, const char *key)
 {
     const json_t *value = json_object_get(body, key);
@@ -37,7 +37,7 @@ static bool is_given(const json_t *body, const char *key)
     return value != NULL && !json_is_null(value) && !json_is_false(value);
 }
 
-/* A text says it in words: "false" is false. */
+/* Like is_given, but a string is parsed as a boolean, so "false" is false. */
 static bool is_on(const json_t *body, const char *key)
 {
     bool truth;
@@ -45,7 +45,8 @@ static bool is_on(const json_t *body, const char *key)
     return text != NULL && option_parse_bool(text, &truth) ? truth : is_given(body, key);
 }
 
-/* Ignoring a key such as "schedule" would do at once what was meant for later. Null means absent. */
+/* Unknown keys are refused, because ignoring one such as "schedule" would run at once what was
+ * meant for later. A null value counts as absent. */
 static bool has_unknown_key(const struct request *request, const char *const *known,
                             struct reply *ret_reply)
 {
@@ -84,12 +85,12 @@ struct reply api_post_reload(const struct api_state *state, const struct request
     return reply_order(API_RELOAD);
 }
 
-/* True: the schedule is good, or there is none. */
+/* Returns true if the key holds a valid timestamp that is not in the past. */
 static bool check_schedule(const struct request *request, const char *key, const char *action,
                            struct reply *ret_reply)
 {
     struct wall at;
-    const char *text = text_of(request->json, key);
+    const char *text = string_field(request->json, key);
     switch (iso_parse(text, &at)) {
     case ISO_NO_ZONE:
         *ret_reply =
@@ -110,7 +111,7 @@ static bool check_schedule(const struct request *request, const char *key, const
 
 /* ---- restart ---------------------------------------------------------------------------------- */
 
-/* "17.4", "9.6.1": as server_version_num; 0 when it is neither. */
+/* Converts "17.4" or "9.6.1" to the format of server_version_num; returns 0 if it is invalid. */
 static int version_number(const char *text)
 {
     unsigned major, minor, patch;
@@ -143,29 +144,30 @@ static bool is_restart_role(const char *role)
            strcmp(role, "replica") == 0;
 }
 
-/* One key of the body. False: refused. */
+/* Validates one key of a restart request. Returns false if the request is refused. */
 static bool check_restart_key(const struct request *request, const char *key, const json_t *value,
-                              struct api_order *order, struct reply *ret_reply)
+                              struct api_order *control, struct reply *ret_reply)
 {
     if (strcmp(key, "schedule") == 0) {
         if (!check_schedule(request, key, "restart", ret_reply))
             return false;
-        (void)iso_normal(text_of(request->json, key), order->schedule);
+        (void)iso_normal(string_field(request->json, key), control->schedule);
         return true;
     }
-    if (strcmp(key, "role") == 0 && !is_restart_role(text_of(request->json, key))) {
+    if (strcmp(key, "role") == 0 && !is_restart_role(string_field(request->json, key))) {
         *ret_reply =
             reply_text(400, "PostgreSQL role should be either primary, standby_leader, or replica");
         return false;
     }
-    if (strcmp(key, "postgres_version") == 0 && version_number(text_of(request->json, key)) == 0) {
+    if (strcmp(key, "postgres_version") == 0 &&
+        version_number(string_field(request->json, key)) == 0) {
         *ret_reply = reply_textf(400,
                                  "Invalid PostgreSQL version '%s'. Please specify a version like "
                                  "17.4",
-                                 text_of(request->json, key));
+                                 string_field(request->json, key));
         return false;
     }
-    if (strcmp(key, "timeout") == 0 && !read_timeout(value, &order->timeout_ms)) {
+    if (strcmp(key, "timeout") == 0 && !read_timeout(value, &control->timeout_ms)) {
         *ret_reply = reply_text(400, "Timeout should be a positive number of seconds");
         return false;
     }
@@ -179,10 +181,10 @@ static bool check_restart_key(const struct request *request, const char *key, co
 
 const char *api_restart_mismatch(const struct api_state *state, const json_t *body)
 {
-    const char *role = text_of(body, "role");
+    const char *role = string_field(body, "role");
     if (role[0] != '\0' && strcmp(role, member_role_name(state->postgres.role)) != 0)
         return "the role does not match";
-    const char *version = text_of(body, "postgres_version");
+    const char *version = string_field(body, "postgres_version");
     if (version[0] != '\0' && version_number(version) <= state->postgres.server_version)
         return "PostgreSQL is already at the requested version";
     if (json_object_get(body, "restart_pending") != NULL && !state->pending_restart)
@@ -190,13 +192,13 @@ const char *api_restart_mismatch(const struct api_state *state, const json_t *bo
     return NULL;
 }
 
-static struct reply judge_restart(const struct api_state *state, const struct api_order *order,
-                                  const json_t *body)
+static struct reply validate_restart(const struct api_state *state, const struct api_order *control,
+                                     const json_t *body)
 {
-    if (order->schedule[0] != '\0') {
+    if (control->schedule[0] != '\0') {
         if (state->scheduled_restart != NULL)
             return reply_text(409, "Another restart is already scheduled");
-        return (struct reply){ .order = *order };
+        return (struct reply){ .order = *control };
     }
     if (api_restart_mismatch(state, body) != NULL)
         return reply_text(503, "restart conditions are not satisfied");
@@ -204,12 +206,12 @@ static struct reply judge_restart(const struct api_state *state, const struct ap
         return reply_textf(503, "%s already in progress", state->running);
     if (state->postgres.state == MEMBER_STARTING)
         return reply_text(503, "postgres is still starting");
-    return (struct reply){ .order = *order };
+    return (struct reply){ .order = *control };
 }
 
 struct reply api_post_restart(const struct api_state *state, const struct request *request)
 {
-    struct api_order order = { .kind = API_RESTART };
+    struct api_order control = { .kind = API_RESTART };
     const json_t *body = request->json;
     if (api_paused(state) && json_object_get(body, "schedule") != NULL)
         return reply_text(500, "Can't schedule restart in the paused state");
@@ -217,13 +219,13 @@ struct reply api_post_restart(const struct api_state *state, const struct reques
     while (iter != NULL) {
         struct reply refusal;
         if (!check_restart_key(request, json_object_iter_key(iter), json_object_iter_value(iter),
-                               &order, &refusal))
+                               &control, &refusal))
             return refusal;
         iter = json_object_iter_next((json_t *)(uintptr_t)body, iter);
     }
-    if (order.schedule[0] != '\0')
-        order.kind = API_RESTART_SCHEDULE;
-    return judge_restart(state, &order, body);
+    if (control.schedule[0] != '\0')
+        control.kind = API_RESTART_SCHEDULE;
+    return validate_restart(state, &control, body);
 }
 
 struct reply api_delete_restart(const struct api_state *state, const struct request *request)
@@ -256,7 +258,7 @@ struct reply api_post_reinitialize(const struct api_state *state, const struct r
 
 /* ---- switchover and failover ------------------------------------------------------------------ */
 
-struct wish {
+struct switchover_request {
     const char *action; /* "switchover", "failover" */
     const char *leader;
     const char *candidate;
@@ -271,15 +273,16 @@ static bool member_exists(const struct api_state *state, const char *name)
     return false;
 }
 
-static bool sync_demands(const struct api_state *state, const struct wish *wish)
+static bool candidate_must_be_sync(const struct api_state *state,
+                                   const struct switchover_request *switchover)
 {
     if (state->view == NULL || !sync_in_force(&state->view->store.sync))
         return false;
-    /* Design part 4: a failover outside /sync is honoured only after the leader was lost. */
-    return strcmp(wish->action, "switchover") == 0 || state->view->store.leader_exists;
+    /* A failover to a member outside /sync is allowed only after the leader was lost (S1). */
+    return strcmp(switchover->action, "switchover") == 0 || state->view->store.leader_exists;
 }
 
-static size_t others(const struct api_state *state, bool in_sync)
+static size_t count_other_members(const struct api_state *state, bool in_sync)
 {
     size_t n = 0;
     for (size_t i = 0; i < state->store.n_members; i++) {
@@ -291,22 +294,24 @@ static size_t others(const struct api_state *state, bool in_sync)
     return n;
 }
 
-/* What can be said without asking the candidates themselves; NULL text: nothing against it. */
-static bool impossible(const struct api_state *state, const struct wish *wish,
-                       struct reply *ret_reply)
+/* Returns true, with a refusal in `ret_reply`, if the cluster state alone rules the request out.
+ * The candidates themselves are contacted later. */
+static bool switchover_is_impossible(const struct api_state *state,
+                                     const struct switchover_request *switchover,
+                                     struct reply *ret_reply)
 {
     const char *leader = state->view != NULL ? state->view->store.leader : "";
     bool unlocked = api_cluster_unlocked(state);
-    if (wish->leader[0] != '\0' && (unlocked || strcmp(leader, wish->leader) != 0)) {
+    if (switchover->leader[0] != '\0' && (unlocked || strcmp(leader, switchover->leader) != 0)) {
         *ret_reply = reply_text(412, "leader name does not match");
         return true;
     }
-    bool sync = sync_demands(state, wish);
-    if (wish->candidate[0] != '\0') {
-        bool exists = member_exists(state, wish->candidate);
-        bool outside = sync && !names_has(&state->view->store.sync.standbys, wish->candidate);
-        /* Patroni looks at /sync first, and for a switchover only. */
-        if (outside && (exists || strcmp(wish->action, "switchover") == 0)) {
+    bool sync = candidate_must_be_sync(state, switchover);
+    if (switchover->candidate[0] != '\0') {
+        bool exists = member_exists(state, switchover->candidate);
+        bool outside = sync && !names_has(&state->view->store.sync.standbys, switchover->candidate);
+        /* Patroni checks /sync first, and only for a switchover. */
+        if (outside && (exists || strcmp(switchover->action, "switchover") == 0)) {
             *ret_reply = reply_text(412, "candidate name does not match with sync_standby");
             return true;
         }
@@ -315,81 +320,86 @@ static bool impossible(const struct api_state *state, const struct wish *wish,
         *ret_reply = reply_text(412, "candidate does not exists");
         return true;
     }
-    if (others(state, sync) > 0)
+    if (count_other_members(state, sync) > 0)
         return false;
-    *ret_reply =
-        reply_textf(412, "%s is not possible: %s", wish->action,
-                    others(state, false) > 0 ? "can not find sync_standby"
-                                             : "cluster does not have members except leader");
+    *ret_reply = reply_textf(412, "%s is not possible: %s", switchover->action,
+                             count_other_members(state, false) > 0
+                                 ? "can not find sync_standby"
+                                 : "cluster does not have members except leader");
     return true;
 }
 
-/* Validation order of patroni-compat 2.5, up to the schedule. */
-static bool wish_is_wrong(const struct api_state *state, const struct request *request,
-                          const struct wish *wish, struct reply *ret_reply)
+/* Validates the request's fields up to the schedule, in the same order as Patroni. */
+static bool switchover_is_invalid(const struct api_state *state, const struct request *request,
+                                  const struct switchover_request *switchover,
+                                  struct reply *ret_reply)
 {
-    bool failover = strcmp(wish->action, "failover") == 0;
+    bool failover = strcmp(switchover->action, "failover") == 0;
     const char *text = NULL;
-    if (failover && wish->candidate[0] == '\0')
+    if (failover && switchover->candidate[0] == '\0')
         text = "Failover could be performed only to a specific candidate";
-    else if (!failover && wish->leader[0] == '\0')
+    else if (!failover && switchover->leader[0] == '\0')
         text = "Switchover could be performed only from a specific leader";
-    else if (wish->scheduled && failover)
+    else if (switchover->scheduled && failover)
         text = "Failover can't be scheduled";
-    else if (wish->scheduled && api_paused(state))
+    else if (switchover->scheduled && api_paused(state))
         text = "Can't schedule switchover in the paused state";
     if (text != NULL) {
         *ret_reply = reply_text(400, text);
         return true;
     }
-    return wish->scheduled && !check_schedule(request, "scheduled_at", wish->action, ret_reply);
+    return switchover->scheduled &&
+           !check_schedule(request, "scheduled_at", switchover->action, ret_reply);
 }
 
-static struct reply judge_switchover(const struct api_state *state, const struct request *request,
-                                     const char *action)
+static struct reply validate_switchover(const struct api_state *state,
+                                        const struct request *request, const char *action)
 {
     const json_t *body = request->json;
-    struct wish wish = { .action = action,
-                         .leader = text_of(body, "leader"),
-                         .candidate =
-                             text_of(body, is_given(body, "candidate") ? "candidate" : "member"),
-                         .scheduled = is_given(body, "scheduled_at") };
+    struct switchover_request switchover = {
+        .action = action,
+        .leader = string_field(body, "leader"),
+        .candidate = string_field(body, is_given(body, "candidate") ? "candidate" : "member"),
+        .scheduled = is_given(body, "scheduled_at")
+    };
     static const char *const known[] = { "leader",       "candidate", "member",
                                          "scheduled_at", "force",     NULL };
     struct reply reply;
-    if (wish_is_wrong(state, request, &wish, &reply) || has_unknown_key(request, known, &reply))
+    if (switchover_is_invalid(state, request, &switchover, &reply) ||
+        has_unknown_key(request, known, &reply))
         return reply;
-    if ((wish.leader[0] == '\0' && is_given(body, "leader")) ||
-        (wish.candidate[0] == '\0' && (is_given(body, "candidate") || is_given(body, "member"))))
+    if ((switchover.leader[0] == '\0' && is_given(body, "leader")) ||
+        (switchover.candidate[0] == '\0' &&
+         (is_given(body, "candidate") || is_given(body, "member"))))
         return reply_text(400, "leader and candidate must be strings");
-    if (api_paused(state) && wish.candidate[0] == '\0')
+    if (api_paused(state) && switchover.candidate[0] == '\0')
         return reply_text(400,
                           "Switchover is possible only to a specific candidate in a paused state");
-    if (wish.leader[0] != '\0')
-        wish.action = "switchover"; /* a failover that names the leader is one */
-    if (strcmp(wish.leader, wish.candidate) == 0)
+    if (switchover.leader[0] != '\0')
+        switchover.action = "switchover"; /* a failover that names the leader is a switchover */
+    if (strcmp(switchover.leader, switchover.candidate) == 0)
         return reply_text(400, "Switchover target and source are the same");
-    if (!wish.scheduled && impossible(state, &wish, &reply))
+    if (!switchover.scheduled && switchover_is_impossible(state, &switchover, &reply))
         return reply;
     reply = reply_order(API_SWITCHOVER);
-    struct api_order *order = &reply.order;
-    order->failover = strcmp(wish.action, "failover") == 0;
-    if (wish.scheduled)
-        (void)iso_normal(text_of(body, "scheduled_at"), order->schedule);
-    if (!text_copy(order->leader, sizeof(order->leader), wish.leader) ||
-        !text_copy(order->member, sizeof(order->member), wish.candidate))
+    struct api_order *control = &reply.order;
+    control->failover = strcmp(switchover.action, "failover") == 0;
+    if (switchover.scheduled)
+        (void)iso_normal(string_field(body, "scheduled_at"), control->schedule);
+    if (!text_copy(control->leader, sizeof(control->leader), switchover.leader) ||
+        !text_copy(control->member, sizeof(control->member), switchover.candidate))
         return reply_text(400, "leader or candidate name is too long");
     return reply;
 }
 
 struct reply api_post_switchover(const struct api_state *state, const struct request *request)
 {
-    return judge_switchover(state, request, "switchover");
+    return validate_switchover(state, request, "switchover");
 }
 
 struct reply api_post_failover(const struct api_state *state, const struct request *request)
 {
-    return judge_switchover(state, request, "failover");
+    return validate_switchover(state, request, "failover");
 }
 
 struct reply api_delete_switchover(const struct api_state *state, const struct request *request)
@@ -399,11 +409,12 @@ struct reply api_delete_switchover(const struct api_state *state, const struct r
     return reply_order(API_SWITCHOVER_FORGET);
 }
 
-/* ---- failsafe and our own --------------------------------------------------------------------- */
+/* ---- failsafe and pgvigil's own routes ---- */
 
 struct reply api_post_failsafe(const struct api_state *state, const struct request *request)
 {
-    /* L6: before the store was read nobody knows; a promise then binds nobody but this node. */
+    /* L6: until etcd has been read, failsafe_mode is unknown. Acknowledging is then safe, because
+     * it binds only this member. */
     if (state->view == NULL || state->witness ||
         (state->view->store.loaded && !state->view->policy.failsafe))
         return reply_html(502, "Bad Gateway");
@@ -413,7 +424,7 @@ struct reply api_post_failsafe(const struct api_state *state, const struct reque
 }
 
 /* {"check": "true"} must not be taken for a real recovery. */
-static struct reply judge_recover(const json_t *body)
+static struct reply validate_recover(const json_t *body)
 {
     static const char *const flags[] = { "join", "check", "force" };
     for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++)
@@ -422,7 +433,7 @@ static struct reply judge_recover(const json_t *body)
     return reply_order(API_ETCD_RECOVER);
 }
 
-static struct reply judge_relocate(const struct request *request)
+static struct reply validate_relocate(const struct request *request)
 {
     static const char *const keys[] = { "as", "check", NULL };
     const char *as = json_string_value(json_object_get(request->json, "as"));
@@ -436,7 +447,8 @@ static struct reply judge_relocate(const struct request *request)
     return reply_order(API_RELOCATE);
 }
 
-static struct reply judge_accept_loss(const struct api_state *state, const struct request *request)
+static struct reply validate_accept_loss(const struct api_state *state,
+                                         const struct request *request)
 {
     static const char *const none[] = { NULL };
     struct reply reply = reply_order(API_ACCEPT_LOSS);
@@ -452,13 +464,14 @@ struct reply api_pgvigil_post(const struct api_state *state, const struct reques
     static const char *const recover[] = { "member", "join", "check", "force", NULL };
     struct reply refusal;
     if (strcmp(request->path, REST_ACCEPT_LOSS) == 0)
-        return judge_accept_loss(state, request);
+        return validate_accept_loss(state, request);
     if (strcmp(request->path, REST_ACCEPT) == 0)
         return has_unknown_key(request, accept, &refusal) ? refusal : reply_order(API_ACCEPT);
     if (strcmp(request->path, REST_ETCD_RECOVER) == 0)
-        return has_unknown_key(request, recover, &refusal) ? refusal : judge_recover(request->json);
+        return has_unknown_key(request, recover, &refusal) ? refusal
+                                                           : validate_recover(request->json);
     if (strcmp(request->path, REST_RELOCATE) == 0)
-        return judge_relocate(request);
+        return validate_relocate(request);
     return reply_html(501, "Unsupported method");
 }
 

@@ -1,9 +1,10 @@
 #pragma once
-/* What a person may order through REST, and who carries it out.
+/* Control requests: the REST requests that need more than a pure handler, and the operations that
+ * execute them.
  *
- * The handlers in control.c only look (pure): they answer at once where the request is wrong, else
- * they return an order. The server hands the order to the operation of its kind, which answers
- * later, exactly once, through api_pending_reply. */
+ * The handlers in control.c are pure. They reply at once to an invalid request, and otherwise
+ * return a control request. The server passes it to the operation registered for its kind, which
+ * replies exactly once, possibly later, through api_pending_reply. */
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -20,10 +21,10 @@
     X(RESTART_SCHEDULE, "schedule restart")                                                        \
     X(RESTART_FORGET, "delete scheduled restart")                                                  \
     X(REINITIALIZE, "reinitialize")                                                                \
-    X(SWITCHOVER, "switchover") /* and failover: see order.failover */                             \
+    X(SWITCHOVER, "switchover") /* also failover; see the `failover` field */                      \
     X(SWITCHOVER_FORGET, "delete scheduled switchover")                                            \
-    X(FAILSAFE, "failsafe")           /* L6: a primary asks for our acknowledgement */             \
-    X(ACCEPT, "accept")               /* S6: a person accepts this store */                        \
+    X(FAILSAFE, "failsafe")           /* L6: a primary asks to be acknowledged */                  \
+    X(ACCEPT, "accept")               /* S6: an administrator accepts this etcd */                 \
     X(ACCEPT_LOSS, "accept loss")     /* I2: a promotion waits for no further WAL */               \
     X(ETCD_RECOVER, "recover quorum") /* E4 */                                                     \
     X(RELOCATE, "relocate")           /* E7 */                                                     \
@@ -37,7 +38,7 @@
 enum api_order_kind { API_ORDERS(API_ORDER_ENUM) API_ORDER_MAX };
 #undef API_ORDER_ENUM
 
-/* The texts are borrowed during the call; NULL if absent. */
+/* The strings are borrowed during the call; NULL if absent. */
 struct api_pooler_poll {
     const char *name;
     const char *authorization;
@@ -48,39 +49,41 @@ struct api_pooler_poll {
 
 struct api_order {
     enum api_order_kind kind;
-    const json_t *body;           /* borrowed during the call: the parsed body; NULL without one */
-    bool failover;                /* SWITCHOVER: the path said failover and no leader is named */
-    char leader[LIMIT_NAME];      /* SWITCHOVER: "" when not named */
-    char member[LIMIT_NAME];      /* SWITCHOVER: candidate, "" any. MEMBER_REMOVE: whom */
-    char schedule[CLOCK_ISO_MAX]; /* as iso_normal writes it; "" at once */
-    int64_t timeout_ms;           /* RESTART: 0 default */
-    bool force;                   /* REINITIALIZE: cancel what runs */
+    const json_t *body;      /* the parsed body, borrowed during the call; NULL: none */
+    bool failover;           /* SWITCHOVER: the path is /failover and no leader is named */
+    char leader[LIMIT_NAME]; /* SWITCHOVER: "" when not named */
+    /* SWITCHOVER: the candidate, or "" for any. MEMBER_REMOVE: the member to remove. */
+    char member[LIMIT_NAME];
+    char schedule[CLOCK_ISO_MAX]; /* in iso_normal's format; "": not scheduled */
+    int64_t timeout_ms;           /* RESTART: 0 means the default */
+    bool force;                   /* REINITIALIZE: cancel the running action */
     bool from_leader;             /* REINITIALIZE */
     struct api_pooler_poll pooler;
 };
 
-/* A request that waits for its answer. Valid until api_pending_reply, also when the client has gone
- * (the answer is dropped then). */
+/* A request that awaits its reply. It is valid until api_pending_reply, even if the client has
+ * disconnected; the reply is then discarded. */
 struct api_pending;
 
-/* Answers, exactly once. Text is copied; JSON when it begins with '{' or '[', else plain text. */
+/* Sends the reply; call it exactly once. `body` is copied. It is sent as JSON if it begins with '{'
+ * or '[', and otherwise as text. */
 void api_pending_reply(struct api_pending *pending, int status, const char *body);
-/* The same with one more header, for `lsn` of POST /failsafe. */
+/* Like api_pending_reply, with an extra header such as `lsn` for POST /failsafe. */
 void api_pending_reply_header(struct api_pending *pending, int status, const char *body,
                               const char *header, const char *value);
 void api_pending_replyf(struct api_pending *pending, int status, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-typedef void api_op_fn(void *arg, const struct api_order *order, struct api_pending *pending);
+typedef void api_op_fn(void *arg, const struct api_order *request, struct api_pending *pending);
 
-/* Who carries out orders of one kind; run NULL: not available here (501). */
+/* Executes one kind of control request. If `run` is NULL, the server replies with 501. */
 struct api_op {
     api_op_fn *run;
     void *arg;
 };
 
-/* Filled by the owners of the operations (control_store_install, control_local_install, the
- * membership of etcd, the sidecar) before the server starts; borrowed by the server. */
+/* The table of operations. Their modules fill it before the server starts (control_store_install,
+ * control_local_install and others), and the server borrows it. */
 struct api_control {
     struct api_op ops[API_ORDER_MAX];
 };

@@ -12,29 +12,29 @@
 
 enum { ACCEPT_PEER_TIMEOUT_MS = 3000 };
 
-struct question {
+struct query {
     struct control_accept *accept;
-    struct http_call *call; /* NULL: answered, or not under way */
+    struct http_call *call; /* NULL: no request in progress */
 };
 
-/* One at a time. */
+/* Only one accept request runs at a time. */
 struct control_accept {
     struct control_accept_spec spec;
-    struct source *judge; /* all have answered, or are silent */
+    struct source *evaluate; /* runs when every member has responded or timed out */
     struct api_pending *pending;
     struct known_members list;
     struct accept_answer answers[LIMIT_MEMBERS];
-    struct question questions[LIMIT_MEMBERS];
-    size_t open;
+    struct query queries[LIMIT_MEMBERS];
+    size_t n_outstanding;
 };
 
-static void end(struct control_accept *accept, int status, const char *text)
+static void finish_request(struct control_accept *accept, int status, const char *text)
 {
     struct api_pending *pending = take(accept->pending);
     api_pending_reply(pending, status, text);
 }
 
-/* The names that a person has to answer for, one after the other. */
+/* Lists the unreachable members that the administrator has declared dead, separated by commas. */
 static void list_dead(const struct control_accept *accept, struct text *to)
 {
     for (size_t i = 0; i < accept->list.n; i++) {
@@ -44,7 +44,7 @@ static void list_dead(const struct control_accept *accept, struct text *to)
     }
 }
 
-static void on_judge(void *arg)
+static void evaluate_answers(void *arg)
 {
     struct control_accept *accept = arg;
     const struct api_state *state = accept->spec.state(accept->spec.state_arg);
@@ -52,12 +52,13 @@ static void on_judge(void *arg)
     if (accept->pending == NULL)
         return;
     if (state->view == NULL || !state->view->store.loaded || !state->view->store.reachable) {
-        end(accept, 503, "etcd is unreachable from this member; retry when it is available");
+        finish_request(accept, 503,
+                       "etcd is unreachable from this member; retry when it is available");
         return;
     }
     if (!accept_judge(state->view, accept->answers, accept->list.n, why)) {
         log_warn("accept refused: %s", why);
-        end(accept, 409, why);
+        finish_request(accept, 409, why);
         return;
     }
     auto_text struct text dead = text_new(LIMIT_LOG_LINE);
@@ -65,11 +66,12 @@ static void on_judge(void *arg)
     log_warn(
         "accept: administrator accepted the current etcd cluster ID and revision%s%s; this member can be promoted again",
         dead.len > 0 ? "; declared permanently down: " : "", text_str(&dead));
-    end(accept, 200, "accepted");
+    finish_request(accept, 200, "accepted");
     accept->spec.accepted(accept->spec.arg);
 }
 
-/* Errors: it is no answer of a sidecar that knows its node. */
+/* A failed request or an invalid response leaves `answer` unchanged, so the member counts as
+ * unreachable. */
 static void read_answer(const struct http_result *result, struct accept_answer *answer)
 {
     auto_json json_t *body = NULL;
@@ -88,14 +90,14 @@ static void read_answer(const struct http_result *result, struct accept_answer *
 
 static void on_answer(void *arg, const struct http_result *result)
 {
-    struct question *question = arg;
-    struct control_accept *accept = question->accept;
-    struct accept_answer *answer = &accept->answers[question - accept->questions];
+    struct query *query = arg;
+    struct control_accept *accept = query->accept;
+    struct accept_answer *answer = &accept->answers[query - accept->queries];
     read_answer(result, answer);
     log_debug("accept: %s leads: %s", answer->name, leading_name(answer->leading.by));
-    question->call = http_call_free(question->call); /* the body is gone with it */
-    if (--accept->open == 0)
-        source_trigger(accept->judge);
+    query->call = http_call_free(query->call); /* also frees the response body */
+    if (--accept->n_outstanding == 0)
+        source_trigger(accept->evaluate);
 }
 
 static bool is_named(const json_t *names, const char *name)
@@ -109,7 +111,7 @@ static bool is_named(const json_t *names, const char *name)
     return false;
 }
 
-static void ask(struct control_accept *accept, size_t at, const json_t *dead)
+static void query_member(struct control_accept *accept, size_t at, const json_t *dead)
 {
     const struct known_member *member = &accept->list.member[at];
     struct accept_answer *answer = &accept->answers[at];
@@ -118,11 +120,11 @@ static void ask(struct control_accept *accept, size_t at, const json_t *dead)
     struct http_request request = { .url = member->api_url,
                                     .timeout_ms = ACCEPT_PEER_TIMEOUT_MS,
                                     .tls = accept->spec.tls };
-    struct question *question = &accept->questions[at];
-    question->call = http_start(accept->spec.http, &request, on_answer, question);
+    struct query *query = &accept->queries[at];
+    query->call = http_start(accept->spec.http, &request, on_answer, query);
 }
 
-static void run_accept(void *arg, const struct api_order *order, struct api_pending *pending)
+static void run_accept(void *arg, const struct api_order *request, struct api_pending *pending)
 {
     struct control_accept *accept = arg;
     if (accept->pending != NULL) {
@@ -132,20 +134,20 @@ static void run_accept(void *arg, const struct api_order *order, struct api_pend
     accept->pending = pending;
     accept->list = (struct known_members){ .n = 0 };
     accept->spec.members(accept->spec.arg, &accept->list);
-    accept->open = accept->list.n;
+    accept->n_outstanding = accept->list.n;
     for (size_t at = 0; at < accept->list.n; at++)
-        ask(accept, at, json_object_get(order->body, "dead"));
-    if (accept->open == 0)
-        source_trigger(accept->judge);
+        query_member(accept, at, json_object_get(request->body, "dead"));
+    if (accept->n_outstanding == 0)
+        source_trigger(accept->evaluate);
 }
 
 struct control_accept *control_accept_new(const struct control_accept_spec *spec)
 {
     struct control_accept *accept = mem_struct(struct control_accept);
     accept->spec = *spec;
-    accept->judge = loop_defer(spec->loop, on_judge, accept);
+    accept->evaluate = loop_defer(spec->loop, evaluate_answers, accept);
     for (size_t at = 0; at < LIMIT_MEMBERS; at++)
-        accept->questions[at].accept = accept;
+        accept->queries[at].accept = accept;
     return accept;
 }
 
@@ -154,8 +156,8 @@ struct control_accept *control_accept_free(struct control_accept *accept)
     if (accept == NULL)
         return NULL;
     for (size_t at = 0; at < LIMIT_MEMBERS; at++)
-        accept->questions[at].call = http_call_free(accept->questions[at].call);
-    source_free(accept->judge);
+        accept->queries[at].call = http_call_free(accept->queries[at].call);
+    source_free(accept->evaluate);
     free(accept);
     return NULL;
 }

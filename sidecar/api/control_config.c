@@ -1,6 +1,6 @@
-/* PATCH and PUT of /config (patroni-compat 2.5): read, merge, check, compare and swap. A deliberate
- * difference: what cannot be understood as settings is refused here (400) instead of being ignored by
- * every node afterwards. */
+/* PATCH and PUT of /config. PATCH reads, merges, validates, and writes with compare-and-swap.
+ * Unlike Patroni, both refuse invalid settings with status 400, instead of storing values that
+ * every member would ignore. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,7 +16,7 @@
 /* How long a PATCH waits for the leader to create /config. */
 enum { FIRST_CONFIG_WAIT_MS = 3000 };
 
-static char *compact(const json_t *json)
+static char *to_compact_json(const json_t *json)
 {
     struct text text = text_new(LIMIT_HTTP_BODY);
     json_write(&text, json);
@@ -30,7 +30,8 @@ static void end_with_value(struct store_op *op)
     store_op_end(op, 200, text_str(&text));
 }
 
-/* False: refused, and the operation has ended. `before` is NULL for a PUT. */
+/* Validates the new value. On failure it ends the operation and returns false. `before` is NULL for
+ * a PUT. */
 static bool check_value(struct store_op *op, const json_t *before)
 {
     struct err err;
@@ -61,15 +62,15 @@ static void on_swapped(void *arg, const struct etcd_txn_result *result)
         store_op_end(op, 409, "the configuration was modified concurrently; retry the request");
         return;
     }
-    auto_free char *value = compact(op->value);
+    auto_free char *value = to_compact_json(op->value);
     store_op_wrote(op, KEY_CONFIG, value, result->outcome.header.revision);
     end_with_value(op);
 }
 
-static void swap(struct store_op *op, const struct etcd_kv *old)
+static void compare_and_swap(struct store_op *op, const struct etcd_kv *old)
 {
     auto_free char *key = store_op_key(op, KEY_CONFIG);
-    auto_free char *value = compact(op->value);
+    auto_free char *value = to_compact_json(op->value);
     if (strlen(value) > LIMIT_FILE && strlen(value) > old->value_len) {
         store_op_endf(op, 400, "config: it would exceed %d bytes; remove entries first",
                       LIMIT_FILE);
@@ -86,7 +87,8 @@ static void swap(struct store_op *op, const struct etcd_kv *old)
     etcd_txn_free(txn);
 }
 
-/* A new cluster has a leader that accepts connections shortly before it has /config, which ends the bootstrap. */
+/* In a new cluster, the leader accepts connections shortly before it writes /config, which is the
+ * last step of the bootstrap. */
 static void await_first_config(struct store_op *op)
 {
     bool has_leader = cluster_value(op->store->spec.cluster, KEY_LEADER) != NULL;
@@ -122,7 +124,7 @@ static void on_read(void *arg, const struct etcd_range_result *result)
     if (!changed)
         end_with_value(op);
     else if (check_value(op, base))
-        swap(op, kv);
+        compare_and_swap(op, kv);
 }
 
 static void read_config(void *arg)
@@ -135,9 +137,9 @@ static void read_config(void *arg)
     op->call = etcd_range(op->store->spec.etcd, &range, how, on_read, op);
 }
 
-void control_config_patch(void *arg, const struct api_order *order, struct api_pending *pending)
+void control_config_patch(void *arg, const struct api_order *request, struct api_pending *pending)
 {
-    struct store_op *op = store_op_new(arg, order, pending);
+    struct store_op *op = store_op_new(arg, request, pending);
     op->until = mono_add(loop_now(op->store->spec.loop), FIRST_CONFIG_WAIT_MS);
     op->timer = loop_timer(op->store->spec.loop, read_config, op);
     read_config(op);
@@ -150,19 +152,19 @@ static void on_put(void *arg, const struct etcd_write_result *result)
         end_with_outcome(op, 502, &result->outcome);
         return;
     }
-    auto_free char *value = compact(op->value);
+    auto_free char *value = to_compact_json(op->value);
     store_op_wrote(op, KEY_CONFIG, value, result->outcome.header.revision);
     end_with_value(op);
 }
 
-void control_config_put(void *arg, const struct api_order *order, struct api_pending *pending)
+void control_config_put(void *arg, const struct api_order *request, struct api_pending *pending)
 {
-    struct store_op *op = store_op_new(arg, order, pending);
+    struct store_op *op = store_op_new(arg, request, pending);
     op->value = json_incref(op->body);
     if (!check_value(op, NULL))
         return;
     auto_free char *key = store_op_key(op, KEY_CONFIG);
-    auto_free char *value = compact(op->value);
+    auto_free char *value = to_compact_json(op->value);
     struct etcd_put put = { .key = key, .value = value, .value_len = strlen(value) };
     struct etcd_how how = { .timeout_ms = WRITE_TIMEOUT_MS, .endpoint = ETCD_ANY };
     op->call = etcd_put(op->store->spec.etcd, &put, how, on_put, op);

@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "base/text.h"
 
-static void read_ask(const json_t *body, struct failsafe_ask *ask)
+static void parse_failsafe_request(const json_t *body, struct failsafe_ask *ask)
 {
     const char *name = json_string_value(json_object_get(body, "name"));
     const json_t *ours = json_object_get(body, "pgvigil");
@@ -27,12 +27,12 @@ static void reply_accepted(const struct view *view, struct api_pending *pending)
 }
 
 void control_failsafe_answer(const struct machine *machine, machine_send_fn *send, void *arg,
-                             const struct api_order *order, struct api_pending *pending)
+                             const struct api_order *request, struct api_pending *pending)
 {
     const struct view *view = machine->view;
     struct failsafe_ask ask;
     char why[LIMIT_REASON];
-    read_ask(order->body, &ask);
+    parse_failsafe_request(request->body, &ask);
     switch (failsafe_judge(view, run_action(&machine->run), &ask, why)) {
     case FAILSAFE_ACCEPTED:
         if (!mono_before(view->now, view->memory.promised_until))

@@ -1,8 +1,8 @@
 #pragma once
-/* POST /failsafe (L6): a member's answer to a primary that has lost etcd. */
+/* POST /failsafe (L6): a member's response to a primary that cannot reach etcd. */
 #include "sidecar/api/control.h"
 #include "sidecar/core/machine.h"
 
-/* The view's time and lease must be those of this moment, not the last cycle's. */
+/* The caller must refresh the view's time and lease first; the last cycle's values are too old. */
 void control_failsafe_answer(const struct machine *machine, machine_send_fn *send, void *arg,
-                             const struct api_order *order, struct api_pending *pending);
+                             const struct api_order *request, struct api_pending *pending);

@@ -1,6 +1,6 @@
-/* DELETE /pgvigil/members/<name> (design part 9, scale-in): on the leader, the keys (member and data
- * id) and the slot of a member that is gone for good. Whether it is gone is told by its key: a member renews the lease of it
- * every ttl/4, so a key under a lease is a member that lived less than ttl ago. */
+/* DELETE /pgvigil/members/<name>, used for scale-in. The leader deletes the member key, the data ID
+ * and the replication slot of a permanently removed member. A member whose key still has a lease is
+ * refused, because it was running less than ttl ago. */
 #include <string.h>
 
 #include "base/clean.h"
@@ -9,7 +9,7 @@
 #include "control_store_internal.h"
 #include "etcd/kv.h"
 
-/* False: refused, and the operation has ended. */
+/* If the member must not be removed, ends the operation with a refusal and returns false. */
 static bool may_remove(struct store_op *op, const struct cluster_key *key)
 {
     const struct api_state *state = op->store->spec.state(op->store->spec.state_arg);
@@ -38,18 +38,18 @@ static char *data_key(const struct store_op *op)
     return text_take(&text);
 }
 
-static void end_removed(struct store_op *op, bool had_keys)
+static void finish_removal(struct store_op *op, bool had_keys)
 {
-    struct control_store *store = op->store;
-    bool had_slot =
-        store->spec.drop_slot != NULL && store->spec.drop_slot(store->spec.arg, op->candidate);
+    struct control_store *control = op->store;
+    bool had_slot = control->spec.drop_slot != NULL &&
+                    control->spec.drop_slot(control->spec.arg, op->candidate);
     if (!had_keys && !had_slot) {
         store_op_endf(op, 404, "no member or replication slot found for %s", op->candidate);
         return;
     }
     log_info("rest: administrator removed member %s; %s", op->candidate,
              had_slot ? "dropping its replication slot" : "it had no replication slot");
-    store_changed(store);
+    store_changed(control);
     store_op_endf(op, 200, "%s is removed", op->candidate);
 }
 
@@ -67,13 +67,13 @@ static void on_deleted(void *arg, const struct etcd_txn_result *result)
         auto_free char *data = data_key(op);
         cluster_saw_none(op->store->spec.cluster, key, result->outcome.header.revision);
         cluster_saw_none(op->store->spec.cluster, data, result->outcome.header.revision);
-        end_removed(op, true);
+        finish_removal(op, true);
     }
 }
 
-void control_member_remove(void *arg, const struct api_order *order, struct api_pending *pending)
+void control_member_remove(void *arg, const struct api_order *request, struct api_pending *pending)
 {
-    struct store_op *op = store_op_new(arg, order, pending);
+    struct store_op *op = store_op_new(arg, request, pending);
     struct cluster *cluster = op->store->spec.cluster;
     struct cluster_key key = { .name = "" };
     struct cluster_key leader = { .name = "" };
@@ -83,7 +83,7 @@ void control_member_remove(void *arg, const struct api_order *order, struct api_
     if (!may_remove(op, &key))
         return;
     if (!exists && cluster_value(cluster, data_name) == NULL) {
-        end_removed(op, false);
+        finish_removal(op, false);
         return;
     }
     (void)cluster_get(cluster, KEY_LEADER, &leader);

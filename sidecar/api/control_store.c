@@ -1,4 +1,5 @@
-/* The operations' common part: their list, their end. */
+/* Common code of the control requests that write to etcd: creating, tracking and ending
+ * operations. */
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,21 +11,21 @@
 #include "sidecar/api/overview.h"
 #include "json/json.h"
 
-struct store_op *store_op_new(struct control_store *store, const struct api_order *order,
+struct store_op *store_op_new(struct control_store *control, const struct api_order *request,
                               struct api_pending *pending)
 {
     struct store_op *op = mem_struct(struct store_op);
-    op->store = store;
+    op->store = control;
     op->pending = pending;
-    op->kind = order->kind;
-    op->body = order->body != NULL ? json_deep_copy(order->body) : NULL;
-    op->failover = order->failover;
+    op->kind = request->kind;
+    op->body = request->body != NULL ? json_deep_copy(request->body) : NULL;
+    op->failover = request->failover;
     op->failed_at = MONO_NEVER;
-    text_copy(op->candidate, sizeof(op->candidate), order->member);
-    text_copy(op->leader, sizeof(op->leader), order->leader);
-    text_copy(op->schedule, sizeof(op->schedule), order->schedule);
-    op->next = store->ops;
-    store->ops = op;
+    text_copy(op->candidate, sizeof(op->candidate), request->member);
+    text_copy(op->leader, sizeof(op->leader), request->leader);
+    text_copy(op->schedule, sizeof(op->schedule), request->schedule);
+    op->next = control->ops;
+    control->ops = op;
     return op;
 }
 
@@ -74,10 +75,10 @@ char *store_op_member_key(const struct store_op *op)
     return text_take(&text);
 }
 
-void store_changed(struct control_store *store)
+void store_changed(struct control_store *control)
 {
-    if (store->spec.changed != NULL)
-        store->spec.changed(store->spec.arg);
+    if (control->spec.changed != NULL)
+        control->spec.changed(control->spec.arg);
 }
 
 void store_op_wrote(struct store_op *op, const char *name, const char *value, int64_t revision)
@@ -91,26 +92,26 @@ void store_op_wrote(struct store_op *op, const char *name, const char *value, in
 
 struct control_store *control_store_new(const struct control_store_spec *spec)
 {
-    struct control_store *store = mem_struct(struct control_store);
-    store->spec = *spec;
-    store->overview = overview_new(&store->spec);
-    return store;
+    struct control_store *control = mem_struct(struct control_store);
+    control->spec = *spec;
+    control->overview = overview_new(&control->spec);
+    return control;
 }
 
-struct control_store *control_store_free(struct control_store *store)
+struct control_store *control_store_free(struct control_store *control)
 {
-    if (store == NULL)
+    if (control == NULL)
         return NULL;
-    while (store->ops != NULL)
-        op_free(store->ops);
-    overview_free(store->overview);
-    free(store);
+    while (control->ops != NULL)
+        op_free(control->ops);
+    overview_free(control->overview);
+    free(control);
     return NULL;
 }
 
-void control_store_set_config(struct control_store *store, const struct config *config,
+void control_store_set_config(struct control_store *control, const struct config *config,
                               const struct http_tls *tls)
 {
-    store->spec.config = config;
-    store->spec.tls = tls;
+    control->spec.config = config;
+    control->spec.tls = tls;
 }

@@ -1,8 +1,8 @@
 #pragma once
-/* Orders that are writes of the store: PATCH and PUT of /config, switchover, failover, and their
- * withdrawal (patroni-compat 2.5), on every member, leader or not, Postgres running or not; and, on the
- * leader, the removal of a member that is gone (design part 9). It also owns the overview (overview.h),
- * which uses the same connections and configuration. */
+/* Control requests that write to etcd. Any member handles PATCH and PUT of /config, switchover,
+ * failover and their cancellation, even if its PostgreSQL is down. Only the leader handles the
+ * removal of a member. This module also owns the overview (overview.h), which uses the same
+ * connections and configuration. */
 #include "etcd/etcd.h"
 #include "http/http.h"
 #include "loop/loop.h"
@@ -16,22 +16,23 @@ struct control_store;
 struct control_store_spec {
     struct loop *loop;
     struct etcd *etcd;
-    struct cluster *cluster;     /* own writes are told to it */
-    struct http *http;           /* candidates are asked through it */
-    const struct http_tls *tls;  /* for their REST; may be NULL */
-    const struct config *config; /* new settings are checked against it; see …_set_config */
+    struct cluster *cluster;     /* the cache that successful writes update */
+    struct http *http;           /* used to query the candidates */
+    const struct http_tls *tls;  /* for the candidates' REST APIs; may be NULL */
+    const struct config *config; /* used to validate new settings; replaced on reload */
     api_state_fn *state;
     void *state_arg;
-    loop_fn *changed; /* something was written: a cycle is due */
-    /* The slot that this primary made for a member goes at once; false: there is none. NULL: never. */
+    loop_fn *changed; /* requests a cycle after a write */
+    /* Drops the slot that this primary created for a member, and returns false if there is none.
+     * May be NULL. */
     bool (*drop_slot)(void *arg, const char *member);
-    void *arg; /* of both */
+    void *arg; /* passed to `changed` and `drop_slot` */
 };
 
 struct control_store *control_store_new(const struct control_store_spec *spec);
-/* Before the server, the etcd client and http are freed. */
-struct control_store *control_store_free(struct control_store *store);
-void control_store_install(struct control_store *store, struct api_control *control);
-/* After a reload of the configuration. Borrowed. */
-void control_store_set_config(struct control_store *store, const struct config *config,
+/* Call it before freeing the server, the etcd client and the HTTP client. */
+struct control_store *control_store_free(struct control_store *control_dcs);
+void control_store_install(struct control_store *control_dcs, struct api_control *control);
+/* Called after a configuration reload. The arguments are borrowed. */
+void control_store_set_config(struct control_store *control_dcs, const struct config *config,
                               const struct http_tls *tls);

@@ -1,5 +1,5 @@
-/* Switchover and failover (patroni-compat 2.5): ask the candidates, write /failover, watch what comes
- * of it. The key alone is the order: a third party may write it as well (part 3.5). */
+/* Switchover and failover: queries the candidates, writes /failover, and waits for the outcome. As
+ * in Patroni, the key alone triggers the action, so other tools may write it directly. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,18 +18,18 @@ static const char *action_of(const struct store_op *op)
     return op->failover ? "failover" : "switchover";
 }
 
-/* "Switchover", "Failover" */
-static const char *title_of(const struct store_op *op)
+/* The action's name, capitalized for the start of a message. */
+static const char *action_title(const struct store_op *op)
 {
     return op->failover ? "Failover" : "Switchover";
 }
 
-static const struct api_state *state_of(const struct store_op *op)
+static const struct api_state *get_api_state(const struct store_op *op)
 {
     return op->store->spec.state(op->store->spec.state_arg);
 }
 
-/* ---- what becomes of it ----------------------------------------------------------------------- */
+/* ---- waiting for the outcome ---- */
 
 static void end_with_success(struct store_op *op, const char *leader)
 {
@@ -41,11 +41,11 @@ static void end_with_success(struct store_op *op, const char *leader)
                       op->failover ? "Failed" : "Switched", leader, op->candidate);
 }
 
-/* The key is gone and the old leader still leads: that is no success, but only after a second, since
- * what we see may lag behind what happened. */
-static bool looks_failed(struct store_op *op, const struct store_view *store, struct mono now)
+/* The request has failed if /failover is gone and the old leader still leads. That must hold for a
+ * second, because this member's view may lag. */
+static bool looks_failed(struct store_op *op, const struct store_view *dcs, struct mono now)
 {
-    if (store->failover.exists || !store->leader_exists) {
+    if (dcs->failover.exists || !dcs->leader_exists) {
         op->failed_at = MONO_NEVER;
         return false;
     }
@@ -64,7 +64,7 @@ static bool is_promoting(const struct api_state *state)
 }
 
 /* The lease of a leader whose processes cannot be killed has to expire first (G1). */
-static void allow_for_stall(struct store_op *op, const struct view *view, struct mono now)
+static void extend_wait_for_stall(struct store_op *op, const struct view *view, struct mono now)
 {
     const struct peer *leader = view_peer(view, op->old_leader);
     if (op->leader_stalled || !(leader != NULL ? leader->member.stalled : stall_of_leader(view)))
@@ -76,33 +76,33 @@ static void allow_for_stall(struct store_op *op, const struct view *view, struct
 static void on_poll(void *arg)
 {
     struct store_op *op = arg;
-    const struct api_state *state = state_of(op);
+    const struct api_state *state = get_api_state(op);
     struct mono now = loop_now(op->store->spec.loop);
     if (state->view != NULL) {
-        const struct store_view *store = &state->view->store;
-        bool moved = store->leader_exists && strcmp(store->leader, op->old_leader) != 0;
+        const struct store_view *dcs = &state->view->store;
+        bool moved = dcs->leader_exists && strcmp(dcs->leader, op->old_leader) != 0;
         /* The checkpoint before a handover can take minutes; its steps have their own deadlines. */
         if (text_equal(state->running, action_name(ACT_HANDOVER)))
             op->until = mono_max(op->until, mono_add(now, state->view->policy.ttl_ms));
-        allow_for_stall(op, state->view, now);
+        extend_wait_for_stall(op, state->view, now);
         if (moved && (!is_promoting(state) || !mono_before(now, op->until))) {
-            end_with_success(op, store->leader);
+            end_with_success(op, dcs->leader);
             return;
         }
-        if (!moved && looks_failed(op, store, now)) {
-            store_op_endf(op, 503, "%s failed", title_of(op));
+        if (!moved && looks_failed(op, dcs, now)) {
+            store_op_endf(op, 503, "%s failed", action_title(op));
             return;
         }
     }
     if (!mono_before(now, op->until)) {
-        store_op_endf(op, 503, "%s status unknown", title_of(op));
+        store_op_endf(op, 503, "%s status unknown", action_title(op));
         return;
     }
     source_arm_in(op->timer, POLL_MS);
 }
 
-/* 2 × max(10 s, loop_wait), as Patroni waits. */
-static int64_t patience_ms(const struct api_state *state)
+/* Waits as long as Patroni does: 2 × max(10 s, loop_wait). */
+static int64_t outcome_timeout_ms(const struct api_state *state)
 {
     auto_json json_t *config = NULL;
     const char *text = state->store.config;
@@ -138,17 +138,17 @@ static void on_written(void *arg, const struct etcd_write_result *result)
     auto_free char *value = failover_value(op);
     store_op_wrote(op, KEY_FAILOVER, value, result->outcome.header.revision);
     if (op->schedule[0] != '\0') {
-        store_op_endf(op, 202, "%s scheduled", title_of(op));
+        store_op_endf(op, 202, "%s scheduled", action_title(op));
         return;
     }
-    op->until = mono_add(loop_now(op->store->spec.loop), patience_ms(state_of(op)));
+    op->until = mono_add(loop_now(op->store->spec.loop), outcome_timeout_ms(get_api_state(op)));
     op->timer = loop_timer(op->store->spec.loop, on_poll, op);
     source_arm_in(op->timer, POLL_MS);
 }
 
-static void write_key(struct store_op *op)
+static void write_failover_key(struct store_op *op)
 {
-    const struct api_state *state = state_of(op);
+    const struct api_state *state = get_api_state(op);
     if (state->view != NULL && state->view->store.leader_exists)
         text_copy(op->old_leader, sizeof(op->old_leader), state->view->store.leader);
     auto_free char *key = store_op_key(op, KEY_FAILOVER);
@@ -160,7 +160,7 @@ static void write_key(struct store_op *op)
 
 /* ---- asking the candidates -------------------------------------------------------------------- */
 
-/* Reachable, running, and nothing forbids its promotion. */
+/* True if the candidate is reachable and running, and nothing forbids its promotion. */
 static bool can_be_promoted(const struct http_result *result)
 {
     struct tags tags;
@@ -184,15 +184,15 @@ static void on_candidate(void *arg, const struct http_result *result)
     op->n_answered++;
     if (!op->good && can_be_promoted(result)) {
         op->good = true;
-        write_key(op);
+        write_failover_key(op);
     } else if (!op->good && op->n_answered == op->n_asked) {
         store_op_endf(op, 412, "%s is not possible: no good candidates have been found",
                       action_of(op));
     }
 }
 
-/* Whom patroni-compat 2.5 asks: the named one; else in synchronous mode who is in /sync; else all but
- * the leader. */
+/* As in Patroni, the candidates are the named member; or else, in synchronous mode, the standbys in
+ * /sync; or else all members but the leader. */
 static bool is_candidate(const struct store_op *op, const struct api_state *state, const char *name)
 {
     if (op->candidate[0] != '\0')
@@ -203,7 +203,7 @@ static bool is_candidate(const struct store_op *op, const struct api_state *stat
     return !sync_in_force(sync) || names_has(&sync->standbys, name);
 }
 
-static void ask(struct store_op *op, const char *url)
+static void query_candidate(struct store_op *op, const char *url)
 {
     struct http_request request = { .url = url,
                                     .timeout_ms = PEER_TIMEOUT_MS,
@@ -211,9 +211,9 @@ static void ask(struct store_op *op, const char *url)
     op->asked[op->n_asked++] = http_start(op->store->spec.http, &request, on_candidate, op);
 }
 
-static void ask_candidates(struct store_op *op)
+static void query_candidates(struct store_op *op)
 {
-    const struct api_state *state = state_of(op);
+    const struct api_state *state = get_api_state(op);
     for (size_t i = 0; i < state->store.n_members && op->n_asked < LIMIT_MEMBERS; i++) {
         const struct api_key *key = &state->store.members[i];
         auto_json json_t *member = NULL;
@@ -222,18 +222,18 @@ static void ask_candidates(struct store_op *op)
             continue;
         const char *url = json_string_value(json_object_get(member, "api_url"));
         if (url != NULL)
-            ask(op, url);
+            query_candidate(op, url);
     }
 }
 
-void control_switchover(void *arg, const struct api_order *order, struct api_pending *pending)
+void control_switchover(void *arg, const struct api_order *request, struct api_pending *pending)
 {
-    struct store_op *op = store_op_new(arg, order, pending);
+    struct store_op *op = store_op_new(arg, request, pending);
     if (op->schedule[0] != '\0') {
-        write_key(op);
+        write_failover_key(op);
         return;
     }
-    ask_candidates(op);
+    query_candidates(op);
     if (op->n_asked == 0)
         store_op_endf(op, 412, "%s is not possible: no good candidates have been found",
                       action_of(op));
@@ -256,10 +256,10 @@ static void on_cleared(void *arg, const struct etcd_txn_result *result)
     store_op_end(op, 200, "scheduled switchover deleted");
 }
 
-void control_switchover_forget(void *arg, const struct api_order *order,
+void control_switchover_forget(void *arg, const struct api_order *request,
                                struct api_pending *pending)
 {
-    struct store_op *op = store_op_new(arg, order, pending);
+    struct store_op *op = store_op_new(arg, request, pending);
     struct cluster_key key;
     struct failover failover = { 0 };
     if (!cluster_get(op->store->spec.cluster, KEY_FAILOVER, &key) ||

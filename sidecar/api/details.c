@@ -115,7 +115,7 @@ static void add_storage(json_t *details, const struct details_input *input)
         json_object_set_new(details, "backup", backup_summary(input->state));
 }
 
-/* What is known only after the cluster's keys have been read from etcd. */
+/* Adds the details that are known only after the cluster's keys have been read from etcd. */
 static void add_cluster(json_t *details, const struct details_input *input)
 {
     const struct view *view = input->state->view;

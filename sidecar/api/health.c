@@ -1,4 +1,4 @@
-/* Health checks (patroni-compat 2.2): the first row whose text is in the path, in this order. */
+/* Patroni's health checks. The first row of `checks` that matches the path applies. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -7,17 +7,17 @@
 #include "sidecar/core/stall.h"
 #include "json/json.h"
 
-/* What the rows ask for, found once. */
+/* The conditions that the checks test, computed once for each request. */
 struct facts {
     bool holds_lock;
-    bool serves;   /* and PostgreSQL is not stalled */
-    bool writable; /* and PostgreSQL is running as a primary */
+    bool serves;   /* holds the leader key, and PostgreSQL is not stalled */
+    bool writable; /* PostgreSQL is running as a primary */
     bool standby_leader;
     bool running;
-    bool standby_ok; /* "R": a replica that runs and may serve */
+    bool standby_ok; /* a running replica that may serve reads */
     bool sync;
     bool quorum;
-    bool fresh; /* the view of the store is not older than ttl */
+    bool dcs_current; /* the view of etcd is not older than ttl */
 };
 
 typedef bool check_fn(const struct facts *facts);
@@ -54,33 +54,33 @@ static bool is_running(const struct facts *facts)
 
 static bool is_sync(const struct facts *facts)
 {
-    return facts->fresh && facts->sync && facts->standby_ok;
+    return facts->dcs_current && facts->sync && facts->standby_ok;
 }
 
 static bool is_async(const struct facts *facts)
 {
-    return facts->fresh && !facts->sync && !facts->quorum && facts->standby_ok;
+    return facts->dcs_current && !facts->sync && !facts->quorum && facts->standby_ok;
 }
 
 static bool is_readable_sync(const struct facts *facts)
 {
-    return facts->fresh && (facts->serves || (facts->sync && facts->standby_ok));
+    return facts->dcs_current && (facts->serves || (facts->sync && facts->standby_ok));
 }
 
 static bool is_quorum(const struct facts *facts)
 {
-    return facts->fresh && facts->quorum && facts->standby_ok;
+    return facts->dcs_current && facts->quorum && facts->standby_ok;
 }
 
 static bool is_readable_quorum(const struct facts *facts)
 {
-    return (facts->fresh && facts->serves) || is_quorum(facts);
+    return (facts->dcs_current && facts->serves) || is_quorum(facts);
 }
 
 enum match {
     CONTAINS,
     EXACTLY,
-    PLAIN /* contains it, and neither "sync" nor "quorum" */
+    PLAIN /* the path contains the text, but neither "sync" nor "quorum" */
 };
 
 static const struct {
@@ -139,22 +139,22 @@ bool health_parse_size(const char *text, int64_t *ret_bytes)
     return false;
 }
 
-/* Our own positions are up to a second old: against the newest optime a standby that keeps up would lag
- * whenever much is written. */
-static lsn_t known_end(const struct api_state *state)
+/* The primary's WAL position to measure lag against. The local positions are up to a second old, so
+ * against the newest optime even a standby that keeps up would seem to lag under heavy writes. */
+static lsn_t primary_wal_end(const struct api_state *state)
 {
     lsn_t latest = state->postgres.latest_end;
     return state->store.settled_optime > latest ? state->store.settled_optime : latest;
 }
 
-/* Unparsable means no limit. */
-static bool lags(const struct api_state *state, const struct request *request)
+/* True if the lag exceeds the `lag` parameter. An unparsable value means no limit. */
+static bool exceeds_lag_limit(const struct api_state *state, const struct request *request)
 {
     const char *text = request_arg(request, "lag");
     int64_t limit;
     if (text == NULL || !health_parse_size(text, &limit))
         return false;
-    return known_end(state) > state->postgres.replayed + (lsn_t)limit;
+    return primary_wal_end(state) > state->postgres.replayed + (lsn_t)limit;
 }
 
 static const char *replication_state(const struct api_state *state)
@@ -175,12 +175,13 @@ static bool is_standby_ok(const struct api_state *state, const struct request *r
 {
     const struct view *view = state->view;
     return running && view != NULL && !view->tags.noloadbalance && !replay_is_broken(view) &&
-           state->postgres.role == MEMBER_ROLE_REPLICA && !lags(state, request) &&
+           state->postgres.role == MEMBER_ROLE_REPLICA && !exceeds_lag_limit(state, request) &&
            !state_differs(state, request);
 }
 
-/* The tag as a query gives it: a string without its quotes, everything else in lower case. */
-static bool tag_is(const char *json, const char *wanted)
+/* Compares a tag's JSON value with a query parameter: a string without its quotes, any other value
+ * as JSON text. */
+static bool tag_value_matches(const char *json, const char *wanted)
 {
     auto_json json_t *value = NULL;
     if (json_parse(json, strlen(json), "tag", &value, NULL) == ERR_OK && json_is_string(value))
@@ -195,7 +196,7 @@ static bool has_tag(const struct api_state *state, const char *name, const char 
     const struct tags *tags = &state->view->tags;
     for (size_t i = 0; i < tags->n; i++)
         if (strcmp(tags->all[i].name, name) == 0)
-            return tag_is(tags->all[i].value, wanted);
+            return tag_value_matches(tags->all[i].value, wanted);
     return false;
 }
 
@@ -211,7 +212,7 @@ static bool tags_match(const struct api_state *state, const struct request *requ
     return true;
 }
 
-static bool store_is_fresh(const struct api_state *state, struct mono now)
+static bool dcs_view_is_current(const struct api_state *state, struct mono now)
 {
     const struct view *view = state->view;
     if (view == NULL || !view->store.loaded)
@@ -242,7 +243,7 @@ int health_status(const struct api_state *state, const struct request *request)
         .standby_ok = is_standby_ok(state, request, running),
         .sync = api_is_sync_standby(state),
         .quorum = api_is_quorum_standby(state),
-        .fresh = store_is_fresh(state, request->now),
+        .dcs_current = dcs_view_is_current(state, request->now),
     };
     for (size_t i = 0; i < sizeof(checks) / sizeof(checks[0]); i++) {
         if (!path_matches(request->path, checks[i].match, checks[i].text))
@@ -262,7 +263,7 @@ struct reply api_health(const struct api_state *state, const struct request *req
     return reply_json(status, body);
 }
 
-/* Design part 8: tells of the loop, not of the cycle: who answers, lives. */
+/* Liveness depends only on the event loop, not on the cycle: any response means alive. */
 struct reply api_liveness(const struct api_state *state, const struct request *request)
 {
     (void)state;
@@ -276,7 +277,7 @@ static bool replica_is_ready(const struct api_state *state, const struct request
     if (!is_up(state) || view == NULL || !replay_streams(view) ||
         view->memory.replay.stall != REPLAY_STALL_NONE)
         return false;
-    if (!store_is_fresh(state, request->now) && state->postgres.latest_end == LSN_NONE)
+    if (!dcs_view_is_current(state, request->now) && state->postgres.latest_end == LSN_NONE)
         return state->failsafe_active;
     int64_t limit = view->policy.max_lag_on_failover;
     const char *text = request_arg(request, "lag");
@@ -285,10 +286,11 @@ static bool replica_is_ready(const struct api_state *state, const struct request
     const char *mode = request_arg(request, "mode");
     bool write = mode != NULL && strcmp(mode, "write") == 0;
     lsn_t position = write ? state->postgres.received : state->postgres.replayed;
-    return known_end(state) <= position + (lsn_t)limit;
+    return primary_wal_end(state) <= position + (lsn_t)limit;
 }
 
-/* Design part 8: Patroni's condition and, where the pod has a voter, that it is one. */
+/* Patroni's readiness condition. A pod with a managed etcd member also needs that member to
+ * vote. */
 struct reply api_readiness(const struct api_state *state, const struct request *request)
 {
     if (state->etcd.managed && !state->etcd.voter)

@@ -1,5 +1,5 @@
-/* GET /metrics (patroni-compat 2.6), and our own under pgvigil_. Prometheus' text form, without
- * times. */
+/* GET /metrics in the Prometheus text format, without timestamps: Patroni's metrics, and pgvigil's
+ * own under the prefix pgvigil_. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -25,26 +25,26 @@ static void add_escaped(struct text *text, const char *value)
     }
 }
 
-static void head(struct metrics *to, const char *name, const char *type, const char *help)
+static void add_header(struct metrics *to, const char *name, const char *type, const char *help)
 {
     text_addf(&to->text, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
 }
 
-static void number(struct metrics *to, const char *name, const char *type, const char *help,
-                   uint64_t value)
+static void add_sample(struct metrics *to, const char *name, const char *type, const char *help,
+                       uint64_t value)
 {
-    head(to, name, type, help);
+    add_header(to, name, type, help);
     text_addf(&to->text, "%s{%s} %" PRIu64 "\n", name, to->labels, value);
 }
 
-static void gauge(struct metrics *to, const char *name, const char *help, uint64_t value)
+static void add_gauge(struct metrics *to, const char *name, const char *help, uint64_t value)
 {
-    number(to, name, "gauge", help, value);
+    add_sample(to, name, "gauge", help, value);
 }
 
-static void seconds(struct metrics *to, const char *name, const char *help, int64_t us)
+static void add_seconds(struct metrics *to, const char *name, const char *help, int64_t us)
 {
-    head(to, name, "gauge", help);
+    add_header(to, name, "gauge", help);
     if (us == 0)
         text_addf(&to->text, "%s{%s} 0\n", name, to->labels);
     else
@@ -52,8 +52,8 @@ static void seconds(struct metrics *to, const char *name, const char *help, int6
                   us % 1000000);
 }
 
-/* What a server that does not answer has told before is no value of now. */
-static const struct api_postgres *told(const struct api_state *state)
+/* Returns zeros if the server does not respond, so that stale values are not reported. */
+static const struct api_postgres *current_postgres_facts(const struct api_state *state)
 {
     static const struct api_postgres nothing;
     return state->postgres.queryable ? &state->postgres : &nothing;
@@ -61,69 +61,72 @@ static const struct api_postgres *told(const struct api_state *state)
 
 static void add_roles(struct metrics *to, const struct api_state *state)
 {
-    const struct api_postgres *pg = told(state);
+    const struct api_postgres *pg = current_postgres_facts(state);
     bool primary = state->postgres.role == MEMBER_ROLE_PRIMARY;
     bool replica = state->postgres.role == MEMBER_ROLE_REPLICA;
     bool standby_leader = state->postgres.role == MEMBER_ROLE_STANDBY_LEADER;
     bool recovers = replica || standby_leader;
-    gauge(to, "patroni_primary", "Value is 1 if this node is the leader, 0 otherwise.", primary);
-    number(to, "patroni_xlog_location", "counter",
-           "Current location of the Postgres transaction log, 0 if this node is not the leader.",
-           primary ? pg->flushed : 0);
-    gauge(to, "patroni_standby_leader",
-          "Value is 1 if this node is the standby_leader, 0 otherwise.", standby_leader);
-    gauge(to, "patroni_replica", "Value is 1 if this node is a replica, 0 otherwise.", replica);
-    gauge(to, "patroni_sync_standby", "Value is 1 if this node is a sync standby, 0 otherwise.",
-          replica && api_is_sync_standby(state));
-    gauge(to, "patroni_quorum_standby", "Value is 1 if this node is a quorum standby, 0 otherwise.",
-          replica && api_is_quorum_standby(state));
-    number(to, "patroni_xlog_received_location", "counter",
-           "Current location of the received Postgres transaction log, 0 if this node is not a "
-           "replica.",
-           recovers ? pg->received : 0);
-    number(to, "patroni_xlog_replayed_location", "counter",
-           "Current location of the replayed Postgres transaction log, 0 if this node is not a "
-           "replica.",
-           recovers ? pg->replayed : 0);
-    seconds(to, "patroni_xlog_replayed_timestamp",
-            "Current timestamp of the replayed Postgres transaction log, 0 if null.",
-            recovers ? pg->replayed_timestamp_us : 0);
-    gauge(to, "patroni_xlog_paused", "Value is 1 if the Postgres xlog is paused, 0 otherwise.",
-          recovers && pg->replay_paused);
+    add_gauge(to, "patroni_primary", "Value is 1 if this node is the leader, 0 otherwise.",
+              primary);
+    add_sample(
+        to, "patroni_xlog_location", "counter",
+        "Current location of the Postgres transaction log, 0 if this node is not the leader.",
+        primary ? pg->flushed : 0);
+    add_gauge(to, "patroni_standby_leader",
+              "Value is 1 if this node is the standby_leader, 0 otherwise.", standby_leader);
+    add_gauge(to, "patroni_replica", "Value is 1 if this node is a replica, 0 otherwise.", replica);
+    add_gauge(to, "patroni_sync_standby", "Value is 1 if this node is a sync standby, 0 otherwise.",
+              replica && api_is_sync_standby(state));
+    add_gauge(to, "patroni_quorum_standby",
+              "Value is 1 if this node is a quorum standby, 0 otherwise.",
+              replica && api_is_quorum_standby(state));
+    add_sample(to, "patroni_xlog_received_location", "counter",
+               "Current location of the received Postgres transaction log, 0 if this node is not a "
+               "replica.",
+               recovers ? pg->received : 0);
+    add_sample(to, "patroni_xlog_replayed_location", "counter",
+               "Current location of the replayed Postgres transaction log, 0 if this node is not a "
+               "replica.",
+               recovers ? pg->replayed : 0);
+    add_seconds(to, "patroni_xlog_replayed_timestamp",
+                "Current timestamp of the replayed Postgres transaction log, 0 if null.",
+                recovers ? pg->replayed_timestamp_us : 0);
+    add_gauge(to, "patroni_xlog_paused", "Value is 1 if the Postgres xlog is paused, 0 otherwise.",
+              recovers && pg->replay_paused);
 }
 
 static void add_server(struct metrics *to, const struct api_state *state)
 {
-    const struct api_postgres *pg = told(state);
+    const struct api_postgres *pg = current_postgres_facts(state);
     bool streaming = state->view != NULL && state->view->pg.streaming;
     if (pg->server_version != 0) {
-        gauge(to, "patroni_postgres_streaming", "Value is 1 if Postgres is streaming, 0 otherwise.",
-              streaming);
-        gauge(to, "patroni_postgres_in_archive_recovery",
-              "Value is 1 if Postgres is replicating from archive, 0 otherwise.",
-              !streaming && pg->archive_recovery);
+        add_gauge(to, "patroni_postgres_streaming",
+                  "Value is 1 if Postgres is streaming, 0 otherwise.", streaming);
+        add_gauge(to, "patroni_postgres_in_archive_recovery",
+                  "Value is 1 if Postgres is replicating from archive, 0 otherwise.",
+                  !streaming && pg->archive_recovery);
     }
-    gauge(to, "patroni_postgres_server_version", "Version of Postgres (if running), 0 otherwise.",
-          (uint64_t)pg->server_version);
+    add_gauge(to, "patroni_postgres_server_version",
+              "Version of Postgres (if running), 0 otherwise.", (uint64_t)pg->server_version);
 }
 
 static void add_cluster(struct metrics *to, const struct api_state *state)
 {
     const struct view *view = state->view;
-    gauge(to, "patroni_cluster_unlocked", "Value is 1 if the cluster is unlocked, 0 if locked.",
-          api_cluster_unlocked(state));
-    gauge(to, "patroni_failsafe_mode_is_active",
-          "Value is 1 if failsafe mode is active, 0 if inactive.", state->failsafe_active);
-    gauge(to, "patroni_postgres_timeline",
-          "Postgres timeline of this node (if running), 0 otherwise.",
-          view != NULL && state->postgres.queryable ? view->pg.timeline.tli : 0);
-    gauge(to, "patroni_dcs_last_seen",
-          "Epoch timestamp when DCS was last contacted successfully by Patroni.",
-          (uint64_t)(state->store.last_seen_us / 1000000));
-    gauge(to, "patroni_pending_restart", "Value is 1 if the node needs a restart, 0 otherwise.",
-          state->pending_restart);
-    gauge(to, "patroni_is_paused", "Value is 1 if auto failover is disabled, 0 otherwise.",
-          api_paused(state));
+    add_gauge(to, "patroni_cluster_unlocked", "Value is 1 if the cluster is unlocked, 0 if locked.",
+              api_cluster_unlocked(state));
+    add_gauge(to, "patroni_failsafe_mode_is_active",
+              "Value is 1 if failsafe mode is active, 0 if inactive.", state->failsafe_active);
+    add_gauge(to, "patroni_postgres_timeline",
+              "Postgres timeline of this node (if running), 0 otherwise.",
+              view != NULL && state->postgres.queryable ? view->pg.timeline.tli : 0);
+    add_gauge(to, "patroni_dcs_last_seen",
+              "Epoch timestamp when DCS was last contacted successfully by Patroni.",
+              (uint64_t)(state->store.last_seen_us / 1000000));
+    add_gauge(to, "patroni_pending_restart", "Value is 1 if the node needs a restart, 0 otherwise.",
+              state->pending_restart);
+    add_gauge(to, "patroni_is_paused", "Value is 1 if auto failover is disabled, 0 otherwise.",
+              api_paused(state));
 }
 
 static void add_lower(struct text *text, const char *name)
@@ -132,17 +135,17 @@ static void add_lower(struct text *text, const char *name)
         text_addf(text, "%c", *name >= 'A' && *name <= 'Z' ? *name - 'A' + 'a' : *name);
 }
 
-/* The names of Patroni's states in lower case, not their texts. */
+/* The help text lists the enum names of Patroni's states in lower case, not their display names. */
 static void add_state(struct metrics *to, const struct api_state *state)
 {
-#define STATE_WORD(name, text) [MEMBER_##name] = #name,
-    static const char *const words[] = { MEMBER_STATES(STATE_WORD) };
-#undef STATE_WORD
+#define STATE_NAME(name, text) [MEMBER_##name] = #name,
+    static const char *const names[] = { MEMBER_STATES(STATE_NAME) };
+#undef STATE_NAME
     text_add(&to->text, "# HELP patroni_postgres_state Numeric representation of Postgres state.\n"
                         "# Values: ");
     for (int i = 0; i < MEMBER_STATE_UNKNOWN; i++) {
         text_addf(&to->text, "%s%d=", i > 0 ? ", " : "", i);
-        add_lower(&to->text, words[i]);
+        add_lower(&to->text, names[i]);
     }
     enum member_state now = api_postgres_state(state);
     int value = now == MEMBER_STATE_UNKNOWN ? -1 : (int)now;
@@ -152,12 +155,12 @@ static void add_state(struct metrics *to, const struct api_state *state)
 
 static void add_patroni(struct metrics *to, const struct api_state *state)
 {
-    head(to, "patroni_version", "gauge", "Patroni semver without periods.");
+    add_header(to, "patroni_version", "gauge", "Patroni semver without periods.");
     text_addf(&to->text, "patroni_version{%s} 040104\n", to->labels);
-    gauge(to, "patroni_postgres_running", "Value is 1 if Postgres is running, 0 otherwise.",
-          api_postgres_state(state) == MEMBER_RUNNING);
-    seconds(to, "patroni_postmaster_start_time", "Epoch seconds since Postgres started.",
-            told(state)->postmaster_start_us);
+    add_gauge(to, "patroni_postgres_running", "Value is 1 if Postgres is running, 0 otherwise.",
+              api_postgres_state(state) == MEMBER_RUNNING);
+    add_seconds(to, "patroni_postmaster_start_time", "Epoch seconds since Postgres started.",
+                current_postgres_facts(state)->postmaster_start_us);
     add_roles(to, state);
     add_server(to, state);
     add_cluster(to, state);
@@ -166,7 +169,7 @@ static void add_patroni(struct metrics *to, const struct api_state *state)
 
 static void add_rules(struct metrics *to, const struct api_state *state)
 {
-    head(to, "pgvigil_rule_total", "counter", "Number of decisions made by each rule.");
+    add_header(to, "pgvigil_rule_total", "counter", "Number of decisions made by each rule.");
     for (size_t i = 0; i < state->n_rules; i++) {
         const char *rule = decide_rule_name(i);
         if (rule == NULL)
@@ -176,8 +179,8 @@ static void add_rules(struct metrics *to, const struct api_state *state)
     }
 }
 
-static void labelled(struct metrics *to, const char *name, const char *label, const char *text,
-                     uint64_t value)
+static void add_labelled_sample(struct metrics *to, const char *name, const char *label,
+                                const char *text, uint64_t value)
 {
     text_addf(&to->text, "%s{%s,%s=\"", name, to->labels, label);
     add_escaped(&to->text, text);
@@ -186,12 +189,13 @@ static void labelled(struct metrics *to, const char *name, const char *label, co
 
 static void add_alarms(struct metrics *to, const struct alarms *alarms)
 {
-    gauge(to, "pgvigil_alarm", "Value is 1 if any alarm is active on this member, 0 otherwise.",
-          alarm_first(alarms) != NULL);
-    head(to, "pgvigil_alarm_active", "gauge",
-         "Value is 1 if the alarm is active, 0 otherwise. GET /patroni has its message.");
+    add_gauge(to, "pgvigil_alarm", "Value is 1 if any alarm is active on this member, 0 otherwise.",
+              alarm_first(alarms) != NULL);
+    add_header(to, "pgvigil_alarm_active", "gauge",
+               "Value is 1 if the alarm is active, 0 otherwise. GET /patroni has its message.");
     for (enum alarm_code code = 0; code < ALARM_MAX; code++)
-        labelled(to, "pgvigil_alarm_active", "code", alarm_name(code), alarm_active(alarms, code));
+        add_labelled_sample(to, "pgvigil_alarm_active", "code", alarm_name(code),
+                            alarm_active(alarms, code));
 }
 
 static void add_storage(struct metrics *to, const struct storage_usage *usage)
@@ -205,23 +209,24 @@ static void add_storage(struct metrics *to, const struct storage_usage *usage)
         { "pgvigil_disk_size_bytes", "Size of the volume.", usage->data.size, usage->wal.size },
     };
     for (size_t i = 0; i < 2 && usage->data.size != 0; i++) {
-        head(to, rows[i].name, "gauge", rows[i].help);
-        labelled(to, rows[i].name, "volume", "data", rows[i].data);
+        add_header(to, rows[i].name, "gauge", rows[i].help);
+        add_labelled_sample(to, rows[i].name, "volume", "data", rows[i].data);
         if (usage->wal.size != 0)
-            labelled(to, rows[i].name, "volume", "wal", rows[i].wal);
+            add_labelled_sample(to, rows[i].name, "volume", "wal", rows[i].wal);
     }
     if (usage->n_slots > 0)
-        head(to, "pgvigil_slot_retained_bytes", "gauge", "WAL retained by the replication slot.");
+        add_header(to, "pgvigil_slot_retained_bytes", "gauge",
+                   "WAL retained by the replication slot.");
     for (size_t i = 0; i < usage->n_slots; i++)
-        labelled(to, "pgvigil_slot_retained_bytes", "slot", usage->slots[i].name,
-                 usage->slots[i].retained);
-    gauge(to, "pgvigil_archive_pending_files", "WAL files that this member has yet to archive.",
-          usage->archive_pending);
-    gauge(to, "pgvigil_archive_lag_seconds",
-          "For how long the oldest complete WAL file has waited to be archived.",
-          usage->archive_lag_s);
-    gauge(to, "pgvigil_old_data_directories",
-          "Data directories that an automatic reclone has moved aside.", usage->set_aside);
+        add_labelled_sample(to, "pgvigil_slot_retained_bytes", "slot", usage->slots[i].name,
+                            usage->slots[i].retained);
+    add_gauge(to, "pgvigil_archive_pending_files", "WAL files that this member has yet to archive.",
+              usage->archive_pending);
+    add_gauge(to, "pgvigil_archive_lag_seconds",
+              "For how long the oldest complete WAL file has waited to be archived.",
+              usage->archive_lag_s);
+    add_gauge(to, "pgvigil_old_data_directories",
+              "Data directories that an automatic reclone has moved aside.", usage->set_aside);
 }
 
 static void add_backups(struct metrics *to, const struct api_state *state)
@@ -229,44 +234,45 @@ static void add_backups(struct metrics *to, const struct api_state *state)
     struct backup_gauge gauges[BACKUP_GAUGES_MAX];
     size_t n = backup_gauges(state, gauges);
     for (size_t i = 0; i < n; i++)
-        gauge(to, gauges[i].name, gauges[i].help, gauges[i].value);
+        add_gauge(to, gauges[i].name, gauges[i].help, gauges[i].value);
 }
 
-static void add_ours(struct metrics *to, const struct api_state *state, struct mono now)
+static void add_pgvigil(struct metrics *to, const struct api_state *state, struct mono now)
 {
     const struct view *view = state->view;
     int64_t left =
         state->lease != NULL && state->lease->owns_key ? lease_left_ms(state->lease, now) : 0;
-    head(to, "pgvigil_lease_left_seconds", "gauge",
-         "Time until the leader lease expires unless renewed, 0 if this member is not the leader.");
+    add_header(
+        to, "pgvigil_lease_left_seconds", "gauge",
+        "Time until the leader lease expires unless renewed, 0 if this member is not the leader.");
     text_addf(&to->text, "pgvigil_lease_left_seconds{%s} %" PRId64 ".%03" PRId64 "\n", to->labels,
               left / 1000, left % 1000);
-    gauge(
+    add_gauge(
         to, "pgvigil_one_copy",
         "Value is 1 while commits are acknowledged without a synchronous standby although synchronous mode is on.",
         api_one_copy(state, now));
-    gauge(to, "pgvigil_store_reachable", "Value is 1 if etcd is reachable, 0 otherwise.",
-          view != NULL && view->store.reachable);
-    gauge(to, "pgvigil_guard_connected", "Value is 1 if the guard is connected, 0 otherwise.",
-          view != NULL && view->guard.connected);
-    gauge(to, "pgvigil_sync_waiters", "Backends that wait for a synchronous standby.",
-          view != NULL ? view->pg.waiters : 0);
+    add_gauge(to, "pgvigil_store_reachable", "Value is 1 if etcd is reachable, 0 otherwise.",
+              view != NULL && view->store.reachable);
+    add_gauge(to, "pgvigil_guard_connected", "Value is 1 if the guard is connected, 0 otherwise.",
+              view != NULL && view->guard.connected);
+    add_gauge(to, "pgvigil_sync_waiters", "Backends that wait for a synchronous standby.",
+              view != NULL ? view->pg.waiters : 0);
     if (view != NULL && view->policy.pooler_pause_ms > 0)
-        gauge(to, "pgvigil_poolers", "Connection poolers registered with this member.",
-              view->poolers.registered);
+        add_gauge(to, "pgvigil_poolers", "Connection poolers registered with this member.",
+                  view->poolers.registered);
     if (state->etcd.managed)
-        gauge(to, "pgvigil_etcd_voter",
-              "Value is 1 if the local etcd member is a voting member, 0 otherwise.",
-              state->etcd.voter);
-    gauge(to, "pgvigil_etcd_trouble",
-          "Value is 1 if etcd requires manual intervention (see GET /patroni), 0 otherwise.",
-          state->etcd.trouble != NULL);
+        add_gauge(to, "pgvigil_etcd_voter",
+                  "Value is 1 if the local etcd member is a voting member, 0 otherwise.",
+                  state->etcd.voter);
+    add_gauge(to, "pgvigil_etcd_trouble",
+              "Value is 1 if etcd requires manual intervention (see GET /patroni), 0 otherwise.",
+              state->etcd.trouble != NULL);
     add_alarms(to, &state->alarms);
     if (!state->witness)
         add_storage(to, &state->storage);
     add_backups(to, state);
-    number(to, "pgvigil_log_lines_dropped_total", "counter",
-           "Log lines dropped because the log output was blocked.", state->log_lines_lost);
+    add_sample(to, "pgvigil_log_lines_dropped_total", "counter",
+               "Log lines dropped because the log output was blocked.", state->log_lines_lost);
     add_rules(to, state);
 }
 
@@ -282,6 +288,6 @@ struct reply api_metrics(const struct api_state *state, const struct request *re
     to.labels = text_str(&labels);
     if (!state->witness)
         add_patroni(&to, state);
-    add_ours(&to, state, request->now);
+    add_pgvigil(&to, state, request->now);
     return reply_take(200, REPLY_METRICS, &to.text);
 }

@@ -45,13 +45,13 @@ static json_t *own_status(const struct overview *overview, const struct api_stat
     });
 }
 
-static void answer_details(void *arg, const struct api_order *order, struct api_pending *pending)
+static void answer_details(void *arg, const struct api_order *request, struct api_pending *pending)
 {
     const struct overview *overview = arg;
     auto_json json_t *status =
         own_status(overview, overview->spec->state(overview->spec->state_arg));
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
-    (void)order;
+    (void)request;
     json_write_python(&body, status);
     api_pending_reply(pending, 200, text_str(&body));
 }
@@ -86,7 +86,7 @@ static void write_result(struct overview *overview)
     overview->result_at = clock_mono();
 }
 
-static void reply(const struct overview *overview, struct api_pending *pending)
+static void send_result(const struct overview *overview, struct api_pending *pending)
 {
     if (overview->result.overflow)
         api_pending_reply(pending, 502, "the members' replies are too large");
@@ -99,7 +99,7 @@ static void finish_round(struct overview *overview)
 {
     write_result(overview);
     while (overview->n_waiting > 0)
-        reply(overview, overview->waiting[--overview->n_waiting]);
+        send_result(overview, overview->waiting[--overview->n_waiting]);
 }
 
 static void on_member(void *arg, const struct http_result *result)
@@ -145,12 +145,12 @@ static void start_round(struct overview *overview)
         finish_round(overview);
 }
 
-static void answer_overview(void *arg, const struct api_order *order, struct api_pending *pending)
+static void answer_overview(void *arg, const struct api_order *request, struct api_pending *pending)
 {
     struct overview *overview = arg;
-    (void)order;
+    (void)request;
     if (overview->result.len > 0 && mono_diff(clock_mono(), overview->result_at) < REUSE_MS) {
-        reply(overview, pending);
+        send_result(overview, pending);
     } else if (overview->n_waiting == WAITING_MAX) {
         api_pending_reply(pending, 503, "too many requests are waiting; try again");
     } else {

@@ -14,7 +14,8 @@ __asm__(".pushsection .rodata\n"
         ".popsection");
 extern const char status_page[] __attribute__((visibility("hidden")));
 
-/* The hash by which a Content-Security-Policy allows the page's only element of this kind. */
+/* Appends the hash with which a Content-Security-Policy allows the page's only element of this
+ * kind. */
 static void add_hash(struct text *to, const char *open, const char *close)
 {
     const char *begin = strstr(status_page, open), *end = strstr(status_page, close);

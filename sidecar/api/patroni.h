@@ -1,4 +1,4 @@
 #pragma once
-/* What clients take for Patroni's version: dotted integers, at least 4.0 (patroni-compat, trap 9); in the
- * member key and in REST alike. */
+/* The Patroni version reported in the member key and the REST API. Clients require dotted integers
+ * and at least 4.0. */
 #define PATRONI_VERSION "4.1.4"

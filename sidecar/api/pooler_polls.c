@@ -12,7 +12,7 @@
 #include "cluster/pooler_json.h"
 #include "sidecar/core/poolers.h"
 
-/* An acknowledgement is sent beside the poll that is already open. */
+/* A pooler can have two polls open, because it acknowledges a pause with a second one. */
 enum { OPEN_MAX = 2 * LIMIT_POOLERS, REFUSED_MS = 15000 };
 
 struct open_poll {
@@ -23,7 +23,7 @@ struct open_poll {
 struct pooler_polls {
     struct pooler_polls_spec spec;
     struct pooler_roster roster;
-    char tag[LIMIT_NAME]; /* that all open polls have seen */
+    char tag[LIMIT_NAME]; /* digest of the report that all open polls have seen */
     size_t n_open;
     struct open_poll open[OPEN_MAX]; /* the oldest first */
     struct source *timer;
@@ -34,7 +34,7 @@ struct pooler_polls {
 /* --- the answer --- */
 
 /* Lets a pooler reach a recreated pod before DNS has its new address. */
-static const char *streams_from(const struct api_state *state, const char *member)
+static const char *streaming_address(const struct api_state *state, const char *member)
 {
     const struct walsender *known = view_walsender(state->view, member);
     for (size_t i = 0; known != NULL && known->only_one && i < state->postgres.n_walsenders; i++) {
@@ -55,7 +55,7 @@ static void add_members(const struct api_state *state, struct pooler_answer *ans
         (void)text_copy(member->name, sizeof(member->name), peer->member.name);
         (void)text_copy(member->api_url, sizeof(member->api_url), peer->member.api_url);
         (void)text_copy(member->address, sizeof(member->address),
-                        streams_from(state, peer->member.name));
+                        streaming_address(state, peer->member.name));
     }
 }
 
@@ -97,13 +97,13 @@ static void write_answer(const struct pooler_polls *polls, struct text *body,
 /* --- open polls --- */
 
 /* A reply can make the server read the connection's next request, which comes back here. */
-static void answer_open(struct pooler_polls *polls, const char *body, const char *tag)
+static void answer_due_polls(struct pooler_polls *polls, const char *body, const char *tag)
 {
     struct mono now = loop_now(polls->spec.loop);
     struct open_poll due[OPEN_MAX];
-    bool news = strcmp(tag, polls->tag) != 0;
+    bool changed = strcmp(tag, polls->tag) != 0;
     size_t n = 0;
-    while (n < polls->n_open && (news || !mono_before(now, polls->open[n].until)))
+    while (n < polls->n_open && (changed || !mono_before(now, polls->open[n].until)))
         n++;
     memcpy(due, polls->open, n * sizeof(due[0]));
     polls->n_open -= n;
@@ -122,7 +122,7 @@ void pooler_polls_update(struct pooler_polls *polls)
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     char tag[LIMIT_NAME];
     write_answer(polls, &body, tag);
-    answer_open(polls, text_str(&body), tag);
+    answer_due_polls(polls, text_str(&body), tag);
 }
 
 static void on_timer(void *arg)
@@ -142,7 +142,7 @@ static bool is_authorized(const struct config *config, const char *authorization
            CRYPTO_memcmp(authorization, expected, strlen(expected)) == 0;
 }
 
-static int refuse(struct pooler_polls *polls, const char *name)
+static int refuse_pooler(struct pooler_polls *polls, const char *name)
 {
     (void)text_copy(polls->refused, sizeof(polls->refused), name);
     polls->refused_until = mono_add(loop_now(polls->spec.loop), REFUSED_MS);
@@ -154,8 +154,8 @@ const char *pooler_polls_refused(const struct pooler_polls *polls)
     return mono_before(loop_now(polls->spec.loop), polls->refused_until) ? polls->refused : NULL;
 }
 
-/* The HTTP status. */
-static int admit(struct pooler_polls *polls, const struct api_pooler_poll *poll)
+/* Authenticates the pooler and registers or removes it. Returns the HTTP status. */
+static int admit_pooler(struct pooler_polls *polls, const struct api_pooler_poll *poll)
 {
     const struct run *run = &polls->spec.machine->run;
     size_t before = polls->roster.n;
@@ -167,7 +167,7 @@ static int admit(struct pooler_polls *polls, const struct api_pooler_poll *poll)
         poolers_remove(&polls->roster, poll->name);
     else if (!poolers_register(&polls->roster, poll->name, poll->paused,
                                loop_now(polls->spec.loop)))
-        return refuse(polls, poll->name);
+        return refuse_pooler(polls, poll->name);
     if (polls->roster.n != before)
         log_info("pooler: %s %s", poll->name, poll->leaving ? "left" : "registered");
     if (run->running && run_step(run)->kind == STEP_PAUSE_POOLERS)
@@ -175,15 +175,15 @@ static int admit(struct pooler_polls *polls, const struct api_pooler_poll *poll)
     return 200;
 }
 
-/* A refusal carries the report too. It is as public as /cluster, and with it a pooler follows the
- * primary while a new password has not reached everyone. */
-static void on_poll(void *arg, const struct api_order *order, struct api_pending *pending)
+/* A refusal carries the report too. It is as public as /cluster, and lets a pooler follow the
+ * primary while a new password has not reached every pod. */
+static void on_poll(void *arg, const struct api_order *request, struct api_pending *pending)
 {
     struct pooler_polls *polls = arg;
-    const struct api_pooler_poll *poll = &order->pooler;
+    const struct api_pooler_poll *poll = &request->pooler;
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     char tag[LIMIT_NAME];
-    int status = admit(polls, poll);
+    int status = admit_pooler(polls, poll);
     write_answer(polls, &body, tag);
     bool waits =
         status == 200 && poll->name != NULL && !poll->leaving && text_equal(poll->tag, tag);

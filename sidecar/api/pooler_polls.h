@@ -15,19 +15,19 @@ struct pooler_polls_spec {
     struct config *const *config; /* read at each use: a reload replaces it */
     api_state_fn *state;
     void (*describe)(void *arg, struct member *ret_self, bool *ret_login_ready);
-    loop_fn *changed; /* a running plan may be able to go on */
+    loop_fn *changed; /* requests a cycle, because the running plan may be able to continue */
     void *arg;
 };
 
 struct pooler_polls *pooler_polls_new(const struct pooler_polls_spec *spec,
                                       struct api_control *control);
-/* Before the server is freed. NULL is fine. */
+/* Call it before freeing the server. Accepts NULL. */
 void pooler_polls_free(struct pooler_polls *polls);
 
 struct poolers_view pooler_polls_observe(struct pooler_polls *polls, struct mono now);
-/* The name of a pooler that has recently found the roster full, or NULL. */
+/* The name of a pooler that was recently refused because the roster is full, or NULL. */
 const char *pooler_polls_refused(const struct pooler_polls *polls);
-/* After each cycle. */
+/* Answers the polls whose report has changed or that have timed out. Called after each cycle. */
 void pooler_polls_update(struct pooler_polls *polls);
 /* Logs the poolers that have not acknowledged the running plan's pause. */
 void pooler_polls_log_late(const struct pooler_polls *polls);

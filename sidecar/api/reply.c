@@ -1,4 +1,4 @@
-/* Replies: what handlers give back. */
+/* Constructors for handlers' replies, and access to query parameters. */
 #include <stdarg.h>
 #include <string.h>
 
@@ -54,8 +54,8 @@ struct reply reply_order(enum api_order_kind kind)
     return (struct reply){ .order = { .kind = kind } };
 }
 
-/* patronictl looks for 501 and this very sentence before it tries POST /failover instead. */
-static const char *explain(int status)
+/* patronictl falls back to POST /failover only if it sees status 501 with this exact text. */
+static const char *status_explanation(int status)
 {
     switch (status) {
     case 400:
@@ -81,7 +81,7 @@ struct reply reply_html(int status, const char *message)
               "<title>Error response</title></head>\n<body><h1>Error response</h1>\n"
               "<p>Error code: %d</p>\n<p>Message: %s.</p>\n"
               "<p>Error code explanation: %d - %s.</p></body></html>\n",
-              status, message, status, explain(status));
+              status, message, status, status_explanation(status));
     return (struct reply){ .status = status, .kind = REPLY_HTML, .body = text_take(&text) };
 }
 

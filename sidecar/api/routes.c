@@ -1,5 +1,5 @@
-/* The routing table (patroni-compat 2.1): method and first segment of the path; for GET whatever has
- * no handler of its own is a health check, for OPTIONS and HEAD everything is. */
+/* The routing table, matched on the method and the first path segment as in Patroni. A GET without
+ * a handler of its own is a health check, and so is every OPTIONS and HEAD request. */
 #include <string.h>
 
 #include "cluster/rest.h"
@@ -93,8 +93,9 @@ static bool first_segment_is(const char *path, const char *segment)
     return strncmp(path, segment, len) == 0 && (path[len] == '/' || path[len] == '\0');
 }
 
-/* E1: no secret is in /pgvigil/etcd, every sidecar may ask; recorded views are for operators. */
-static struct route pgvigil_get(const char *path)
+/* /pgvigil/etcd has no secrets and any sidecar may need it (E1), so it is open like the overview.
+ * Recorded views require authorization. */
+static struct route find_pgvigil_get_route(const char *path)
 {
     if (strcmp(path, REST_POOLER) == 0)
         return (struct route){ .handler = api_pgvigil_get, .own_login = true };
@@ -116,12 +117,12 @@ struct route route_find(const struct request *request)
     if (strcmp(request->path, REST_UI) == 0 || strcmp(request->path, REST_UI "/") == 0)
         return (struct route){ .handler = api_page };
     if (first_segment_is(request->path, REST_PGVIGIL))
-        return pgvigil_get(request->path);
+        return find_pgvigil_get_route(request->path);
     return (struct route){ .handler = api_health };
 }
 
-/* Body rules of patroni-compat 2.1. True: ret_body is an object, or NULL where none is needed. One that has
- * to say something is not empty: PUT {} would take all settings away. */
+/* Parses the body with Patroni's rules. On success, `ret_body` is an object, or stays NULL if no
+ * body is needed. A required body must not be empty, because PUT {} would delete all settings. */
 static bool read_body(const struct request *request, enum body_rule rule, json_t **ret_body,
                       struct reply *ret_reply)
 {

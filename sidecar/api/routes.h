@@ -1,6 +1,6 @@
 #pragma once
-/* From method and path to a reply. Handlers are pure: a state and a request in, a reply out; no
- * clock, no I/O. Rules: patroni-compat part 2; differences are in docs/differences.md. */
+/* Maps a method and path to a reply. Handlers are pure functions of a state and a request, with no
+ * clock or I/O. They follow docs/patroni-compat.md, except as docs/differences.md lists. */
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -37,8 +37,8 @@ struct request {
     bool has_length;           /* a Content-Length was given */
     const char *body;          /* 0-terminated; NULL without one */
     size_t body_len;
-    const json_t *json; /* the parsed body of an unsafe request: an object; NULL without one */
-    struct mono now;    /* CLOCK_BOOTTIME as the request arrived: L1 is judged by it */
+    const json_t *json; /* the parsed body (an object) on an `unsafe` route; NULL: none */
+    struct mono now;    /* CLOCK_BOOTTIME at arrival, for checking the lease (L1) */
     struct wall wall;
 };
 
@@ -55,27 +55,28 @@ struct reply {
     int status;
     enum reply_kind kind;
     char *body;         /* owned; NULL: empty */
-    const char *header; /* one more header; static; NULL: none */
+    const char *header; /* name of an extra header; static; NULL: none */
     char header_value[64];
-    struct api_order order; /* kind != API_NONE: there is no answer yet, somebody must do this */
-    json_t *order_body;     /* owned: what order.body points to */
+    struct api_order order; /* unless its kind is API_NONE, an operation must reply instead */
+    json_t *order_body;     /* owns the body of the control request */
 };
 
 typedef struct reply api_handler_fn(const struct api_state *state, const struct request *request);
 
-/* patroni-compat 2.1. A body that is read is a JSON object: else 411 or 400, before the handler. */
+/* A body that is read must be a JSON object. Otherwise the reply is 411 or 400, as in Patroni, and
+ * the handler does not run. */
 enum body_rule { BODY_IGNORED, BODY_OPTIONAL, BODY_REQUIRED };
 
 struct route {
     api_handler_fn *handler; /* NULL: 501 */
     bool unsafe;             /* access is checked first (access.h) */
     bool open_to_peers;      /* the allow-list includes members (not for /failsafe) */
-    bool own_login;          /* the handler checks a credential of its own */
+    bool own_login;          /* the handler checks its own credential */
     enum body_rule body;
 };
 
 struct route route_find(const struct request *request);
-/* The reply, access granted. */
+/* Runs the route's handler. The caller has already checked access. */
 struct reply route_answer(const struct api_state *state, const struct request *request,
                           const struct route *route);
 
@@ -83,20 +84,20 @@ void reply_done(struct reply *reply);
 struct reply reply_bare(int status);
 struct reply reply_text(int status, const char *text);
 struct reply reply_textf(int status, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* Takes the content of `body`. One that was cut becomes status 500. */
+/* Takes ownership of the content of `body`. A truncated body becomes status 500. */
 struct reply reply_take(int status, enum reply_kind kind, struct text *body);
-struct reply reply_json(int status, const json_t *json); /* borrows; Python's separators */
-struct reply reply_html(int status,
-                        const char *message); /* an error page as Patroni's server sends */
+/* borrows `json`; formats it like Python */
+struct reply reply_json(int status, const json_t *json);
+struct reply reply_html(int status, const char *message); /* an error page in Patroni's format */
 struct reply reply_order(enum api_order_kind kind);
 
 /* The value of an argument, NULL when it is absent. */
 const char *request_arg(const struct request *request, const char *name);
-/* Takes "name=value" apart and borrows it. False: it counts as absent, as in Patroni, having no value or
- * a name that was there before. */
+/* Splits "name=value" in place and borrows it. As in Patroni, a parameter with no value or a
+ * repeated name is ignored, and the function returns false. */
 bool request_add_arg(struct request *request, char *text);
 
-/* health.c: the generic check by substring (2.2), /liveness, /readiness. */
+/* health.c: the health checks, /liveness and /readiness. */
 api_handler_fn api_health;
 api_handler_fn api_liveness;
 api_handler_fn api_readiness;
@@ -110,11 +111,12 @@ api_handler_fn api_history;
 api_handler_fn api_config;
 api_handler_fn api_failsafe;
 api_handler_fn api_pgvigil_get; /* /pgvigil/views, /pgvigil/etcd, /pgvigil/overview */
-/* New reference: the body of /patroni, also of every health check. */
+/* Returns a new reference to the body of /patroni, which every health check also returns. */
 json_t *status_json(const struct api_state *state, const struct request *request);
-/* New reference: our own part of /patroni: rule and reason in words. */
+/* Returns a new reference to the "pgvigil" object in /patroni: the rule, its reason, alarms and
+ * more. */
 json_t *status_pgvigil(const struct api_state *state, struct mono now);
-/* "2026-01-31 23:59:59.123456+00:00", no fraction when it is zero. */
+/* Formats a time as "2026-01-31 23:59:59.123456+00:00", without the fraction if it is zero. */
 enum { STATUS_TIME_MAX = 40 };
 const char *status_time(int64_t us, char buffer[STATUS_TIME_MAX]);
 
@@ -125,12 +127,13 @@ void page_add_headers(struct text *to);
 /* metrics.c */
 api_handler_fn api_metrics;
 
-/* control.c: looks only; see control.h for what happens to orders. */
+/* control.c: these handlers only validate; control.h describes how the requests are executed. */
 api_handler_fn api_patch_config;
 api_handler_fn api_put_config;
 api_handler_fn api_post_reload;
 api_handler_fn api_post_restart;
-/* Why the filters of a restart's body do not fit what runs now; NULL: they do. */
+/* Returns why the conditions in a restart request do not match the running server, or NULL if they
+ * match. */
 const char *api_restart_mismatch(const struct api_state *state, const json_t *body);
 api_handler_fn api_delete_restart;
 api_handler_fn api_post_reinitialize;

@@ -1,5 +1,6 @@
-/* Listening, accepting, reloading. Sockets are ours and are given to libwebsockets one by one, so
- * that the limit of connections and the words of errors are ours, too. */
+/* Listens, accepts connections and reloads the settings. This file owns the listening socket and
+ * passes each connection to libwebsockets, so that it controls the connection limit and the error
+ * messages. */
 #include "sidecar/api/server.h"
 
 #include <errno.h>
@@ -31,7 +32,7 @@ static const struct lws_protocols protocols[] = {
     { .name = "http",
       .callback = server_http_callback,
       .rx_buffer_size = 4096,
-      .tx_packet_size = 1 << 16 }, /* an answer goes out at once */
+      .tx_packet_size = 1 << 16 }, /* large enough to send a response in one write */
     { .name = NULL },
 };
 
@@ -52,7 +53,7 @@ static enum err_code open_socket(const struct addrinfo *address, int *ret_fd, st
     return ERR_OK;
 }
 
-/* "" and "*": every address, of both families where the machine has both. */
+/* The hosts "" and "*" mean all addresses, both IPv4 and IPv6 where available. */
 static enum err_code open_listener(const struct api_settings *settings, int *ret_fd,
                                    struct err *err)
 {
@@ -89,7 +90,7 @@ static int bound_port(int fd)
                                                : ((struct sockaddr_in *)&address)->sin_port);
 }
 
-static void tune(int fd)
+static void set_tcp_options(int fd)
 {
     int on = 1, idle = 10, interval = 3;
     (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
@@ -98,7 +99,7 @@ static void tune(int fd)
     (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval, sizeof(interval));
 }
 
-/* Takes what waits, a few at a time, so that a flood does not starve the loop. */
+/* Accepts only a few connections at a time, so that a flood does not starve the loop. */
 static void on_connection(void *arg, int events)
 {
     struct api_server *server = arg;
@@ -109,8 +110,8 @@ static void on_connection(void *arg, int events)
             return;
         if (!connections_make_room(server))
             continue;
-        tune(fd);
-        /* libwebsockets owns the descriptor from here, also when it fails. */
+        set_tcp_options(fd);
+        /* libwebsockets owns the descriptor from here on, even if it fails. */
         (void)lws_adopt_socket_vhost(server->vhost, take_fd(&fd));
     }
 }
@@ -198,15 +199,15 @@ static void on_address(void *arg, const char *address, const struct err *failure
         err_wrap(&err, "restapi.listen");
     else if (listen_on(server, address, &err) == ERR_OK)
         log_info("REST: listening on %s (%s)", server->spec.settings.host, address);
-    bool started = server->context != NULL; /* before that, start() reports it */
+    bool started = server->context != NULL; /* until then, start_server reports errors */
     if (err.code != ERR_OK && started && strcmp(err.text, server->listen_error.text) != 0)
         log_error("%s; the REST API is unavailable until %s", err.text,
                   address == NULL ? "the name resolves" : "the sidecar is restarted");
     server->listen_error = err;
 }
 
-/* A mistake in the name is an error at once. Slow DNS must not keep a restarted sidecar from adopting
- * its primary in time (L5), so the listener then opens later. */
+/* An invalid name fails at once. If DNS is slow, the listener opens later, so that a restarted
+ * sidecar can still adopt its primary in time (L5). */
 static enum err_code listen_on_name(struct api_server *server, const char *name, struct err *err)
 {
     const struct err *error = &server->listen_error;
@@ -220,7 +221,7 @@ static enum err_code listen_on_name(struct api_server *server, const char *name,
     return ERR_OK;
 }
 
-static enum err_code start(struct api_server *server, struct err *err)
+static enum err_code start_server(struct api_server *server, struct err *err)
 {
     const struct api_settings *settings = &server->spec.settings;
     const char *host = settings->host != NULL ? settings->host : "";
@@ -239,7 +240,7 @@ enum err_code api_server_new(const struct api_server_spec *spec, struct api_serv
     server->spec = *spec;
     server->spec.settings = server_settings_copy(&spec->settings);
     server->fd = -1;
-    enum err_code code = start(server, err);
+    enum err_code code = start_server(server, err);
     if (code != ERR_OK) {
         api_server_free(server);
         return code;
@@ -249,7 +250,7 @@ enum err_code api_server_new(const struct api_server_spec *spec, struct api_serv
     return ERR_OK;
 }
 
-static void drop_pendings(struct api_server *server)
+static void free_pending_requests(struct api_server *server)
 {
     while (server->pendings != NULL) {
         struct api_pending *pending = server->pendings;
@@ -259,8 +260,8 @@ static void drop_pendings(struct api_server *server)
     }
 }
 
-/* On a foreign loop libwebsockets closes in two calls: the first one closes its handles, which takes
- * some turns of the loop, the second one frees the context and clears pcontext. */
+/* On a foreign loop, libwebsockets needs two destroy calls. The first closes its handles, which
+ * takes some loop iterations; the second frees the context and clears pcontext. */
 static void destroy_context(struct api_server *server)
 {
     if (server->context == NULL)
@@ -282,7 +283,7 @@ struct api_server *api_server_free(struct api_server *server)
     if (server->fd >= 0)
         close(server->fd);
     destroy_context(server);
-    drop_pendings(server);
+    free_pending_requests(server);
     server_settings_done(&server->spec.settings);
     free(server);
     return NULL;

@@ -1,5 +1,5 @@
-/* Who is connected. A client that leaks connections must not keep the others out: the pod's probes ask
- * here, and a pod whose probe is refused is killed. */
+/* Tracks open connections. A client that leaks connections must not lock others out, because
+ * Kubernetes kills a pod whose probes are refused. */
 #include <netinet/tcp.h>
 
 #include "base/log.h"
@@ -22,7 +22,7 @@ struct exchange *exchange_free(struct exchange *exchange)
     return NULL;
 }
 
-static void take_out(struct connection *connection)
+static void unlink_connection(struct connection *connection)
 {
     struct api_server *server = connection->server;
     if (connection->before != NULL)
@@ -36,7 +36,7 @@ static void take_out(struct connection *connection)
     connection->before = connection->after = NULL;
 }
 
-static void put_last(struct connection *connection)
+static void append_connection(struct connection *connection)
 {
     struct api_server *server = connection->server;
     connection->before = server->last;
@@ -53,20 +53,20 @@ void connection_open(struct lws *wsi)
     connection->server = lws_context_user(lws_get_context(wsi));
     connection->wsi = wsi;
     connection->server->n_connections++;
-    put_last(connection);
+    append_connection(connection);
     lws_set_opaque_user_data(wsi, connection);
 }
 
 void connection_rests(struct connection *connection)
 {
-    take_out(connection);
-    put_last(connection);
+    unlink_connection(connection);
+    append_connection(connection);
 }
 
 void connection_close(struct connection *connection)
 {
     lws_set_opaque_user_data(connection->wsi, NULL);
-    take_out(connection);
+    unlink_connection(connection);
     connection->server->n_connections--;
     free(connection);
 }
@@ -76,18 +76,18 @@ static bool is_idle(const struct connection *connection)
     return connection->exchange == NULL;
 }
 
-/* It may never come, and needs no login to hold the connection. */
-static bool owes_a_body(const struct connection *connection)
+/* The body may never arrive, and such a client holds a connection without authenticating. */
+static bool awaits_request_body(const struct connection *connection)
 {
     return connection->exchange != NULL && connection->exchange->body_missing > 0;
 }
 
-/* The one that has waited for longest among the `n` that have. */
-static struct connection *first_that(const struct api_server *server, size_t n,
-                                     bool (*fits)(const struct connection *))
+/* Returns the longest-waiting connection that matches, among the `n` oldest. */
+static struct connection *find_oldest_matching(const struct api_server *server, size_t n,
+                                               bool (*matches)(const struct connection *))
 {
     struct connection *connection = server->first;
-    for (; connection != NULL && n > 0 && !fits(connection); n--)
+    for (; connection != NULL && n > 0 && !matches(connection); n--)
         connection = connection->after;
     return n > 0 ? connection : NULL;
 }
@@ -97,29 +97,31 @@ bool connections_make_room(struct api_server *server)
     size_t n = server->n_connections;
     if (n < LIMIT_API_CONNECTIONS)
         return true;
-    /* Who is idle among those that came last is about to ask, a probe for one. */
-    struct connection *goes = first_that(server, n / 2, is_idle);
-    if (goes == NULL)
-        goes = first_that(server, n, owes_a_body);
-    if (goes == NULL)
-        goes = first_that(server, n, is_idle);
-    if (goes == NULL)
+    /* Spare the newest idle connections at first: they are about to send a request, such as a
+     * probe. */
+    struct connection *victim = find_oldest_matching(server, n / 2, is_idle);
+    if (victim == NULL)
+        victim = find_oldest_matching(server, n, awaits_request_body);
+    if (victim == NULL)
+        victim = find_oldest_matching(server, n, is_idle);
+    if (victim == NULL)
         return false;
-    struct lws *wsi = goes->wsi;
+    struct lws *wsi = victim->wsi;
     log_debug("rest: limit of %d connections reached; closing the longest idle connection",
               LIMIT_API_CONNECTIONS);
-    goes->exchange = exchange_free(goes->exchange);
-    connection_close(goes);
+    victim->exchange = exchange_free(victim->exchange);
+    connection_close(victim);
     lws_set_timeout(wsi, PENDING_TIMEOUT_CLOSE_SEND, LWS_TO_KILL_SYNC);
     return true;
 }
 
-/* A client that only shuts down its sending side looks the same, so a fresh request always counts. */
+/* A client that only shuts down its sending side looks the same, so a recent request never counts
+ * as abandoned. */
 bool connection_is_abandoned(struct lws *wsi)
 {
-    enum { FRESH_MS = 1000 };
+    enum { RECENT_MS = 1000 };
     struct tcp_info info;
     socklen_t len = sizeof(info);
     return getsockopt(lws_get_socket_fd(wsi), IPPROTO_TCP, TCP_INFO, &info, &len) == 0 &&
-           info.tcpi_state != TCP_ESTABLISHED && info.tcpi_last_data_recv > FRESH_MS;
+           info.tcpi_state != TCP_ESTABLISHED && info.tcpi_last_data_recv > RECENT_MS;
 }

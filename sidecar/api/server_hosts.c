@@ -1,5 +1,6 @@
-/* Host names in the allow-list and in the members' API addresses. Who asks is known by address, so the
- * names are looked up beforehand, in the pool, and again now and then: a request never waits for DNS. */
+/* Resolves the host names in the allow-list and in the members' API URLs. Clients are identified by
+ * address, so the names are resolved in advance and periodically, in the thread pool. A request
+ * never waits for DNS. */
 #include <netdb.h>
 #include <stdatomic.h>
 #include <string.h>
@@ -9,26 +10,26 @@
 #include "server_internal.h"
 #include "json/json.h"
 
-enum { AGAIN_MS = 30000, SLACK_MS = 10000, SOON_MS = 1000 };
+enum { REFRESH_MS = 30000, SLACK_MS = 10000, RETRY_MS = 1000 };
 
 struct host_lookup {
     struct api_server *server;
-    json_t *hosts;    /* name → its addresses as texts */
-    atomic_bool over; /* nobody waits for the rest: the process ends once the pool has */
+    json_t *hosts;        /* maps each name to an array of address strings */
+    atomic_bool canceled; /* skip the remaining names, which would delay the process's exit */
 };
 
-static void want(json_t *hosts, const char *host)
+static void add_host_name(json_t *hosts, const char *host)
 {
     if (!access_is_address(host))
         json_object_set_new(hosts, host, json_array());
 }
 
-/* False: a member's address is still to be learned. */
-static bool want_all(const struct api_server *server, json_t *hosts)
+/* Adds all names to be resolved. Returns false if the members are not known yet. */
+static bool collect_host_names(const struct api_server *server, json_t *hosts)
 {
     const struct api_server_spec *spec = &server->spec;
     for (size_t i = 0; i < spec->settings.n_allowlist; i++)
-        want(hosts, spec->settings.allowlist[i]);
+        add_host_name(hosts, spec->settings.allowlist[i]);
     if (!spec->settings.allowlist_include_members)
         return true;
     const struct api_state *state =
@@ -36,12 +37,12 @@ static bool want_all(const struct api_server *server, json_t *hosts)
     for (size_t i = 0; i < state->store.n_members; i++) {
         char host[LIMIT_URL];
         if (access_member_host(&state->store.members[i], host))
-            want(hosts, host);
+            add_host_name(hosts, host);
     }
     return state->store.n_members > 0;
 }
 
-static void look_up(const char *host, json_t *addresses)
+static void resolve_host(const char *host, json_t *addresses)
 {
     const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
     struct addrinfo *list = NULL;
@@ -55,25 +56,25 @@ static void look_up(const char *host, json_t *addresses)
     freeaddrinfo(list);
 }
 
-static void work(void *arg)
+static void resolve_hosts(void *arg)
 {
     struct host_lookup *lookup = arg;
     const char *host;
     json_t *addresses;
     json_object_foreach (lookup->hosts, host, addresses)
-        if (!atomic_load(&lookup->over))
-            look_up(host, addresses);
+        if (!atomic_load(&lookup->canceled))
+            resolve_host(host, addresses);
 }
 
-static void drop(void *arg)
+static void free_lookup(void *arg)
 {
     struct host_lookup *lookup = arg;
     json_decref(lookup->hosts);
     free(lookup);
 }
 
-/* A name that DNS does not know at the moment keeps what it had. */
-static void done(void *arg)
+/* A name that does not resolve at the moment keeps its previous addresses. */
+static void on_hosts_resolved(void *arg)
 {
     struct host_lookup *lookup = arg;
     struct api_server *server = lookup->server;
@@ -88,19 +89,19 @@ static void done(void *arg)
     server->hosts = json_incref(lookup->hosts);
     server->hosts_work = source_free(server->hosts_work);
     server->hosts_lookup = NULL;
-    drop(lookup);
+    free_lookup(lookup);
 }
 
-static void look(void *arg)
+static void start_lookup(void *arg)
 {
     struct api_server *server = arg;
     json_t *hosts = json_object();
-    bool complete = want_all(server, hosts);
+    bool complete = collect_host_names(server, hosts);
     server->hosts_at = loop_now(server->spec.loop);
     if (!complete || server->hosts_work != NULL)
-        source_arm_in(server->hosts_look, SOON_MS);
+        source_arm_in(server->hosts_look, RETRY_MS);
     else if (json_object_size(hosts) > 0 || server->spec.settings.allowlist_include_members)
-        source_arm_loosely(server->hosts_look, AGAIN_MS, SLACK_MS);
+        source_arm_loosely(server->hosts_look, REFRESH_MS, SLACK_MS);
     if (json_object_size(hosts) == 0 || server->hosts_work != NULL) {
         json_decref(hosts);
         return;
@@ -109,27 +110,28 @@ static void look(void *arg)
     lookup->server = server;
     lookup->hosts = hosts;
     server->hosts_lookup = lookup;
-    server->hosts_work = loop_work(server->spec.loop, work, done, drop, lookup);
+    server->hosts_work =
+        loop_work(server->spec.loop, resolve_hosts, on_hosts_resolved, free_lookup, lookup);
 }
 
 void server_hosts_start(struct api_server *server)
 {
     if (server->hosts_look == NULL)
-        server->hosts_look = loop_timer(server->spec.loop, look, server);
+        server->hosts_look = loop_timer(server->spec.loop, start_lookup, server);
     source_arm_in(server->hosts_look, 0);
 }
 
 void server_hosts_refused(struct api_server *server)
 {
     if (json_object_size(server->hosts) > 0 || server->spec.settings.allowlist_include_members)
-        source_arm_at(server->hosts_look, mono_add(server->hosts_at, SOON_MS));
+        source_arm_at(server->hosts_look, mono_add(server->hosts_at, RETRY_MS));
 }
 
 void server_hosts_end(struct api_server *server)
 {
     server->hosts_look = source_free(server->hosts_look);
     if (server->hosts_lookup != NULL)
-        atomic_store(&server->hosts_lookup->over, true);
+        atomic_store(&server->hosts_lookup->canceled, true);
     server->hosts_work = source_free(server->hosts_work);
     json_decref(server->hosts);
     server->hosts = NULL;

@@ -1,4 +1,5 @@
-/* The lws callback: headers and body in, a reply out. Nothing is decided here (style A18). */
+/* The libwebsockets callback: reads headers and bodies, and writes replies. The handlers in
+ * routes.h decide what to reply. */
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -13,13 +14,13 @@ enum { PENDING_TIMEOUT_S = 3600, WRITE_TIMEOUT_S = 30 };
 
 /* ---- exchanges -------------------------------------------------------------------------------- */
 
-static struct exchange *current(struct lws *wsi)
+static struct exchange *current_exchange(struct lws *wsi)
 {
     const struct connection *connection = lws_get_opaque_user_data(wsi);
     return connection != NULL ? connection->exchange : NULL;
 }
 
-static void forget(struct lws *wsi)
+static void end_exchange(struct lws *wsi)
 {
     struct connection *connection = lws_get_opaque_user_data(wsi);
     if (connection == NULL)
@@ -52,7 +53,7 @@ static enum request_method method_of(int lws_method)
     }
 }
 
-/* vip-manager asks for "//leader" (patroni-compat 6.2). */
+/* Collapses leading slashes, because vip-manager requests "//leader". */
 static char *clean_path(const char *uri, size_t len)
 {
     while (len > 1 && uri[0] == '/' && uri[1] == '/') {
@@ -78,10 +79,10 @@ static void read_args(struct exchange *exchange)
     }
 }
 
-static bool header_has(struct lws *wsi, enum lws_token_indexes token, const char *word)
+static bool header_has(struct lws *wsi, enum lws_token_indexes token, const char *phrase)
 {
     char value[64];
-    return lws_hdr_copy(wsi, value, sizeof(value), token) > 0 && strcasestr(value, word) != NULL;
+    return lws_hdr_copy(wsi, value, sizeof(value), token) > 0 && strcasestr(value, phrase) != NULL;
 }
 
 static bool wants_close(struct lws *wsi)
@@ -92,7 +93,7 @@ static bool wants_close(struct lws *wsi)
            !header_has(wsi, WSI_TOKEN_CONNECTION, "keep-alive");
 }
 
-/* Content-Length; false when it is absent. Nonsense counts as too long. */
+/* Reads Content-Length; returns false if it is absent. An invalid value counts as too long. */
 static bool body_length(struct lws *wsi, size_t *ret_len)
 {
     char value[32];
@@ -127,12 +128,12 @@ static const char *content_type(enum reply_kind kind)
     return NULL;
 }
 
-static const char *status_word(int status)
+static const char *status_phrase(int status)
 {
     static const struct {
         int status;
-        const char *word;
-    } words[] = {
+        const char *phrase;
+    } phrases[] = {
         { 200, "OK" },
         { 202, "Accepted" },
         { 400, "Bad Request" },
@@ -149,9 +150,9 @@ static const char *status_word(int status)
         { 502, "Bad Gateway" },
         { 503, "Service Unavailable" },
     };
-    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
-        if (words[i].status == status)
-            return words[i].word;
+    for (size_t i = 0; i < sizeof(phrases) / sizeof(phrases[0]); i++)
+        if (phrases[i].status == status)
+            return phrases[i].phrase;
     return "Unknown";
 }
 
@@ -163,12 +164,12 @@ static const char *server_name(const struct api_settings *settings)
     return "pgvigil";
 }
 
-static void add_head(struct text *out, const struct exchange *exchange, const struct reply *reply,
-                     size_t body_len)
+static void add_response_headers(struct text *out, const struct exchange *exchange,
+                                 const struct reply *reply, size_t body_len)
 {
     const struct api_settings *settings = &exchange->server->spec.settings;
     text_addf(out, "HTTP/1.1 %d %s\r\nContent-Length: %zu\r\n", reply->status,
-              status_word(reply->status), body_len);
+              status_phrase(reply->status), body_len);
     if (exchange->close)
         text_add(out, "Connection: close\r\n");
     if (reply->kind != REPLY_BARE) {
@@ -189,62 +190,63 @@ static void add_head(struct text *out, const struct exchange *exchange, const st
     text_add(out, "\r\n");
 }
 
-/* Frees what the reply owns. */
-static void compose(struct exchange *exchange, struct reply *reply)
+/* Serializes the reply into the exchange's output buffer, and frees what the reply owns. */
+static void compose_response(struct exchange *exchange, struct reply *reply)
 {
     static const char room[LWS_PRE];
     size_t body_len = reply->body != NULL ? strlen(reply->body) : 0;
     exchange->out = text_new(LIMIT_HTTP_BODY + LIMIT_HTTP_HEADER);
     text_add_bytes(&exchange->out, room, sizeof(room));
-    /* A body that is still on its way would be read as the next request. */
+    /* A body that has not arrived yet would be read as the next request. */
     exchange->close |= exchange->body_missing > 0;
-    add_head(&exchange->out, exchange, reply, body_len);
+    add_response_headers(&exchange->out, exchange, reply, body_len);
     if (body_len > 0 && exchange->request.method != METHOD_HEAD)
         text_add_bytes(&exchange->out, reply->body, body_len);
     reply_done(reply);
 }
 
-/* Sends what was composed, if anything was, and ends the exchange. Not in the next turn of the loop:
- * libwebsockets hangs up on a client whose next request comes before the answer to the last one.
- * -1: the connection is to be closed. */
-static int deliver(struct lws *wsi)
+/* Sends the composed response, if any, and ends the exchange. This cannot wait for the next loop
+ * iteration, because libwebsockets disconnects a client whose next request arrives before the
+ * previous response was sent. Returns -1 if the connection must be closed. */
+static int send_response(struct lws *wsi)
 {
-    struct exchange *exchange = current(wsi);
+    struct exchange *exchange = current_exchange(wsi);
     if (exchange == NULL || exchange->out.len == 0)
         return 0;
     size_t len = exchange->out.len - LWS_PRE;
     unsigned char *bytes = (unsigned char *)exchange->out.data + LWS_PRE;
     bool close = exchange->close;
     lws_set_timeout(wsi, PENDING_TIMEOUT_HTTP_CONTENT, WRITE_TIMEOUT_S);
-    /* What the socket does not take is buffered by libwebsockets. */
+    /* libwebsockets buffers whatever the socket does not accept. */
     int n = lws_write(wsi, bytes, len, LWS_WRITE_HTTP_FINAL);
-    forget(wsi);
+    end_exchange(wsi);
     return n < 0 || close || lws_http_transaction_completed(wsi) != 0 ? -1 : 0;
 }
 
-/* Outside of the callback, which would close the connection by its return value. */
-static void deliver_late(struct lws *wsi)
+/* For use outside the libwebsockets callback, where no return value can close the connection. */
+static void send_deferred_response(struct lws *wsi)
 {
     (void)lws_rx_flow_control(wsi, 1);
-    if (deliver(wsi) != 0)
+    if (send_response(wsi) != 0)
         lws_set_timeout(wsi, PENDING_TIMEOUT_CLOSE_SEND, LWS_TO_KILL_SYNC);
 }
 
-/* A failsafe round comes every ttl/4 as long as etcd is away, and the status page polls. */
-static bool is_news(enum api_order_kind kind)
+/* Periodic requests are not logged: failsafe rounds come every ttl/4 while etcd is unreachable, and
+ * the status page and the poolers poll. */
+static bool should_log_request(enum api_order_kind kind)
 {
     return kind != API_FAILSAFE && kind != API_DETAILS && kind != API_OVERVIEW &&
            kind != API_POOLER;
 }
 
-static void give_order(struct exchange *exchange, struct reply *reply)
+static void dispatch_control_request(struct exchange *exchange, struct reply *reply)
 {
     struct api_server *server = exchange->server;
     const struct api_op *op = &server->spec.control->ops[reply->order.kind];
     if (op->run == NULL) {
         reply_done(reply);
         struct reply refusal = reply_html(501, "Not available here");
-        compose(exchange, &refusal);
+        compose_response(exchange, &refusal);
         return;
     }
     struct api_pending *pending = mem_struct(struct api_pending);
@@ -256,19 +258,19 @@ static void give_order(struct exchange *exchange, struct reply *reply)
     server->pendings = pending;
     exchange->pending = pending;
     lws_set_timeout(exchange->wsi, PENDING_TIMEOUT_HTTP_CONTENT, PENDING_TIMEOUT_S);
-    struct api_order order = reply->order;
+    struct api_order request = reply->order;
     char address[64] = "";
     lws_get_peer_simple(exchange->wsi, address, sizeof(address));
-    if (is_news(order.kind))
-        log_info("rest: %s requested by %s", api_order_name(order.kind), address);
-    op->run(op->arg, &order, pending);
+    if (should_log_request(request.kind))
+        log_info("rest: %s requested by %s", api_order_name(request.kind), address);
+    op->run(op->arg, &request, pending);
     exchange->late = exchange->pending != NULL;
-    /* Else libwebsockets would not rest as long as a next request waits. */
+    /* Stop reading; otherwise libwebsockets would busy-loop while a next request is waiting. */
     if (exchange->late)
         (void)lws_rx_flow_control(exchange->wsi, 0);
 }
 
-/* Judged by the headers: a body that comes without a login is not kept. */
+/* Access is decided from the headers, so that the body of an unauthorized request is not stored. */
 static void check_access(struct exchange *exchange, const struct api_state *state)
 {
     char address[64] = "", authorization[1100];
@@ -292,14 +294,15 @@ static void check_access(struct exchange *exchange, const struct api_state *stat
         server_hosts_refused(exchange->server);
 }
 
-/* Members ask each other for their etcd all the time: Postgres is not looked at for that. */
-static const struct api_state *state_for(const struct api_server *server, const struct route *route)
+/* Members poll each other's /pgvigil/etcd constantly, which must not trigger PostgreSQL probes. */
+static const struct api_state *state_for_route(const struct api_server *server,
+                                               const struct route *route)
 {
     bool cheap = route->handler == api_pgvigil_get && server->spec.known != NULL;
     return (cheap ? server->spec.known : server->spec.state)(server->spec.state_arg);
 }
 
-static void answer(struct exchange *exchange)
+static void handle_request(struct exchange *exchange)
 {
     struct reply reply = exchange->refusal;
     exchange->refusal = (struct reply){ 0 };
@@ -308,8 +311,8 @@ static void answer(struct exchange *exchange)
     exchange->request.now = clock_mono();
     exchange->request.wall = clock_wall();
     if (reply.status == 0)
-        reply = route_answer(state_for(exchange->server, &exchange->route), &exchange->request,
-                             &exchange->route);
+        reply = route_answer(state_for_route(exchange->server, &exchange->route),
+                             &exchange->request, &exchange->route);
     if (reply.order.kind != API_NONE && exchange->request.method != METHOD_GET &&
         connection_is_abandoned(exchange->wsi)) {
         log_warn(
@@ -320,12 +323,12 @@ static void answer(struct exchange *exchange)
                                 "request waited; send it again");
     }
     if (reply.order.kind == API_NONE)
-        compose(exchange, &reply);
+        compose_response(exchange, &reply);
     else
-        give_order(exchange, &reply);
+        dispatch_control_request(exchange, &reply);
 }
 
-/* Whether to wait for a body before the answer. */
+/* Returns true if the request body must be read before replying. */
 static bool expects_body(struct exchange *exchange)
 {
     enum request_method method = exchange->request.method;
@@ -358,7 +361,7 @@ static int on_request(struct lws *wsi)
     struct connection *connection = lws_get_opaque_user_data(wsi);
     if (method < 0 || connection == NULL || is_refused_plaintext(connection->server, wsi, method))
         return -1;
-    forget(wsi);
+    end_exchange(wsi);
     struct exchange *exchange = mem_struct(struct exchange);
     exchange->server = connection->server;
     exchange->wsi = wsi;
@@ -378,30 +381,31 @@ static int on_request(struct lws *wsi)
                      WSI_TOKEN_HTTP_AUTHORIZATION) > 0)
         exchange->request.authorization = exchange->authorization;
     if (exchange->route.unsafe)
-        check_access(exchange, state_for(exchange->server, &exchange->route));
-    /* A health check must not pass on part of its conditions. */
+        check_access(exchange, state_for_route(exchange->server, &exchange->route));
+    /* Refuse too many parameters; otherwise a health check could pass on only some of its
+     * conditions. */
     if (exchange->refusal.status == 0 &&
         lws_hdr_fragment_length(wsi, WSI_TOKEN_HTTP_URI_ARGS, REQUEST_ARGS) > 0)
         exchange->refusal =
             reply_textf(400, "at most %d query parameters are allowed", REQUEST_ARGS);
     if (!expects_body(exchange))
-        answer(exchange);
-    return deliver(wsi);
+        handle_request(exchange);
+    return send_response(wsi);
 }
 
 static int on_body_end(struct lws *wsi)
 {
-    struct exchange *exchange = current(wsi);
+    struct exchange *exchange = current_exchange(wsi);
     if (exchange == NULL || exchange->pending != NULL)
         return 0;
     exchange->body_missing = 0;
-    answer(exchange);
-    return deliver(wsi);
+    handle_request(exchange);
+    return send_response(wsi);
 }
 
 static int on_body(struct lws *wsi, const void *bytes, size_t len)
 {
-    struct exchange *exchange = current(wsi);
+    struct exchange *exchange = current_exchange(wsi);
     if (exchange == NULL || exchange->pending != NULL)
         return 0;
     size_t part = len < exchange->body_missing ? len : exchange->body_missing;
@@ -410,22 +414,24 @@ static int on_body(struct lws *wsi, const void *bytes, size_t len)
     exchange->body_missing -= part;
     if (part == len)
         return 0;
-    /* libwebsockets takes what follows for more of the body, and waits for an end that never comes. */
+    /* libwebsockets treats the excess bytes as more of the body, and would wait forever for its
+     * end. */
     exchange->close = true;
     return on_body_end(wsi);
 }
 
-/* Java's client asks for HTTP/2 first. Without the name libwebsockets goes on with 1.1. */
+/* Java's HTTP client first asks to upgrade to HTTP/2. Clearing the protocol name makes
+ * libwebsockets continue with HTTP/1.1. */
 static int on_upgrade(struct lws *wsi, char *name)
 {
-    /* What it has never heard of it has refused by now, and freed the name. */
+    /* libwebsockets has already refused an unknown protocol, and freed the name. */
     if (lws_hdr_total_length(wsi, WSI_TOKEN_UPGRADE) == 0)
         return -1;
     name[0] = '\0';
     return 0;
 }
 
-/* ---- orders that are answered later ----------------------------------------------------------- */
+/* ---- deferred replies to control requests ---- */
 
 static void remove_pending(struct api_pending *pending)
 {
@@ -442,9 +448,9 @@ void api_pending_reply_header(struct api_pending *pending, int status, const cha
 {
     struct exchange *exchange = pending->exchange;
     bool json = body[0] == '{' || body[0] == '[';
-    if (is_news(pending->kind))
+    if (should_log_request(pending->kind))
         log_info("rest: %s returned %d %.200s%s", api_order_name(pending->kind), status,
-                 json ? status_word(status) : body,
+                 json ? status_phrase(status) : body,
                  exchange != NULL ? "" : " (client disconnected)");
     if (exchange != NULL) {
         struct reply reply = reply_text(status, body);
@@ -456,9 +462,9 @@ void api_pending_reply_header(struct api_pending *pending, int status, const cha
             reply.header = pending->header;
         }
         exchange->pending = NULL;
-        compose(exchange, &reply);
+        compose_response(exchange, &reply);
         if (exchange->late)
-            deliver_late(exchange->wsi);
+            send_deferred_response(exchange->wsi);
     }
     remove_pending(pending);
 }
@@ -491,7 +497,7 @@ int server_http_callback(struct lws *wsi, enum lws_callback_reasons reason, void
         connection_open(wsi);
         return 0;
     case LWS_CALLBACK_WSI_DESTROY:
-        forget(wsi);
+        end_exchange(wsi);
         if (lws_get_opaque_user_data(wsi) != NULL)
             connection_close(lws_get_opaque_user_data(wsi));
         return 0;
@@ -500,7 +506,8 @@ int server_http_callback(struct lws *wsi, enum lws_callback_reasons reason, void
         server->tls = user;
         return 0;
     case LWS_CALLBACK_OPENSSL_PERFORM_CLIENT_CERT_VERIFICATION:
-        /* `len`: whether OpenSSL trusts it. Where it is optional access.h asks for it. */
+        /* `len` is nonzero if OpenSSL trusts the certificate. If certificates are optional,
+         * access_granted checks them later. */
         server = lws_context_user(lws_get_context(wsi));
         return len == 0 && server->spec.settings.verify_client == API_VERIFY_REQUIRED;
     case LWS_CALLBACK_HTTP_CONFIRM_UPGRADE:
@@ -512,7 +519,7 @@ int server_http_callback(struct lws *wsi, enum lws_callback_reasons reason, void
     case LWS_CALLBACK_HTTP_BODY_COMPLETION:
         return on_body_end(wsi);
     case LWS_CALLBACK_CLOSED_HTTP:
-        forget(wsi);
+        end_exchange(wsi);
         return 0;
     default:
         return 0;

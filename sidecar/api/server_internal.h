@@ -1,5 +1,5 @@
 #pragma once
-/* What the files of the server share. Nobody else includes it. */
+/* Declarations that are private to the REST server's files. */
 #include <libwebsockets.h>
 #include <openssl/ssl.h>
 
@@ -17,39 +17,41 @@ struct api_server {
     struct source *listening;
     int fd;
     int port;
-    struct own_address *resolving; /* the name in restapi.listen; NULL: it has an address */
-    struct err listen_error;       /* of the last look-up */
+    struct own_address *resolving; /* resolves the name in restapi.listen; NULL: not a name */
+    struct err listen_error;       /* from the last lookup */
     size_t n_connections;
-    struct connection *first; /* in the order of their last answer, or of their coming */
+    struct connection *first; /* ordered by last response or arrival, oldest first */
     struct connection *last;
-    struct api_pending *pendings; /* unanswered orders */
-    json_t *hosts;                /* of access.h; NULL: nothing was looked up yet */
+    struct api_pending *pendings; /* control requests that await a reply */
+    json_t *hosts;                /* resolved names for access.h; NULL: none yet */
     struct source *hosts_look;
     struct source *hosts_work;
-    struct host_lookup *hosts_lookup; /* of hosts_work */
-    struct mono hosts_at;             /* the last look */
+    struct host_lookup *hosts_lookup; /* the job that hosts_work runs */
+    struct mono hosts_at;             /* when the last lookup started */
 };
 
-/* The user data of its wsi, which has none once it was chosen to make room. */
+/* The user data of a libwebsockets connection (wsi). It is detached when the connection is
+ * evicted. */
 struct connection {
     struct api_server *server;
     struct lws *wsi;
     struct connection *before;
     struct connection *after;
-    struct exchange *exchange; /* NULL: it waits for a request */
+    struct exchange *exchange; /* NULL: waiting for a request */
 };
 
 struct api_pending {
     struct api_server *server;
     enum api_order_kind kind;
-    struct exchange *exchange; /* NULL: the client has gone */
+    struct exchange *exchange; /* NULL: the client has disconnected */
     struct api_pending *next;
-    json_t *body; /* what order.body points to, owned */
+    json_t *body; /* owns the body of the control request */
     char header[64];
     char header_value[64];
 };
 
-/* One request and its answer; lives from the end of its headers to the end of its answer. */
+/* One request and its response. It exists from the end of the headers until the response is
+ * sent. */
 struct exchange {
     struct api_server *server;
     struct lws *wsi;
@@ -59,43 +61,45 @@ struct exchange {
     char *args[REQUEST_ARGS];
     char authorization[128];
     struct text body;
-    struct reply refusal; /* of the headers; status 0: none */
+    struct reply refusal; /* set if the headers already cause a refusal; status 0: none */
     size_t body_missing;  /* bytes of the body that are still to come */
-    bool close;           /* the connection ends with this answer */
-    struct text out;      /* LWS_PRE bytes of room, then the whole answer */
+    bool close;           /* close the connection after this response */
+    struct text out;      /* LWS_PRE bytes of padding, then the whole response */
     struct api_pending *pending;
-    bool late; /* the order's answer comes from outside of the callback */
+    bool late; /* the reply will be sent from outside the libwebsockets callback */
 };
 
-/* server_http.c: the only lws callback; it moves bytes (style A18). */
+/* server_http.c: the only libwebsockets callback. */
 lws_callback_function server_http_callback;
 
 /* server_connections.c */
-/* NULL is fine. An order that is still carried out for it is answered to nobody. */
+/* Accepts NULL. A control request still in progress continues, and its reply is discarded. */
 struct exchange *exchange_free(struct exchange *exchange);
 void connection_open(struct lws *wsi);
-/* An exchange has ended. */
+/* Moves the connection to the end of the eviction order, after an exchange has ended. */
 void connection_rests(struct connection *connection);
 void connection_close(struct connection *connection);
-/* The request has waited to be read, and its client has closed the connection. */
+/* True if the request has waited to be read and its client has closed the connection meanwhile. */
 bool connection_is_abandoned(struct lws *wsi);
-/* Is there room for another one? At the limit the one that has been idle for longest is closed in its
- * favour, else the one whose body has been on its way for longest; false: all are being answered. */
+/* Returns true if another connection can be accepted. At the limit, it closes the connection that
+ * has been idle, or has waited for a request body, the longest. Returns false if all connections
+ * are being served. */
 bool connections_make_room(struct api_server *server);
 
 /* server_settings.c */
 struct api_settings server_settings_copy(const struct api_settings *settings);
 void server_settings_done(struct api_settings *settings);
 
-/* server_hosts.c: the addresses of host names that may call unsafe verbs. Start: also when the settings
- * have changed. */
+/* server_hosts.c: resolves the host names that may use protected routes. Call server_hosts_start
+ * again when the settings change. */
 void server_hosts_start(struct api_server *server);
-/* Somebody was refused: a name may have another address by now. */
+/* Schedules an early lookup after a client was refused, because a name may have a new address. */
 void server_hosts_refused(struct api_server *server);
 void server_hosts_end(struct api_server *server);
 
 /* server_tls.c. Errors: ERR_INVALID with the file's name. */
 enum err_code server_tls_check(const struct api_settings *settings, struct err *err);
-/* Certificate, key and client CA into a context that may be in use: later handshakes take them. */
+/* Loads the certificate, key and client CA into a context that may be in use. Later handshakes use
+ * them. */
 enum err_code server_tls_apply(SSL_CTX *context, const struct api_settings *settings,
                                struct err *err);

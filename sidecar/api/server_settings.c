@@ -1,13 +1,14 @@
-/* The server's own copy of its settings: where they came from may go away at any reload. */
+/* The server's own copy of its settings, because a reload may free the original. */
 #include <stdlib.h>
 
 #include "base/mem.h"
 #include "server_internal.h"
 
-/* Every text of the section, so that copying and freeing cannot forget one. */
+/* One list of all string settings, so that copying and freeing cannot miss one. */
 enum { SETTINGS_TEXTS = 10 };
 
-static void texts_of(struct api_settings *settings, const char **ret_texts[SETTINGS_TEXTS])
+static void list_string_fields(struct api_settings *settings,
+                               const char **ret_texts[SETTINGS_TEXTS])
 {
     const char **const texts[SETTINGS_TEXTS] = {
         &settings->host,          &settings->certfile,
@@ -39,7 +40,7 @@ struct api_settings server_settings_copy(const struct api_settings *settings)
 {
     struct api_settings copy = *settings;
     const char **texts[SETTINGS_TEXTS];
-    texts_of(&copy, texts);
+    list_string_fields(&copy, texts);
     for (size_t i = 0; i < SETTINGS_TEXTS; i++)
         *texts[i] = mem_strdup(*texts[i]);
     copy.allowlist = copy_list(settings->allowlist, settings->n_allowlist);
@@ -50,7 +51,7 @@ struct api_settings server_settings_copy(const struct api_settings *settings)
 void server_settings_done(struct api_settings *settings)
 {
     const char **texts[SETTINGS_TEXTS];
-    texts_of(settings, texts);
+    list_string_fields(settings, texts);
     for (size_t i = 0; i < SETTINGS_TEXTS; i++)
         free((void *)(uintptr_t)*texts[i]);
     free_list(settings->allowlist, settings->n_allowlist);

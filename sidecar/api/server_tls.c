@@ -1,4 +1,4 @@
-/* Certificates of the server: checked before they are used, taken over by a running context. */
+/* Validates the server's certificates and loads them into a running TLS context. */
 #include <openssl/err.h>
 #include <string.h>
 
@@ -13,7 +13,7 @@ static enum err_code tls_error(struct err *err, const char *what, const char *fi
                    reason != NULL ? reason : "cannot be used");
 }
 
-static int give_password(char *buffer, int size, int writing, void *arg)
+static int supply_key_password(char *buffer, int size, int writing, void *arg)
 {
     const char *password = arg;
     (void)writing;
@@ -41,7 +41,7 @@ enum err_code server_tls_apply(SSL_CTX *context, const struct api_settings *sett
 {
     const char *key = settings->keyfile != NULL ? settings->keyfile : settings->certfile;
     ERR_clear_error();
-    SSL_CTX_set_default_passwd_cb(context, give_password);
+    SSL_CTX_set_default_passwd_cb(context, supply_key_password);
     SSL_CTX_set_default_passwd_cb_userdata(context, (void *)(uintptr_t)settings->keyfile_password);
     if (SSL_CTX_use_certificate_chain_file(context, settings->certfile) != 1)
         return tls_error(err, "certfile", settings->certfile);

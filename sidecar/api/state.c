@@ -1,9 +1,9 @@
-/* Facts that several answers ask for. */
+/* Facts derived from the API state that several handlers need. */
 #include "sidecar/api/state.h"
 
 #include <string.h>
 
-/* L1: by CLOCK_BOOTTIME at the time of the request, not by a flag that a cycle left behind. */
+/* L1: the lease is checked against the time of the request, not taken from the last cycle. */
 bool api_holds_lock(const struct api_state *state, struct mono now)
 {
     const struct lease *lease = state->lease;
@@ -11,7 +11,7 @@ bool api_holds_lock(const struct api_state *state, struct mono now)
         return false;
     if (lease != NULL && lease_holds(lease, now))
         return true;
-    /* patroni-compat 2.2: in pause, without a view of the store, the role decides. */
+    /* As in Patroni, the role decides while the cluster is paused and etcd is unreachable. */
     return api_paused(state) && !state->view->store.reachable &&
            state->postgres.role == MEMBER_ROLE_PRIMARY;
 }

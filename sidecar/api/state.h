@@ -1,11 +1,10 @@
 #pragma once
-/* What the REST API knows: a plain snapshot, set by the sidecar after each cycle. Every answer comes
- * from here, in microseconds, whatever Postgres or etcd do (design part 8). The API never asks
- * anybody and never waits.
+/* The state that the REST API reports: a plain snapshot that the sidecar sets after each cycle.
+ * Handlers read only this snapshot, so they never wait for PostgreSQL or etcd.
  *
- * Ownership: everything is borrowed from the sidecar and must stay valid until the sidecar sets the
- * next snapshot; strings may be NULL for "not known" unless said. Times that people see are
- * microseconds since 1970 UTC, 0 for "not known". */
+ * Everything is borrowed from the sidecar and must stay valid until it sets the next snapshot.
+ * Unless noted otherwise, a string may be NULL for "unknown". Displayed times are microseconds
+ * since 1970 UTC, or 0 for "unknown". */
 #include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -19,7 +18,7 @@
 #include "sidecar/core/space.h"
 #include "sidecar/core/view.h"
 
-/* A key of the store with its value as it is there. */
+/* An etcd key and its stored value. */
 struct api_key {
     const char *name; /* last path component: the member's name */
     const char *json; /* the value */
@@ -35,58 +34,57 @@ struct api_walsender {
     int sync_priority;
 };
 
-/* Postgres as far as the view does not tell it; all of it as of the last probe that answered. */
+/* PostgreSQL's state beyond what the view has, as of the last successful probe. */
 struct api_postgres {
-    enum member_state
-        state; /* as the member key publishes it; api_postgres_state() is what is said */
+    enum member_state state; /* as in the member key; replies use api_postgres_state() */
     enum member_role role;
-    bool queryable;     /* it has answered a probe lately */
+    bool queryable;     /* it has answered a recent probe */
     bool unmonitored;   /* it cannot be queried, but may still serve clients */
-    int server_version; /* 170004 */
+    int server_version; /* as server_version_num, such as 170004 */
     int64_t postmaster_start_us;
     lsn_t flushed;  /* primary */
-    lsn_t received; /* standby: written, else received, else replayed */
+    lsn_t received; /* standby: the written LSN if known, else received, else replayed */
     lsn_t replayed;
-    lsn_t latest_end; /* of the WAL receiver: how far the primary had got */
+    lsn_t latest_end; /* the primary's WAL end, as last reported to the WAL receiver */
     int64_t replayed_timestamp_us;
     bool replay_paused;
     bool archive_recovery;  /* standby, not streaming, restore_command is set */
-    const char *progress;   /* of a clone or rewind under way, in words */
-    const char *collations; /* databases whose collations have another version here */
+    const char *progress;   /* a message about the clone or rewind in progress */
+    const char *collations; /* databases with a collation version mismatch */
     size_t n_walsenders;
-    const struct api_walsender *walsenders; /* all, backups and foreign receivers included */
+    const struct api_walsender *walsenders; /* all, including backups and non-member clients */
 };
 
-/* The store's keys as JSON texts, as last seen; NULL: the key does not exist. */
+/* The etcd keys as JSON text, as last seen; NULL: the key does not exist. */
 struct api_store {
     const char *config;
     const char *history;
     const char *failsafe;
     const char *failover;
-    lsn_t optime;         /* of /status */
-    lsn_t settled_optime; /* the same some seconds ago: a standby that keeps up has it by now */
+    lsn_t optime;         /* from /status */
+    lsn_t settled_optime; /* optime a few seconds ago, which a healthy standby has reached */
     size_t n_members;
-    const struct api_key *members; /* members/, self included */
+    const struct api_key *members; /* members/, including this member */
     size_t n_witnesses;
     const struct api_key *witnesses; /* pgvigil/witness/ */
-    int64_t last_seen_us;            /* last word of the store */
+    int64_t last_seen_us;            /* time of the last response from etcd */
 };
 
-/* The pod's own etcd member, when it is ours to manage (design part 7). */
+/* The local etcd member, if this sidecar manages one. */
 struct api_etcd {
     bool managed;
-    bool voter;            /* a started voter of the quorum: part of /readiness */
+    bool voter;            /* a started voting member; /readiness requires it */
     const char *formation; /* JSON of GET /pgvigil/etcd: {"data":…,"pgdata":…,"mark":…} (E1) */
-    const char *trouble;   /* what a person must know or do (E4, E5), in words; NULL: nothing */
+    const char *trouble;   /* a problem that needs an administrator (E4, E5); NULL: none */
 };
 
 struct api_state {
     const char *scope;               /* never NULL */
     const char *name;                /* never NULL */
-    bool witness;                    /* --witness: no Postgres */
+    bool witness;                    /* --witness: no PostgreSQL */
     const struct view *view;         /* the last complete one; NULL before the first cycle */
     const struct decision *decision; /* of that view; NULL before the first cycle */
-    const struct lease *lease;       /* live, not the view's copy: L1 moves it beside the cycle */
+    const struct lease *lease; /* not the view's copy, because renewals run between cycles (L1) */
 
     struct api_postgres postgres;
     struct api_store store;
@@ -96,11 +94,11 @@ struct api_state {
 
     bool pending_restart;
     const char *pending_restart_reason; /* JSON {"guc": {"old_value": …, "new_value": …}} */
-    uint64_t log_lines_lost;            /* by this process, as nobody read them */
+    uint64_t log_lines_lost;            /* dropped because the log output was blocked */
     const char *scheduled_restart;      /* JSON {"schedule": …}; NULL: none */
     bool failsafe_active;
-    const char *running; /* the action under way that no order may join: "restart"; NULL: none */
-    const char *running_step; /* its step, in words */
+    const char *running; /* the action that blocks other requests, such as "restart"; NULL: none */
+    const char *running_step; /* the name of the running plan's current step */
     struct alarms alarms;
 
     size_t n_rules;
@@ -108,15 +106,16 @@ struct api_state {
     const struct view_ring *views; /* recorded views (sidecar/replay/view_json.h); may be NULL */
 };
 
-/* Facts that several answers ask for. `now` is the time of the request (CLOCK_BOOTTIME). */
+/* Facts that several handlers need. `now` is the time of the request (CLOCK_BOOTTIME). */
 bool api_holds_lock(const struct api_state *state, struct mono now); /* L1 */
-/* What is said of Postgres: "unknown" where it runs and does not answer, "creating replica" from the order
- * to clone it again on (patronictl waits for the end of that state). */
+/* The PostgreSQL state to report: "unknown" if it runs but does not respond, and "creating replica"
+ * as soon as a reinitialization is requested (patronictl waits for that state to end). */
 enum member_state api_postgres_state(const struct api_state *state);
 bool api_paused(const struct api_state *state);
 bool api_cluster_unlocked(const struct api_state *state);
 bool api_is_sync_standby(const struct api_state *state);
-bool api_is_quorum_standby(const struct api_state *state); /* never both */
-/* A commit is acknowledged with one copy only, although synchronous mode is asked for (S5). */
+bool api_is_quorum_standby(const struct api_state *state); /* excludes api_is_sync_standby */
+/* True if commits are acknowledged without a synchronous standby although synchronous mode is on
+ * (S5). */
 bool api_one_copy(const struct api_state *state, struct mono now);
 const char *api_action_under_way(const struct api_state *state); /* NULL: none */

@@ -1,5 +1,5 @@
-/* GET /patroni and its parts (patroni-compat 2.3): keys in that order; markers are left out, never
- * false. Our own part says in words why the node is as it is. */
+/* GET /patroni and related routes. The keys are in Patroni's order, and flags are omitted rather
+ * than false. The "pgvigil" object explains the member's current state. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -45,18 +45,18 @@ static json_t *lsn_json(lsn_t lsn)
     return json_integer((json_int_t)lsn);
 }
 
-/* A JSON text of the store inside an answer; nothing when it cannot be read. */
-static void set_raw(json_t *object, const char *key, const char *json)
+/* Sets `key` to the parsed `json`, or leaves it out if that is missing or invalid. */
+static void set_from_json_text(json_t *object, const char *key, const char *json)
 {
     json_t *value;
     if (json != NULL && json_parse(json, strlen(json), key, &value, NULL) == ERR_OK)
         json_object_set_new(object, key, value);
 }
 
-/* The member key tells as well which postmaster was meant; Patroni leaves that out here. */
+/* The member key also has the postmaster's start time, which Patroni omits from this reply. */
 static void add_scheduled_restart(json_t *body, const char *scheduled)
 {
-    set_raw(body, "scheduled_restart", scheduled);
+    set_from_json_text(body, "scheduled_restart", scheduled);
     (void)json_object_del(json_object_get(body, "scheduled_restart"), "postmaster_start_time");
 }
 
@@ -101,7 +101,7 @@ static void add_replica(json_t *body, const struct api_state *state)
         json_object_set_new(body, "replication_state", json_string("in archive recovery"));
 }
 
-/* What only a server that answers queries can tell. */
+/* Adds the fields that require a server that answers queries. */
 static void add_postgres(json_t *body, const struct api_state *state)
 {
     const struct api_postgres *postgres = &state->postgres;
@@ -118,7 +118,7 @@ static void add_postgres(json_t *body, const struct api_state *state)
         json_object_set_new(body, "replication", walsenders_json(postgres));
 }
 
-static void add_markers(json_t *body, const struct api_state *state)
+static void add_flags(json_t *body, const struct api_state *state)
 {
     if (api_paused(state))
         json_object_set_new(body, "pause", json_true());
@@ -139,7 +139,7 @@ static void add_tags(json_t *body, const struct tags *tags)
         return;
     json_t *object = json_object();
     for (size_t i = 0; i < tags->n; i++)
-        set_raw(object, tags->all[i].name, tags->all[i].value);
+        set_from_json_text(object, tags->all[i].name, tags->all[i].value);
     json_object_set_new(body, "tags", object);
 }
 
@@ -152,7 +152,7 @@ static void add_identity(json_t *body, const struct api_state *state)
     }
     if (state->pending_restart) {
         json_object_set_new(body, "pending_restart", json_true());
-        set_raw(body, "pending_restart_reason", state->pending_restart_reason);
+        set_from_json_text(body, "pending_restart_reason", state->pending_restart_reason);
     }
     json_t *patroni = json_object();
     json_object_set_new(patroni, "version", json_string(PATRONI_VERSION));
@@ -160,7 +160,7 @@ static void add_identity(json_t *body, const struct api_state *state)
     json_object_set_new(patroni, "name", json_string(state->name));
     json_object_set_new(body, "patroni", patroni);
     add_scheduled_restart(body, state->scheduled_restart);
-    if (state->log_lines_lost > 0) /* there is no queue whose size could be told */
+    if (state->log_lines_lost > 0) /* there is no log queue, so logger_queue_size is omitted */
         json_object_set_new(body, "logger_records_lost",
                             json_integer((json_int_t)state->log_lines_lost));
 }
@@ -179,7 +179,7 @@ json_t *status_json(const struct api_state *state, const struct request *request
     }
     if (queryable)
         add_postgres(body, state);
-    add_markers(body, state);
+    add_flags(body, state);
     if (state->view != NULL)
         add_tags(body, &state->view->tags);
     add_identity(body, state);
@@ -217,7 +217,7 @@ static void add_lease(json_t *object, const struct api_state *state, struct mono
                  "no synchronous standby: commits are acknowledged without being replicated");
 }
 
-/* S6: whether a second primary may stand beside this one is asked before a person's accept. */
+/* S6: POST /pgvigil/accept on another member reads these fields to rule out a second primary. */
 static void add_leading(json_t *object, const struct api_state *state, struct mono now)
 {
     if (state->view == NULL && !state->witness)
@@ -275,8 +275,9 @@ struct reply api_patroni(const struct api_state *state, const struct request *re
     return reply_json(200, body);
 }
 
-/* A key of the store as it is there, key order kept (check_patroni hashes it). */
-static struct reply answer_key(const char *json, const char *name)
+/* Replies with a stored JSON value. The key order is kept, because check_patroni hashes the
+ * reply. */
+static struct reply reply_with_stored_json(const char *json, const char *name)
 {
     auto_json json_t *value = NULL;
     if (json == NULL || json_parse(json, strlen(json), name, &value, NULL) != ERR_OK)
@@ -287,19 +288,20 @@ static struct reply answer_key(const char *json, const char *name)
 struct reply api_config(const struct api_state *state, const struct request *request)
 {
     (void)request;
-    return answer_key(state->store.config, "config");
+    return reply_with_stored_json(state->store.config, "config");
 }
 
 struct reply api_failsafe(const struct api_state *state, const struct request *request)
 {
     (void)request;
-    return answer_key(state->store.failsafe, "failsafe");
+    return reply_with_stored_json(state->store.failsafe, "failsafe");
 }
 
 struct reply api_history(const struct api_state *state, const struct request *request)
 {
     (void)request;
-    return answer_key(state->store.history != NULL ? state->store.history : "[]", "history");
+    return reply_with_stored_json(state->store.history != NULL ? state->store.history : "[]",
+                                  "history");
 }
 
 static struct reply recorded_views(const struct api_state *state)
@@ -336,7 +338,7 @@ struct reply api_pgvigil_get(const struct api_state *state, const struct request
     if (strcmp(request->path, REST_ETCD) == 0) {
         if (!state->etcd.managed)
             return reply_text(404, "this node does not manage an etcd member");
-        return answer_key(state->etcd.formation, "etcd");
+        return reply_with_stored_json(state->etcd.formation, "etcd");
     }
     return reply_text(404, "no such page");
 }
