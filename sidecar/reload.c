@@ -88,7 +88,7 @@ void sidecar_reload(struct sidecar *sidecar)
     sidecar_urgent(sidecar);
 }
 
-/* ---- renewed certificates --------------------------------------------------------------------- */
+/* ---- renewed certificates -------------------------------------------------------------------- */
 
 static void on_certificates(void *arg)
 {

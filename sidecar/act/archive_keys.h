@@ -1,5 +1,6 @@
 #pragma once
-/* Carries the WAL archive's ledger and reports (cluster/archive.h) between etcd and the archiver. */
+/* Carries the WAL archive's ledger and reports (cluster/archive.h) between etcd and the
+ * archiver. */
 #include "sidecar/act/publish.h"
 #include "sidecar/observe/cluster.h"
 #include "sidecar/postgres/postgres.h"

@@ -1,5 +1,6 @@
 #pragma once
-/* The value of /history: the timelines of the running primary, with the times and leaders that are known. */
+/* The value of /history: the timelines of the running primary, with the times and leaders that are
+ * known. */
 #include <stddef.h>
 
 #include "base/text.h"

@@ -1,4 +1,5 @@
-/* Runs core/keeper.h against etcd: feeds it the timer and the replies, carries out its effects, and logs. */
+/* Runs core/keeper.h against etcd: feeds it the timer and the replies, carries out its effects, and
+ * logs. */
 #include "sidecar/act/lease_keeper.h"
 
 #include <inttypes.h>
@@ -297,9 +298,9 @@ void lease_keeper_suspend(struct lease_keeper *keeper, bool suspended)
     lease_keeper_run(keeper);
 }
 
-void lease_keeper_set_lift(struct lease_keeper *keeper, bool lifted, bool keep)
+void lease_keeper_set_lift(struct lease_keeper *keeper, bool suspended, bool keep)
 {
-    keeper_set_lift(&keeper->state, lifted, keep, clock_mono());
+    keeper_set_lift(&keeper->state, suspended, keep, clock_mono());
     lease_keeper_run(keeper);
 }
 

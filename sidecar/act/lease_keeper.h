@@ -49,10 +49,10 @@ struct lease_keeper *lease_keeper_free(struct lease_keeper *keeper);
 const struct lease *lease_keeper_lease(const struct lease_keeper *keeper);
 /* A cycle or a local probe has completed. */
 void lease_keeper_alive(struct lease_keeper *keeper, struct mono now);
-/* L8. `lifted`: the guard reports that its fencing deadline is suspended. `keep`: the pause
+/* L8. `suspended`: the guard reports that its fencing deadline is suspended. `keep`: the pause
  * continues, so no deadline is sent to the guard. Without `keep`, the next confirmed renewal ends
  * the suspension. */
-void lease_keeper_set_lift(struct lease_keeper *keeper, bool lifted, bool keep);
+void lease_keeper_set_lift(struct lease_keeper *keeper, bool suspended, bool keep);
 /* R2: while true, renewals give the guard no deadline. */
 void lease_keeper_set_standby(struct lease_keeper *keeper, bool stands_by);
 /* L6: every member has acknowledged a failsafe round. `sent` and `ttl_ms` are as for

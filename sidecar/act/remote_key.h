@@ -1,6 +1,6 @@
 #pragma once
-/* pgvigil/remote: a copy of the section standby_cluster, which outlasts its removal from /config until the
- * cluster has a primary (core/promotion.h). Every data member keeps it up to date. */
+/* pgvigil/remote: a copy of the section standby_cluster, which outlasts its removal from /config
+ * until the cluster has a primary (core/promotion.h). Every data member keeps it up to date. */
 #include "etcd/kv.h"
 #include "loop/loop.h"
 #include "sidecar/core/view.h"

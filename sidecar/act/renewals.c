@@ -121,7 +121,8 @@ static struct text full_key(const struct renewals *renewals, const char *name)
     return key;
 }
 
-/* A renewal compares for equality and only puts. Both branches end with a read of the leader key. */
+/* A renewal compares for equality and only puts. Both branches end with a read of the leader
+ * key. */
 static struct etcd_txn *encode_txn(const struct renewals *renewals, const struct txn *txn,
                                    const char *confirmed, const char *leader_key)
 {
@@ -170,8 +171,8 @@ static struct attempt *unused_or_oldest_attempt(struct renewals *renewals)
 }
 
 /* An attempt skips its first read if the endpoint's term is known, unless another attempt is still
- * unanswered. etcd may have no Raft leader then: a read waits for the new one and fails or continues with
- * it, whereas a keepalive would hang on the previous one. */
+ * unanswered. etcd may have no Raft leader then: a read waits for the new one and fails or
+ * continues with it, whereas a keepalive would hang on the previous one. */
 static struct last_reply known_reply(const struct renewals *renewals, int endpoint)
 {
     for (size_t at = 0; at < ATTEMPTS; at++) {

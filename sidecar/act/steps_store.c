@@ -1,4 +1,4 @@
-/* Sends what core/store_step.h builds, and reports the result back to it. */
+/* Sends the etcd requests that core/store_step.h builds, and passes the results back to it. */
 #include "sidecar/act/steps_store.h"
 
 #include <errno.h>

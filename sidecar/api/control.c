@@ -109,7 +109,7 @@ static bool check_schedule(const struct request *request, const char *key, const
     return false;
 }
 
-/* ---- restart ---------------------------------------------------------------------------------- */
+/* ---- restart --------------------------------------------------------------------------------- */
 
 /* Converts "17.4" or "9.6.1" to the format of server_version_num; returns 0 if it is invalid. */
 static int version_number(const char *text)
@@ -256,7 +256,7 @@ struct reply api_post_reinitialize(const struct api_state *state, const struct r
     return reply;
 }
 
-/* ---- switchover and failover ------------------------------------------------------------------ */
+/* ---- switchover and failover ----------------------------------------------------------------- */
 
 struct switchover_request {
     const char *action; /* "switchover", "failover" */

@@ -48,7 +48,7 @@ static void request_cycle(const struct control_local *local)
         local->spec.changed(local->spec.arg);
 }
 
-/* ---- restart ---------------------------------------------------------------------------------- */
+/* ---- restart --------------------------------------------------------------------------------- */
 
 static void end_restart(struct control_local *local, int status, const char *text)
 {
@@ -124,7 +124,7 @@ static void run_restart(void *arg, const struct api_order *request, struct api_p
     start_restart(local, request->timeout_ms);
 }
 
-/* ---- scheduled restart ------------------------------------------------------------------------ */
+/* ---- scheduled restart ----------------------------------------------------------------------- */
 
 static void clear_schedule(struct control_local *local)
 {
@@ -222,7 +222,7 @@ const char *control_local_scheduled(const struct control_local *local)
     return local->schedule_text;
 }
 
-/* ---- reload, reinitialize --------------------------------------------------------------------- */
+/* ---- reload, reinitialize -------------------------------------------------------------------- */
 
 static void run_reload(void *arg, const struct api_order *request, struct api_pending *pending)
 {
@@ -258,7 +258,7 @@ static void run_accept_loss(void *arg, const struct api_order *request, struct a
     api_pending_reply(pending, 200, "the promotion waits for no further WAL");
 }
 
-/* ---- construction ----------------------------------------------------------------------------- */
+/* ---- construction ---------------------------------------------------------------------------- */
 
 struct control_local *control_local_new(const struct control_local_spec *spec)
 {

@@ -51,7 +51,7 @@ void store_op_endf(struct store_op *op, int status, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Returns the key's full name, with the cluster's prefix; the caller frees it. */
 char *store_op_key(const struct store_op *op, const char *name);
-/* "members/<op->candidate>"; the caller frees it. */
+/* Returns "members/<candidate>"; the caller frees it. */
 char *store_op_member_key(const struct store_op *op);
 /* Records a successful write in the cached cluster state, and requests a cycle. */
 void store_op_wrote(struct store_op *op, const char *name, const char *value, int64_t revision);

@@ -112,7 +112,7 @@ static int64_t outcome_timeout_ms(const struct api_state *state)
     return 2000 * (loop_wait < 10 ? 10 : loop_wait > 300 ? 300 : loop_wait);
 }
 
-/* ---- writing the key -------------------------------------------------------------------------- */
+/* ---- writing the key ------------------------------------------------------------------------- */
 
 static char *failover_value(const struct store_op *op)
 {
@@ -158,7 +158,7 @@ static void write_failover_key(struct store_op *op)
     op->call = etcd_put(op->store->spec.etcd, &put, how, on_written, op);
 }
 
-/* ---- asking the candidates -------------------------------------------------------------------- */
+/* ---- asking the candidates ------------------------------------------------------------------- */
 
 /* True if the candidate is reachable and running, and nothing forbids its promotion. */
 static bool can_be_promoted(const struct http_result *result)
@@ -239,7 +239,7 @@ void control_switchover(void *arg, const struct api_order *request, struct api_p
                       action_of(op));
 }
 
-/* ---- withdrawing a schedule ------------------------------------------------------------------- */
+/* ---- withdrawing a schedule ------------------------------------------------------------------ */
 
 static void on_cleared(void *arg, const struct etcd_txn_result *result)
 {

@@ -1,6 +1,6 @@
 #pragma once
-/* The reply to GET /patroni?details=1, which pgvigilctl doctor and the status page read. Pure. It is
- * served without authentication, so it must not contain secrets. */
+/* The reply to GET /patroni?details=1, which pgvigilctl doctor and the status page read. Pure. It
+ * is served without authentication, so it must not contain secrets. */
 #include "settings/config.h"
 #include "sidecar/api/state.h"
 

@@ -10,8 +10,8 @@
 #include "sidecar/api/volume_meter.h"
 #include "json/json.h"
 
-/* The route is anonymous. Clients share one round of requests and its result, so that the load on the other
- * members does not grow with their number. */
+/* The route is anonymous. Clients share one round of requests and its result, so that the load on
+ * the other members does not grow with their number. */
 enum { MEMBER_TIMEOUT_MS = 1000, REUSE_MS = 500, WAITING_MAX = 64, HISTORY_ROWS = 10 };
 
 struct fetch {

@@ -1,6 +1,7 @@
 #pragma once
-/* GET /pgvigil/pooler: keeps the poolers' long polls open, and answers them when this member's report
- * changes. A poll with the poolers' credential also registers its sender and can acknowledge a pause. */
+/* GET /pgvigil/pooler: keeps the poolers' long polls open, and answers them when this member's
+ * report changes. A poll with the poolers' credential also registers its sender and can acknowledge
+ * a pause. */
 #include "loop/loop.h"
 #include "settings/config.h"
 #include "sidecar/api/control.h"

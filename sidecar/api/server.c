@@ -36,7 +36,7 @@ static const struct lws_protocols protocols[] = {
     { .name = NULL },
 };
 
-/* ---- listening -------------------------------------------------------------------------------- */
+/* ---- listening ------------------------------------------------------------------------------- */
 
 static enum err_code open_socket(const struct addrinfo *address, int *ret_fd, struct err *err)
 {
@@ -116,7 +116,7 @@ static void on_connection(void *arg, int events)
     }
 }
 
-/* ---- libwebsockets ---------------------------------------------------------------------------- */
+/* ---- libwebsockets --------------------------------------------------------------------------- */
 
 static void lws_log(int level, const char *line)
 {

@@ -12,7 +12,7 @@
 
 enum { PENDING_TIMEOUT_S = 3600, WRITE_TIMEOUT_S = 30 };
 
-/* ---- exchanges -------------------------------------------------------------------------------- */
+/* ---- exchanges ------------------------------------------------------------------------------- */
 
 static struct exchange *current_exchange(struct lws *wsi)
 {
@@ -29,7 +29,7 @@ static void end_exchange(struct lws *wsi)
     connection_rests(connection);
 }
 
-/* ---- reading ---------------------------------------------------------------------------------- */
+/* ---- reading --------------------------------------------------------------------------------- */
 
 static enum request_method method_of(int lws_method)
 {
@@ -108,7 +108,7 @@ static bool body_length(struct lws *wsi, size_t *ret_len)
     return true;
 }
 
-/* ---- answering -------------------------------------------------------------------------------- */
+/* ---- answering ------------------------------------------------------------------------------- */
 
 static const char *content_type(enum reply_kind kind)
 {
@@ -485,7 +485,7 @@ void api_pending_replyf(struct api_pending *pending, int status, const char *for
     text_done(&text);
 }
 
-/* ---- the callback ----------------------------------------------------------------------------- */
+/* ---- the callback ---------------------------------------------------------------------------- */
 
 int server_http_callback(struct lws *wsi, enum lws_callback_reasons reason, void *user, void *in,
                          size_t len)

@@ -1,6 +1,6 @@
 #pragma once
-/* The files behind pgvigil.tls: the member's certificate, and <state_dir>/tls.json, which records the
- * steps that must not be undone by a restart. */
+/* The files behind pgvigil.tls: the member's certificate, and <state_dir>/tls.json, which records
+ * the steps that must not be undone by a restart. */
 #include "base/err.h"
 #include "loop/loop.h"
 #include "settings/config.h"
@@ -13,8 +13,8 @@ struct tls_certificate {
 /* Blocks, so call it only at startup and on reload. */
 struct tls_certificate tls_certificate_read(const struct config *config);
 
-/* For a configuration without pgvigil.tls: ERR_CONFLICT if this member has used that section to join a
- * cluster with TLS, and has no other certificate for it. Blocks. */
+/* For a configuration without pgvigil.tls: ERR_CONFLICT if this member has used that section to
+ * join a cluster with TLS, and has no other certificate for it. Blocks. */
 enum err_code tls_record_check_off(const struct config *config, struct err *err);
 
 struct tls_record;

@@ -1,6 +1,6 @@
 #pragma once
-/* Runs the user's scripts as children of the sidecar, each in its own process group. Logs their output and
- * their results, and remembers failures for the alarm. */
+/* Runs the user's scripts as children of the sidecar, each in its own process group. Logs their
+ * output and their results, and remembers failures for the alarm. */
 #include "cluster/alarm.h"
 #include "loop/loop.h"
 #include "settings/config.h"

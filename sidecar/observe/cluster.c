@@ -222,7 +222,7 @@ void cluster_fill(struct cluster *cluster, struct mono now, struct store_view *r
     ret_view->loaded = cluster->state->loaded;
     ret_view->reachable = cluster->state->heard_once &&
                           mono_diff(now, cluster->state->heard) <= cluster->spec.ttl_ms / 2;
-    ret_view->same_cluster = ret_view->loaded; /* until record_judge says otherwise */
+    ret_view->same_cluster = ret_view->loaded; /* record_judge may clear it later */
     ret_view->age_ms = mono_diff(now, cluster->state->word_at);
     ret_view->renewed_ttl_ms = cluster->expiry.renewed_ttl_ms;
     if (cluster_value(cluster, KEY_RENEWED) != NULL)

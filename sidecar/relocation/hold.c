@@ -70,7 +70,7 @@ static void on_lookup(void *arg, const char *address, const struct err *err)
         release_hold(hold);
 }
 
-/* After a failure the look-up goes on, because an interface or DNS may come up late. */
+/* After a failure the lookup continues, because an interface or DNS may come up late. */
 static bool is_local(struct hold *hold, const char *host)
 {
     own_address_free(hold->lookup);
@@ -79,7 +79,8 @@ static bool is_local(struct hold *hold, const char *host)
     return hold->now.local[0] != '\0';
 }
 
-/* A held member never starts PostgreSQL, so a server under this instance's guard has passed the check. */
+/* A held member never starts PostgreSQL, so a server under this instance's guard has passed the
+ * check. */
 static bool postgres_runs(const struct config *config)
 {
     char path[LIMIT_PATH];
@@ -156,8 +157,8 @@ static void reply_facts(const struct hold *hold, enum relocation as, const struc
     api_pending_reply(pending, 200, text_str(&body));
 }
 
-/* The former addresses are recorded first, because detaching removes the evidence of an older version. The
- * new ones come last, so a crash in between leaves the member held. */
+/* The former addresses are recorded first, because detaching removes the evidence of an older
+ * version. The new ones come last, so a crash in between leaves the member held. */
 static enum err_code apply_relocation(struct hold *hold, enum relocation as, struct err *err)
 {
     enum err_code code = address_record_write(hold->config, &hold->former, err);

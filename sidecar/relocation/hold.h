@@ -1,11 +1,13 @@
 #pragma once
-/* E7: keeps a member whose volumes were last used elsewhere from starting. It runs before the rest of the
- * sidecar is built and serves only the REST API, so nothing exists that could contact the original. */
+/* E7: keeps a member whose volumes were last used elsewhere from starting. It runs before the rest
+ * of the sidecar is built and serves only the REST API, so nothing exists that could contact the
+ * original. */
 #include "loop/loop.h"
 #include "settings/config.h"
 #include "sidecar/api/server.h"
 
 /* Records the addresses and returns at once if they are unchanged. Otherwise runs the loop until an
- * administrator has decided. ERR_CANCELLED: a signal ended the wait. Other errors are api_server_new's. */
+ * administrator has decided. ERR_CANCELLED: a signal ended the wait. Other errors are
+ * api_server_new's. */
 enum err_code hold_until_placed(struct loop *loop, const struct config *config,
                                 const struct api_settings *rest, struct err *err);

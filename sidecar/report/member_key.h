@@ -8,7 +8,7 @@
 #include "sidecar/core/machine.h"
 #include "sidecar/postgres/postgres.h"
 
-/* Our name, conn_url and api_url; the rest is zero. */
+/* Returns this member's name, conn_url and api_url; the other fields are zero. */
 struct member member_key_self(const struct config *config);
 /* `scheduled`: the JSON of a scheduled restart; NULL: none. */
 void member_key_publish(struct publish *publish, const struct config *config,

@@ -151,7 +151,7 @@ static bool fits_socket(const char *dir)
     return strlen(dir) + sizeof("/etcd-guard.sock") <= sizeof((struct sockaddr_un){ 0 }.sun_path);
 }
 
-static enum err_code claim_elsewhere(struct config *config, struct err *err)
+static enum err_code claim_fallback(struct config *config, struct err *err)
 {
     char dir[LIMIT_PATH];
     enum err_code code = state_elsewhere(state_owner_data_dir(config), dir, err);
@@ -167,7 +167,7 @@ static enum err_code claim_default(struct config *config, struct err *err)
     const char *data_dir = state_owner_data_dir(config);
     find_candidates(data_dir, &dirs);
     if (!file_exists(dirs.own) && state_is_elsewhere(data_dir))
-        return claim_elsewhere(config, err);
+        return claim_fallback(config, err);
     bool shared =
         !file_exists(dirs.own) && !state_is_inside(dirs.shared, data_dir) &&
         (file_exists(dirs.shared) || config->postgres_socket != NULL || !fits_socket(dirs.own));
@@ -178,7 +178,7 @@ static enum err_code claim_default(struct config *config, struct err *err)
                  (shared && (access(dirs.shared, W_OK) == 0 ||
                              state_owner_read(dirs.shared, config) != STATE_OWNER_NONE));
     if (!stays && data_dir_is_fixed(data_dir) && !path_has_writable_parent(dirs.own))
-        return claim_elsewhere(config, err);
+        return claim_fallback(config, err);
     auto_close int own_lock = shared ? -1 : lock_directory(dirs.own);
     (void)own_lock;
     use_state_dir(config, shared ? dirs.shared : dirs.own);

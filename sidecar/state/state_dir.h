@@ -3,13 +3,13 @@
  *
  * The default is <data_dir>.pgvigil. <parent of data_dir>/pgvigil, the default of earlier versions,
  * stays with the one instance that used it. It is also preferred with an external guard, whose
- * --lock names a file in it, and for the marker file beside etcd's data. If the parent is not writable,
- * state_elsewhere chooses. */
+ * --lock names a file in it, and for the marker file beside etcd's data. If the parent is not
+ * writable, state_elsewhere chooses. */
 #include "settings/config.h"
 
 /* Chooses the directories, records their owner and updates `config`. Blocks: call it before the
- * loop runs. ERR_CONFLICT: a directory or guard belongs to another instance. ERR_INVALID: there is no
- * suitable directory. */
+ * loop runs. ERR_CONFLICT: a directory or guard belongs to another instance. ERR_INVALID: there is
+ * no suitable directory. */
 enum err_code state_dir_claim(struct config *config, struct err *err);
 /* On reload: applies the choices made for `running` to a newly loaded configuration. */
 void state_dir_keep(const struct config *running, struct config *config);
