@@ -21,8 +21,8 @@ void log_info(const char *format, ...) __attribute__((format(printf, 1, 2)));
 void log_warn(const char *format, ...) __attribute__((format(printf, 1, 2)));
 void log_error(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
-/* Identifiers that a JSON line carries as keys of their own. NULL members are omitted. The text format
- * shows only the message. */
+/* Identifiers that are written as separate keys of a JSON log line. NULL members are omitted. The
+ * text format shows only the message. */
 struct log_fields {
     const char *rule;
     const char *action;

@@ -19,6 +19,7 @@ bool url_has_scheme(const char *text);
 bool url_parse(const char *text, struct url *ret_url);
 
 /* Appends `base` with `path` in place of its path, query and fragment; a base without a scheme gets
- * "http". `path` starts with a slash and is not encoded. False if the result does not fit, or if `base`
- * is malformed: then nothing is appended, and a request to the empty URL fails. */
+ * "http". `path` starts with a slash and is not encoded. Returns false if the result does not fit
+ * or `base` is malformed. A malformed base appends nothing, so a request to the resulting URL
+ * fails. */
 bool url_with_path(struct text *to, const char *base, const char *path);

@@ -4,7 +4,8 @@
  * secrets. */
 #include <stdbool.h>
 
-/* Most urgent first, and a cause before its consequence: the key "alarm" in REST shows only the first. */
+/* The codes are ordered by urgency, with a cause before its consequence, because the REST key
+ * "alarm" shows only the first active one. */
 #define ALARM_CODES(X)                                                                             \
     X(ADDRESS_CHANGED, "address-changed")                                                          \
     X(VERSION_MISMATCH, "version-mismatch")                                                        \

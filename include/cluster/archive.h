@@ -19,7 +19,7 @@ struct wal_file {
 };
 
 const char *wal_file_name(struct wal_file file, uint64_t segment_size, char ret_name[WAL_NAME_MAX]);
-/* False for anything but a segment or a history file. */
+/* Returns false unless `name` is that of a WAL segment or a history file. */
 bool wal_file_parse(const char *name, uint64_t segment_size, struct wal_file *ret_file);
 
 struct wal_range {

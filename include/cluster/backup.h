@@ -6,7 +6,8 @@
 
 #define BACKUP_ORDERS_FILE "orders.json" /* written by the sidecar */
 #define BACKUP_STATUS_FILE "status.json" /* written by pgvigil-backup */
-/* The key of a pgBackRest annotation. Its value is the result of a verification in JSON, or "off". */
+/* The key of a pgBackRest annotation. Its value is the result of a verification in JSON, or
+ * "off". */
 #define BACKUP_VERIFY_ANNOTATION "pgvigil-verify"
 #define BACKUP_DISABLED "backups are not enabled; set backup.enabled (see docs/backup.md)"
 
@@ -26,7 +27,8 @@ static inline const char *backup_type_name(enum backup_type type)
     return names[type];
 }
 
-/* Also accepts the names of the schedules. BACKUP_NONE for anything else, including NULL. */
+/* Accepts pgBackRest's names and the long names of the schedules. Returns BACKUP_NONE for anything
+ * else, including NULL. */
 static inline enum backup_type backup_type_parse(const char *name)
 {
     static const char *const long_names[BACKUP_TYPES] = { "", "incremental", "differential",

@@ -47,6 +47,5 @@ json_t *history_to_json(const struct history *history, size_t max);
  * to `max` rows in total (0: HISTORY_ROWS_MAX). Rows that are in `old`, the key's current value or
  * NULL, keep their time and leader. Returns how many entries did not fit. */
 size_t history_extend(json_t *rows, const char *text, const char *old, size_t max);
-/* Returns the cluster's timeline: that of the last entry plus 1, or 1 for an empty history. Callers
- * use 0 if the key is missing. */
+/* Returns the cluster's timeline: that of the last entry plus 1, or 1 for an empty history. */
 uint32_t history_timeline(const struct history *history);

@@ -1,6 +1,6 @@
 #pragma once
-/* The names of a cluster's etcd keys, relative to its prefix ("/service/<scope>/"). They are a stored
- * format. A name that ends in a slash is a prefix. */
+/* The names of a cluster's etcd keys, relative to its prefix ("/service/<scope>/"). They are a
+ * stored format. A name that ends in a slash is a prefix. */
 
 /* Shared with Patroni. */
 #define KEY_LEADER "leader"

@@ -31,7 +31,7 @@ struct pooler_report {
 
 #define POOLER_NAME_RULE "1 to 255 letters, digits, dots, colons, hyphens or underscores"
 
-/* Such a name needs no quoting in a URL or a log line. */
+/* A valid name needs no quoting in a URL or a log line. */
 static inline bool pooler_name_is_valid(const char *name)
 {
     size_t len = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.:-_");

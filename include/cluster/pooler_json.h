@@ -33,7 +33,7 @@ json_t *pooler_answer_to_json(const struct pooler_answer *answer);
 enum err_code pooler_answer_from_json(const json_t *json, struct pooler_answer *ret_answer,
                                       struct err *err);
 
-/* The Authorization header's value. It is derived from the password of POOLER_ROLE, so that a REST API
- * without TLS does not disclose a database password. */
+/* The Authorization header's value. It is derived from the password of POOLER_ROLE, so that a REST
+ * API without TLS does not disclose a database password. */
 enum { POOLER_AUTHORIZATION_MAX = sizeof("Bearer ") + 64 };
 void pooler_authorization(const char *password, char ret_value[POOLER_AUTHORIZATION_MAX]);

@@ -1,6 +1,6 @@
 #pragma once
-/* The paths of a member's REST API, for the server and its clients. Health checks such as /primary are
- * matched by substring and have no constant. */
+/* The paths of a member's REST API, for the server and its clients. Health checks such as /primary
+ * are matched by substring and have no constant. */
 
 /* Shared with Patroni. */
 #define REST_PATRONI "/patroni" /* also the path of a member's api_url */

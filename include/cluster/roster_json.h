@@ -16,9 +16,9 @@
 /* Members that predate `details` ignore the argument and still answer. */
 #define ROSTER_PATH "/patroni?details=1"
 
-/* Adds the member, or the keys that its entry lacks. Entries with the same REST address are one member
- * unless both are registered, because an etcd member may be named differently from its sidecar. Ignores
- * an entry without a name, and new members beyond twice LIMIT_MEMBERS. */
+/* Adds the member, or the keys that its entry lacks. Entries with the same REST address are one
+ * member unless both are registered, because an etcd member may be named differently from its
+ * sidecar. Ignores an entry without a name, and new members beyond twice LIMIT_MEMBERS. */
 void roster_merge(json_t *roster, const json_t *entry);
 /* Like roster_merge, for a key under members/ or pgvigil/witness/. `value` may be any JSON
  * value. */

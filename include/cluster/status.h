@@ -39,8 +39,8 @@ struct json_t;
 void status_slots_from_json(const struct json_t *slots, struct status *status);
 struct json_t *status_slots_to_json(const struct status *status);
 
-/* Replaces the content of `status`, unless it fails. A bare number (the old optime/leader) is read too.
- * Errors: ERR_PROTOCOL. */
+/* Replaces the content of `status`, but only on success. Also accepts a bare number, the format of
+ * Patroni's old optime/leader key. Errors: ERR_PROTOCOL. */
 enum err_code status_from_json(const char *bytes, size_t len, struct status *status,
                                struct err *err);
 /* Empty "slots" and "retain_slots" are omitted. */

@@ -47,7 +47,7 @@ struct commit_rule sync_rule(const struct sync_state *sync);
  * k (names)", or 0 for a plain list, which waits for all names. */
 struct commit_rule ssn_rule(const struct names *names, int any);
 bool commit_rule_equal(const struct commit_rule *a, const struct commit_rule *b);
-/* Does every commit that meets `rule` also meet `other`? */
+/* Returns true if every commit that satisfies `rule` also satisfies `other`. */
 bool commit_rule_implies(const struct commit_rule *rule, const struct commit_rule *other);
 
 /* Formats the value of synchronous_standby_names as Patroni does. */

@@ -25,5 +25,5 @@ struct tags {
 };
 
 struct tags tags_default(void);
-/* As if the configuration had `nofailover: true`. There is always room for that tag. */
+/* Sets the tags as if the configuration had `nofailover: true`. `all` has a spare entry for it. */
 void tags_forbid_failover(struct tags *tags);

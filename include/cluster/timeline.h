@@ -36,8 +36,9 @@ enum err_code timeline_parse(uint32_t tli, const char *text, struct timeline *re
 bool timeline_parse_line(const char *line, struct timeline_entry *ret);
 
 /* A recovery that follows timeline 2 but reaches its target on timeline 1 writes decreasing switch
- * points: "1 0/60000A0", "2 0/5000330". Its WAL left timeline 1 at 0/5000330 and has nothing of timeline
- * 2. This lowers each switch point to where the WAL really left; timeline_parse() has done so. */
+ * points: "1 0/60000A0", "2 0/5000330". Its WAL left timeline 1 at 0/5000330 and has nothing of
+ * timeline 2. This function lowers each switch point to where the WAL really left that timeline.
+ * timeline_parse() already calls it. */
 void timeline_settle(struct timeline_entry *entries, size_t n);
 
 /* Returns false if the entries do not reach back to a common ancestor. A negative result from the

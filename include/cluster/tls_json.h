@@ -1,5 +1,6 @@
 #pragma once
-/* The object "tls" in the key of a member or witness: {"stage": "offered", "ca": "…", "rest": true}. */
+/* The object "tls" in the key of a member or witness: {"stage": "offered", "ca": "…", "rest":
+ * true}. */
 #include <jansson.h>
 
 #include "cluster/tls.h"

@@ -1,5 +1,5 @@
 #pragma once
-/* Checks a certificate as its peers will, before anything depends on it. */
+/* Validates a certificate as a TLS peer would, before it is put into use. */
 #include <stdbool.h>
 #include <stddef.h>
 

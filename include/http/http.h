@@ -27,11 +27,12 @@ struct http *http_free(struct http *http);
  * verified against the name. A client has one such URL. A URL with an IP address is not
  * affected. */
 void http_set_local(struct http *http, const char *url);
-/* Consulted before DNS. Returns the host's IP address (IPv6 in brackets), "" if the host is known to
- * have none, or NULL to use DNS. The text is borrowed until the next call. */
+/* Consulted before DNS. Returns the host's IP address (IPv6 in brackets), "" if the host is known
+ * to have none, or NULL to use DNS. The text is borrowed until the next call. */
 typedef const char *http_hosts_fn(void *arg, const char *host);
 void http_set_hosts(struct http *http, http_hosts_fn *hosts, void *arg);
-/* Resolves the URL's host now, so that its address is known if DNS fails before the first request. */
+/* Resolves the URL's host now, so that its address is known if DNS fails before the first
+ * request. */
 void http_resolve_ahead(struct http *http, const char *url);
 
 struct http_addresses {
@@ -64,7 +65,7 @@ enum err_code http_tls_reload(struct http_tls *tls, struct err *err);
  * apply. */
 struct http_tls_pem {
     const char *ca;
-    const char *cert; /* with chain */
+    const char *cert; /* including its chain */
     const char *key;
     bool insecure;
 };

@@ -48,7 +48,7 @@ enum err_code file_publish(const char *directory, const char *name, const struct
     (void)snprintf(temp_path, sizeof(temp_path), "%s/%s.new", directory, name);
     if (content->overflow)
         return err_set(err, ERR_LIMIT, "%s would exceed %zu bytes", path, content->max);
-    errno = ENOSPC; /* for a short write */
+    errno = ENOSPC; /* reported if the write is short */
     auto_close int fd =
         open(temp_path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd < 0 || write(fd, text_str(content), content->len) != (ssize_t)content->len ||

@@ -46,7 +46,7 @@ static enum err_code read_object(const json_t *object, struct failover *failover
 }
 
 /* Parses the old format `leader:candidate`, in which either name may be empty. */
-static enum err_code read_pair(char *text, struct failover *failover, struct err *err)
+static enum err_code read_legacy_format(char *text, struct failover *failover, struct err *err)
 {
     char *colon = strchr(text, ':');
     enum err_code code = ERR_OK;
@@ -71,7 +71,7 @@ enum err_code failover_from_json(const char *bytes, size_t len, int64_t mod_revi
         if (code == ERR_OK)
             code = read_object(object, &failover, err);
     } else {
-        code = read_pair(text, &failover, err);
+        code = read_legacy_format(text, &failover, err);
     }
     if (code != ERR_OK)
         return code;

@@ -176,7 +176,7 @@ enum err_code history_from_json(const char *bytes, size_t len, struct history *r
 }
 
 /* Text that was truncated inside a character is not valid UTF-8, and becomes "". */
-static json_t *safe_string(const char *text)
+static json_t *string_or_empty(const char *text)
 {
     json_t *string = json_string(text);
     return string != NULL ? string : json_string("");
@@ -191,11 +191,11 @@ json_t *history_to_json(const struct history *history, size_t max)
         json_t *row = json_array();
         json_array_append_new(row, json_integer(entry->tli));
         json_array_append_new(row, json_integer((json_int_t)entry->lsn));
-        json_array_append_new(row, safe_string(entry->reason));
+        json_array_append_new(row, string_or_empty(entry->reason));
         if (entry->at[0] != '\0')
-            json_array_append_new(row, safe_string(entry->at));
+            json_array_append_new(row, string_or_empty(entry->at));
         if (entry->at[0] != '\0' && entry->leader[0] != '\0')
-            json_array_append_new(row, safe_string(entry->leader));
+            json_array_append_new(row, string_or_empty(entry->leader));
         json_array_append_new(rows, row);
     }
     return rows;
@@ -219,7 +219,7 @@ static json_t *build_older_row(struct timeline_entry entry, const char *line, co
         return json_incref(json_array_get(old, *known - 1));
     copy_reason(line, reason);
     return json_pack("[I,I,o]", (json_int_t)entry.tli, (json_int_t)entry.switch_at,
-                     safe_string(reason));
+                     string_or_empty(reason));
 }
 
 size_t history_extend(json_t *rows, const char *text, const char *old, size_t max)

@@ -5,7 +5,7 @@
 
 /* Parses one to eight hex digits. Returns the rest of the text, or NULL if there are none or
  * more. */
-static const char *parse_half(const char *text, uint32_t *ret_value)
+static const char *parse_lsn_half(const char *text, uint32_t *ret_value)
 {
     uint32_t value = 0;
     size_t digits = 0;
@@ -34,10 +34,10 @@ bool lsn_parse(const char *text, lsn_t *ret_lsn)
 {
     uint32_t high, low;
 
-    text = parse_half(text, &high);
+    text = parse_lsn_half(text, &high);
     if (text == NULL || *text != '/')
         return false;
-    text = parse_half(text + 1, &low);
+    text = parse_lsn_half(text + 1, &low);
     if (text == NULL || *text != '\0')
         return false;
     *ret_lsn = (lsn_t)high << 32 | low;

@@ -100,8 +100,8 @@ static enum err_code read_flags(struct json_reader reader, struct member *member
 }
 
 /* Parses postgres://host:port/db?application_name=<api_url>, the format of Patroni before 1.0. */
-static enum err_code read_url(const char *name, const char *url, struct member *member,
-                              struct err *err)
+static enum err_code read_legacy_url(const char *name, const char *url, struct member *member,
+                                     struct err *err)
 {
     static const char separator[] = "?application_name=";
     const char *split = strstr(url, separator);
@@ -143,7 +143,7 @@ enum err_code member_from_json(const char *name, const char *bytes, size_t len,
         return err_set(err, ERR_LIMIT, "member %.80s: the name is empty or longer than %d bytes",
                        name, LIMIT_NAME - 1);
     if (text_starts_with(text, "postgres"))
-        code = read_url(text_str(&path), text, &member, err);
+        code = read_legacy_url(text_str(&path), text, &member, err);
     else
         code = read_object(text_str(&path), bytes, len, &member, err);
     if (code == ERR_OK)

@@ -20,7 +20,7 @@ void status_slots_from_json(const json_t *slots, struct status *status)
     named_sort(status->slots, status->n_slots, sizeof(*status->slots));
 }
 
-static void read_retain(const json_t *retain, struct status *status)
+static void read_retain_slots(const json_t *retain, struct status *status)
 {
     for (size_t i = 0; i < json_array_size(retain); i++) {
         const json_t *name = json_array_get(retain, i);
@@ -46,7 +46,7 @@ static enum err_code read_object(const json_t *object, struct status *status, st
     status->optime = (lsn_t)optime;
     status->slot_sync = json_is_true(json_object_get(object, SLOT_SYNC));
     status_slots_from_json(slots, status);
-    read_retain(retain, status);
+    read_retain_slots(retain, status);
     return ERR_OK;
 }
 

@@ -115,7 +115,7 @@ static void finish_call(struct etcd_call *call, const struct etcd_outcome *outco
         call->reply(call, outcome, json);
 }
 
-static void finish_failed(struct etcd_call *call)
+static void finish_with_error(struct etcd_call *call)
 {
     struct err error = call->error;
     const char *url =
@@ -222,7 +222,7 @@ static bool may_retry(const struct etcd_call *call, const struct etcd_outcome *o
 static void retry_call(struct etcd_call *call)
 {
     if (remaining_ms(call) < MIN_ATTEMPT_MS) {
-        finish_failed(call);
+        finish_with_error(call);
     } else if (count_untried(call) > 0) {
         call_advance(call);
     } else {
@@ -278,7 +278,7 @@ static void handle_outcome(struct etcd_call *call, struct etcd_outcome *outcome,
     } else if (may_retry(call, outcome)) {
         retry_call(call);
     } else {
-        finish_failed(call);
+        finish_with_error(call);
     }
 }
 
@@ -323,8 +323,8 @@ static void on_line(void *arg, const char *line, size_t len)
     handle_outcome(call, &outcome, json, &error);
 }
 
-/* With --client-cert-auth, etcd logs "ignoring common name" for each request that has this header. Only
- * an etcd with users needs it, to tell that the gateway's certificate is not the caller's. */
+/* With --client-cert-auth, etcd logs "ignoring common name" for each request that has this header.
+ * Only an etcd with users needs it, to tell that the gateway's certificate is not the caller's. */
 const char *accept_header(const struct etcd *etcd)
 {
     return etcd->managed ? "Accept:" : "Accept: */*";
@@ -372,16 +372,16 @@ static void on_timer(void *arg)
     case CALL_WAITS_LOGIN:
         err_set(&call->error, ERR_UNREACHABLE, "authentication timed out");
         call->failure = ETCD_FAIL_NO_ANSWER;
-        finish_failed(call);
+        finish_with_error(call);
         break;
     case CALL_PAUSES:
         if (remaining_ms(call) < MIN_ATTEMPT_MS)
-            finish_failed(call);
+            finish_with_error(call);
         else
             call_advance(call);
         break;
     case CALL_FAILS:
-        finish_failed(call);
+        finish_with_error(call);
         break;
     case CALL_SENT:
     case CALL_DONE:

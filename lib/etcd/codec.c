@@ -49,7 +49,7 @@ static int base64_digit_value(char c)
 }
 
 /* Returns the number of base64 digits in a group: 4, or 3 or 2 in a last group padded with '='. */
-static size_t group_digits(const char *group, bool last)
+static size_t base64_group_digits(const char *group, bool last)
 {
     if (!last || group[3] != '=')
         return 4;
@@ -62,7 +62,7 @@ enum err_code codec_base64(const char *from, size_t len, char *to, size_t *ret_l
         return err_set(err, ERR_PROTOCOL, "base64 of %zu characters", len);
     size_t out = 0;
     for (size_t at = 0; at < len; at += 4) {
-        size_t digits = group_digits(from + at, at + 4 == len);
+        size_t digits = base64_group_digits(from + at, at + 4 == len);
         uint32_t bits = 0;
         for (size_t i = 0; i < 4; i++) {
             int digit = i < digits ? base64_digit_value(from[at + i]) : 0;

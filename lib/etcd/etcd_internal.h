@@ -123,7 +123,7 @@ void etcd_srv_free(struct etcd_srv *srv);
  * outcome is ERR_OK, sets `ret_json` to a new reference to the object that contains the header. */
 void reply_read(const struct http_result *result, struct etcd_outcome *ret_outcome,
                 json_t **ret_json, struct err *error);
-/* The same for one line of a stream: {"result": …} or {"error": …}. */
+/* Like reply_read, for one line of a stream: {"result": …} or {"error": …}. */
 void reply_read_line(const char *line, size_t len, struct etcd_outcome *ret_outcome,
                      json_t **ret_json, struct err *error);
 /* Marks an outcome as failed because the reply could not be decoded. */

@@ -34,7 +34,7 @@ struct etcd_feed {
     int64_t purge_revision;     /* delivered_revision at the previous tombstone purge */
 };
 
-static void read_begin(struct etcd_feed *feed);
+static void start_read(struct etcd_feed *feed);
 
 static const char *strip_prefix(const struct etcd_feed *feed, const char *key)
 {
@@ -114,7 +114,7 @@ static void apply_events(struct etcd_feed *feed, const struct etcd_news *notific
         feed->state.loaded = false;
         changed = true;
         cancel_requests(feed);
-        read_begin(feed);
+        start_read(feed);
     }
     if (changed)
         feed->spec.changed(feed->spec.arg);
@@ -135,7 +135,7 @@ static void on_watch_notification(void *arg, const struct etcd_news *notificatio
     case ETCD_NEWS_RESYNC:
         log_debug("etcd: the watch revision was compacted; reading again");
         cancel_requests(feed);
-        read_begin(feed);
+        start_read(feed);
         break;
     case ETCD_NEWS_LOST:
         retry_on_next_endpoint(feed, notification->reason);
@@ -143,7 +143,7 @@ static void on_watch_notification(void *arg, const struct etcd_news *notificatio
     }
 }
 
-static void watch_begin(struct etcd_feed *feed, int64_t revision)
+static void start_watch(struct etcd_feed *feed, int64_t revision)
 {
     struct etcd_watch_spec spec = {
         .key = feed->prefix,
@@ -220,7 +220,7 @@ static struct etcd_how request_options(const struct etcd_feed *feed)
                               .endpoint = feed->state.endpoint };
 }
 
-static void check_begin(struct etcd_feed *feed)
+static void start_check(struct etcd_feed *feed)
 {
     struct etcd_range range = { .key = feed->prefix, .prefix = true, .keys_only = true };
     feed->check_sent = clock_mono();
@@ -283,10 +283,10 @@ static void on_read(void *arg, const struct etcd_range_result *result)
         source_arm_in(feed->timer, etcd_table_full(&feed->state.table) ? FULL_PAUSE_MS : 0);
         return;
     }
-    watch_begin(feed, header->revision);
+    start_watch(feed, header->revision);
 }
 
-static void read_begin(struct etcd_feed *feed)
+static void start_read(struct etcd_feed *feed)
 {
     struct etcd *etcd = feed->spec.etcd;
     if (etcd_endpoint_url(etcd, feed->state.endpoint) == NULL) {
@@ -320,14 +320,14 @@ static void check_watch_if_due(struct etcd_feed *feed)
     if (feed->spec.only_silent && mono_before(loop_now(feed->spec.loop), due))
         source_arm_at(feed->timer, due);
     else if (feed->check == NULL)
-        check_begin(feed);
+        start_check(feed);
 }
 
 static void on_timer(void *arg)
 {
     struct etcd_feed *feed = arg;
     if (feed->watch == NULL)
-        read_begin(feed);
+        start_read(feed);
     else if (feed->state.behind)
         retry_on_next_endpoint(feed, "the watch missed a change that a read returned");
     else
@@ -340,7 +340,7 @@ void etcd_feed_resync(struct etcd_feed *feed)
 {
     feed->state.loaded = false;
     cancel_requests(feed);
-    read_begin(feed);
+    start_read(feed);
 }
 
 void etcd_feed_heard(struct etcd_feed *feed, struct mono sent, int64_t revision, uint64_t term)
@@ -382,7 +382,7 @@ struct etcd_feed *etcd_feed_new(const struct etcd_feed_spec *spec)
     feed->prefix = mem_strdup(spec->prefix);
     feed->timer = loop_timer(spec->loop, on_timer, feed);
     feed->state.endpoint = ETCD_ANY;
-    read_begin(feed);
+    start_read(feed);
     return feed;
 }
 
@@ -412,7 +412,7 @@ void etcd_feed_avoid(struct etcd_feed *feed, const struct etcd_feed *other)
         return;
     cancel_requests(feed);
     next_endpoint(feed);
-    read_begin(feed);
+    start_read(feed);
 }
 
 const struct etcd_feed_state *etcd_feed_state(const struct etcd_feed *feed)

@@ -104,8 +104,9 @@ static void on_alarms(struct etcd_call *call, const struct etcd_outcome *outcome
     call->done.alarms(call->arg, &result);
 }
 
-static struct etcd_call *start_alarm(struct etcd *etcd, struct text *body, struct etcd_how options,
-                                     etcd_alarms_fn *done, void *arg)
+static struct etcd_call *start_alarm_request(struct etcd *etcd, struct text *body,
+                                             struct etcd_how options, etcd_alarms_fn *done,
+                                             void *arg)
 {
     struct call_spec spec = {
         .path = "/v3/maintenance/alarm", .body = body, .read = true, .reply = on_alarms
@@ -121,7 +122,7 @@ struct etcd_call *etcd_alarm_list(struct etcd *etcd, struct etcd_how options, et
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     text_add(&body, "{\"action\":\"GET\"}");
-    return start_alarm(etcd, &body, options, done, arg);
+    return start_alarm_request(etcd, &body, options, done, arg);
 }
 
 struct etcd_call *etcd_alarm_disarm(struct etcd *etcd, struct etcd_alarm alarm,
@@ -130,22 +131,23 @@ struct etcd_call *etcd_alarm_disarm(struct etcd *etcd, struct etcd_alarm alarm,
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     text_addf(&body, "{\"action\":\"DEACTIVATE\",\"memberID\":\"%llu\",\"alarm\":\"%s\"}",
               (unsigned long long)alarm.member_id, alarm_names[alarm.kind]);
-    return start_alarm(etcd, &body, options, done, arg);
+    return start_alarm_request(etcd, &body, options, done, arg);
 }
 
 /* --- requests that return no data --- */
 
-static void on_plain(struct etcd_call *call, const struct etcd_outcome *outcome,
-                     const json_t *reply)
+static void on_empty_reply(struct etcd_call *call, const struct etcd_outcome *outcome,
+                           const json_t *reply)
 {
     (void)reply;
     call->done.plain(call->arg, outcome);
 }
 
-static struct etcd_call *start_plain(struct etcd *etcd, const char *path, struct text *body,
-                                     struct etcd_how options, etcd_plain_fn *done, void *arg)
+static struct etcd_call *start_request_without_result(struct etcd *etcd, const char *path,
+                                                      struct text *body, struct etcd_how options,
+                                                      etcd_plain_fn *done, void *arg)
 {
-    struct call_spec spec = { .path = path, .body = body, .reply = on_plain };
+    struct call_spec spec = { .path = path, .body = body, .reply = on_empty_reply };
     struct etcd_call *call = call_start(etcd, &spec, options);
     call->done.plain = done;
     call->arg = arg;
@@ -157,7 +159,8 @@ struct etcd_call *etcd_defragment(struct etcd *etcd, struct etcd_how options, et
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     text_add(&body, "{}");
-    return start_plain(etcd, "/v3/maintenance/defragment", &body, options, done, arg);
+    return start_request_without_result(etcd, "/v3/maintenance/defragment", &body, options, done,
+                                        arg);
 }
 
 struct etcd_call *etcd_move_leader(struct etcd *etcd, uint64_t target_id, struct etcd_how options,
@@ -165,7 +168,8 @@ struct etcd_call *etcd_move_leader(struct etcd *etcd, uint64_t target_id, struct
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     text_addf(&body, "{\"targetID\":\"%llu\"}", (unsigned long long)target_id);
-    return start_plain(etcd, "/v3/maintenance/transfer-leadership", &body, options, done, arg);
+    return start_request_without_result(etcd, "/v3/maintenance/transfer-leadership", &body, options,
+                                        done, arg);
 }
 
 struct etcd_call *etcd_compact(struct etcd *etcd, int64_t revision, struct etcd_how options,
@@ -173,5 +177,5 @@ struct etcd_call *etcd_compact(struct etcd *etcd, int64_t revision, struct etcd_
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     text_addf(&body, "{\"revision\":\"%lld\"}", (long long)revision);
-    return start_plain(etcd, "/v3/kv/compaction", &body, options, done, arg);
+    return start_request_without_result(etcd, "/v3/kv/compaction", &body, options, done, arg);
 }

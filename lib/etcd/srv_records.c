@@ -95,7 +95,8 @@ void srv_records_resolve(void *value)
     query->failed = res_ninit(&resolver) != 0;
     if (query->failed)
         return;
-    /* Some forwarders refuse the names that they do not know, so one failure does not end the search. */
+    /* Some forwarders refuse the names that they do not know, so one failure does not end the
+     * search. */
     for (size_t i = 0; i < sizeof(services) / sizeof(services[0]); i++) {
         bool answered = query_service(&resolver, i, query);
         query->failed |= !answered;

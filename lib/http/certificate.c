@@ -20,7 +20,7 @@ static STACK_OF(X509) * read_certificates(const char *pem)
 
 static bool key_matches(const X509 *cert, const char *pem)
 {
-    char no_password[] = ""; /* or OpenSSL would prompt for one */
+    char no_password[] = ""; /* keeps OpenSSL from prompting for a password */
     BIO *bio = BIO_new_mem_buf(pem != NULL ? pem : "", -1);
     EVP_PKEY *key = PEM_read_bio_PrivateKey(bio, NULL, NULL, no_password);
     bool matches = key != NULL && X509_check_private_key(cert, key) == 1;

@@ -40,7 +40,8 @@ void http_dispatch_previous_password(struct http_call *call)
     http_transfer(call);
 }
 
-/* The URL keeps its host name, so the certificate is verified against the name. */
+/* Starts the transfer with the addresses known so far, or fails the call if there are none. The URL
+ * keeps its host name, so the certificate is verified against the name. */
 static void end_dns_wait(void *arg)
 {
     struct http_call *call = arg;

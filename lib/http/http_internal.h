@@ -37,7 +37,7 @@ struct http_call {
     struct http *http;
     struct http_call *next;
     struct http_call *prev;
-    CURL *easy; /* NULL: it never started */
+    CURL *easy; /* NULL: the call was rejected before it started */
     struct curl_slist *headers;
     struct curl_slist *addresses;
     struct host_port target;
@@ -46,8 +46,8 @@ struct http_call {
     int64_t timeout_ms;
     int64_t connect_timeout_ms;
     const char *tls_remedy;
-    char *plain_url;   /* NULL: it must not fall back to plaintext */
-    bool plain;        /* it has fallen back to plaintext */
+    char *plain_url;   /* NULL: the call must not fall back to plaintext */
+    bool plain;        /* the call uses plain_url */
     CURLcode tls_code; /* error of the failed TLS handshake, if any */
     char *tls_detail;  /* libcurl's message for that error */
     char detail[CURL_ERROR_SIZE];

@@ -179,7 +179,7 @@ static void set_timer_fd(struct loop *loop, struct mono at)
     (void)rc;
 }
 
-static void on_busy(uv_idle_t *handle)
+static void on_idle_noop(uv_idle_t *handle)
 {
     (void)handle; /* an active idle handle keeps the poll from blocking */
 }
@@ -190,7 +190,7 @@ static void on_prepare(uv_prepare_t *handle)
     struct mono next = next_wakeup(loop);
     /* A timer that is already due needs no timerfd. */
     if (loop->iteration->known && !mono_before(loop->iteration->now, next))
-        uv_idle_start(&loop->busy, on_busy);
+        uv_idle_start(&loop->busy, on_idle_noop);
     else
         set_timer_fd(loop, next);
     loop->iteration->known = false;
@@ -477,7 +477,7 @@ void source_trigger(struct source *defer)
     if (!ring_empty(&defer->in_queue))
         return;
     ring_insert_before(&defer->loop->deferred, &defer->in_queue);
-    uv_idle_start(&defer->loop->busy, on_busy);
+    uv_idle_start(&defer->loop->busy, on_idle_noop);
 }
 
 /* --- thread pool jobs --- */

@@ -58,7 +58,7 @@ static void on_timeout(void *arg)
     connection_free(arg);
 }
 
-/* ---- one request ------------------------------------------------------------------------------ */
+/* ---- one request ----------------------------------------------------------------------------- */
 
 static const char *reason_phrase(int status)
 {
@@ -141,7 +141,7 @@ static void on_connection(void *arg, int events)
     server->n++;
 }
 
-/* ---- listening -------------------------------------------------------------------------------- */
+/* ---- listening ------------------------------------------------------------------------------- */
 
 static int open_socket(const struct addrinfo *address)
 {
