@@ -27,7 +27,7 @@ static void controller_wake(void *arg)
     source_trigger(controller->cycle);
 }
 
-/* ---- the cycle -------------------------------------------------------------------------------- */
+/* ---- the cycle ------------------------------------------------------------------------------- */
 
 /* Updates the election's view of pod placement, so that one node failure does not take both the
  * Lease holder and the primary. */
@@ -166,7 +166,7 @@ static void on_tick(void *arg)
     controller_wake(controller);
 }
 
-/* ---- pods ------------------------------------------------------------------------------------- */
+/* ---- pods ------------------------------------------------------------------------------------ */
 
 static void log_unschedulable(const struct controller *controller, const struct pod *pod)
 {

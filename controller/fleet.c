@@ -248,7 +248,7 @@ static bool recover_stuck_cluster(struct fleet *runner, const struct cluster_vie
     return true;
 }
 
-/* ---- a cordoned node -------------------------------------------------------------------------- */
+/* ---- a cordoned node ------------------------------------------------------------------------- */
 
 static bool leave_cordoned_node(struct fleet *runner, const struct cluster_view *cluster)
 {

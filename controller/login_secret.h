@@ -1,6 +1,6 @@
 #pragma once
-/* The content of a Secret with which an application logs in: host, port, user, password, dbname, uri and
- * jdbc-uri. */
+/* The content of a Secret with which an application logs in: host, port, user, password, dbname,
+ * uri and jdbc-uri. */
 #include "json/json.h"
 
 struct login_defaults {
@@ -13,6 +13,6 @@ struct login_defaults {
 
 /* Generates a password of 32 random letters and digits. Returns a new reference. */
 json_t *login_secret_password(void);
-/* The keys to write, given those in `data` (NULL: no Secret); new reference, possibly empty. Existing
- * values stay, except that the password in the URIs follows the key `password`. */
+/* The keys to write, given those in `data` (NULL: no Secret); new reference, possibly empty.
+ * Existing values stay, except that the password in the URIs follows the key `password`. */
 json_t *login_secret_news(const json_t *data, const struct login_defaults *defaults);

@@ -27,10 +27,10 @@ struct options {
     char *etcd_cert;
     char *etcd_key;
     enum certificates certificates;
-    bool keeps_foreign; /* "auto": MAKE, but certificates from another CA are not replaced */
+    bool keeps_foreign; /* with PGVIGIL_CERTIFICATES=auto, keep certificates from another CA */
     char *certificate_names;
     char *cluster_domain;
-    char *listen_host; /* "*" */
+    char *listen_host; /* "*" for all addresses */
     int listen_port;
     char *rest_user;
     char *app_database; /* "" if no application Secret is wanted */

@@ -5,7 +5,8 @@
 
 struct rest;
 
-/* `http` and `user` are borrowed. Requests are anonymous and without TLS until the setters are called. */
+/* `http` and `user` are borrowed. Requests are anonymous and without TLS until the setters are
+ * called. */
 struct rest *rest_new(struct http *http, const char *user);
 struct rest *rest_free(struct rest *rest);
 /* Copies the password. NULL or an unusable password is ignored. */

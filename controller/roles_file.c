@@ -47,8 +47,8 @@ static void set_password(json_t *role, const json_t *reference, const json_t *se
                                          name, text_at(reference, "key")));
 }
 
-/* In a cluster from a release that did not apply this Secret, the role may have a newer password than the
- * Secret. It is kept until the Secret changes, unless the values supply the password. */
+/* Earlier versions did not apply this Secret, so the role may have a newer password than the
+ * Secret. That password is kept until the Secret changes, unless the values supply one. */
 static bool keeps_password(const json_t *application, const json_t *secrets, const json_t *role,
                            const json_t *previous)
 {
@@ -61,7 +61,8 @@ static bool keeps_password(const json_t *application, const json_t *secrets, con
             text_equal(text_at(before, "password"), text_at(role, "password")));
 }
 
-/* The role's name comes from the Secret, which an administrator may have created with another one. */
+/* The role's name is read from the Secret, because an administrator may have created the Secret for
+ * a different user. */
 static void add_application(json_t *file, const json_t *application, const json_t *secrets,
                             const json_t *previous)
 {

@@ -1,10 +1,10 @@
 #pragma once
-/* Turns the chart's roles.json into the members' pgvigil.roles_file, by replacing each reference to a
- * Secret with the password in it. No I/O. */
+/* Turns the chart's roles.json into the members' pgvigil.roles_file, by replacing each reference to
+ * a Secret with the password in it. No I/O. */
 #include "json/json.h"
 
-/* `secrets` has an entry for each Secret that was read: its data, or the reason (a string) why there is
- * none. `previous` is the file as last written, or NULL. New reference. */
+/* `secrets` has an entry for each Secret that was read: its data, or the reason (a string) why
+ * there is none. `previous` is the file as last written, or NULL. New reference. */
 json_t *roles_file_make(const json_t *declared, const json_t *secrets, const json_t *previous);
 
 /* Returns the Secret references {name, key, ...} in `declared` as a new array. A reference to a

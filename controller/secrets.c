@@ -22,7 +22,7 @@ enum {
 
 static void process_next_secret(struct secrets *secrets);
 
-/* ---- passwords -------------------------------------------------------------------------------- */
+/* ---- passwords ------------------------------------------------------------------------------- */
 
 static const char *existing_name(const struct secrets *secrets)
 {
@@ -278,7 +278,8 @@ static bool is_wanted(const struct secrets *secrets, enum kind kind)
     case KIND_SERVER:
         return (may_write && options->certificates == CERTIFICATES_MAKE) ||
                options->certificates == CERTIFICATES_GIVEN;
-    case KIND_CLIENT: /* with "off" too: routing must go on if the cluster turns out to use TLS */
+    /* Also with certificates off, so that routing continues if the cluster does use TLS. */
+    case KIND_CLIENT:
         return options->certificates != CERTIFICATES_OFF || options->etcd_negotiates;
     case KIND_POOLER:
         return may_write && options->pooler;

@@ -190,8 +190,8 @@ static bool members_may_use_other_ca(const struct secrets *secrets, const json_t
     return certificate_check(&pem, &needs, &err) == ERR_OK;
 }
 
-/* Running members trust only the CA that they started with, so certificates from a CA that replaced a
- * lost one would break every new connection. */
+/* Running members trust only the CA that they started with, so certificates from a CA that replaced
+ * a lost one would break every new connection. */
 static bool is_orphaned(struct secrets *secrets, const json_t *data, const char *ca)
 {
     const char *trusted = value(data, "ca.crt"), *release = secrets->spec.options->release;

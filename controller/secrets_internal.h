@@ -50,13 +50,14 @@ static inline const char *value(const json_t *data, const char *key)
     return json_string_value(json_object_get(data, key));
 }
 
-/* secrets_names.c */
+/* Defined in secrets_names.c. */
 const char *secrets_type_of(enum kind kind);
 const char *secrets_suffix_of(enum kind kind);
 void secrets_name_of(const struct secrets *secrets, enum kind kind, struct text *to);
 void secrets_say_invalid(struct secrets *secrets, enum kind kind, const char *problem);
 
-/* secrets_certificates.c. The first two return the keys to write into the current Secret. */
+/* Defined in secrets_certificates.c. The first two return the keys to write into the current
+ * Secret. */
 json_t *secrets_missing_ca(struct secrets *secrets, const json_t *data);
 json_t *secrets_missing_leaf(struct secrets *secrets, const json_t *data);
 bool secrets_is_foreign(const struct secrets *secrets, const json_t *data);

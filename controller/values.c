@@ -124,7 +124,7 @@ bool values_asked_for(const json_t *recorded, const json_t *reason)
     return false;
 }
 
-/* ---- the ConfigMap ---------------------------------------------------------------------------- */
+/* ---- the ConfigMap --------------------------------------------------------------------------- */
 
 static enum tls_mode tls_mode_of(const json_t *object)
 {
@@ -314,7 +314,8 @@ void values_step(struct values *values, const struct cluster_view *cluster)
         return;
     auto_json json_t *config = read_key(values->dcs, KEY_CONFIG);
     auto_json json_t *stored = read_key(values->dcs, KEY_VALUES);
-    /* A rollback may arrive before the upgrade was recorded, and must still remove what that added. */
+    /* A rollback may arrive before the upgrade was recorded, and must still remove what that
+     * added. */
     auto_json json_t *before = merge_objects(stored, values->sent);
     if (config == NULL)
         return;
@@ -344,7 +345,7 @@ void values_step(struct values *values, const struct cluster_view *cluster)
         values->write = store_put(values->dcs, KEY_VALUES, recorded, on_recorded, values);
 }
 
-/* ---- restarts --------------------------------------------------------------------------------- */
+/* ---- restarts -------------------------------------------------------------------------------- */
 
 bool values_current(const struct values *values, const char *revision, struct mono now)
 {

@@ -61,8 +61,8 @@ static bool exits_without_children(long pid)
     return read_children(pid, text, sizeof(text)) && text[0] == 0;
 }
 
-/* Nothing is reaped meanwhile, so our list of children can only grow. A process that lost its parent
- * during the pass appears in the second reading. */
+/* Nothing is reaped meanwhile, so our list of children can only grow. A process that lost its
+ * parent during the pass appears in the second reading. */
 bool exiting_all_descendants(void)
 {
     char before[LIST_MAX];

@@ -65,8 +65,8 @@ static struct stop_facts guard_stop_facts(const struct guard *guard, struct mono
                                 .etcd = guard->options->no_deadline };
 }
 
-/* Lets the logging collector write the postmaster's last message before it is killed. Never for a
- * server that may be primary: a takeover waits for its processes to be gone (G1). */
+/* Delays the SIGKILLs so that the logging collector can write the postmaster's last message. This
+ * is never done for a possible primary, because a takeover waits for its processes to exit (G1). */
 static void guard_allow_log_flush(struct guard *guard, int status, struct mono now)
 {
     const struct deadline *deadline = &guard->deadline;

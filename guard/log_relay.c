@@ -130,7 +130,7 @@ int log_relay_open(struct log_relay *relay, uint64_t child, char *const *argv)
     memset(&job, 0, sizeof(job));
     job.child = child;
     job.fd = ends[0];
-    (void)clock_gettime(CLOCK_REALTIME_COARSE, &job.started); /* the clock of file times */
+    (void)clock_gettime(CLOCK_REALTIME_COARSE, &job.started); /* the clock used for mtime */
     for (; argv[0] != NULL && argv[1] != NULL; argv++)
         if (strcmp(argv[0], "-D") == 0)
             (void)snprintf(job.data_dir, sizeof(job.data_dir), "%s", argv[1]);

@@ -82,7 +82,8 @@ static void request_deadline(struct guard *guard, struct frame *request, struct 
     struct guard_cookie cookie = { offer.lease_id, offer.create_revision };
     answer_set_verdict(
         answer, deadline_offer(&guard->deadline, os_now(), (struct mono){ offer.at_ms }, cookie));
-    /* A sidecar that is older, or has the watchdog off, would never ping it. */
+    /* Turn the watchdog off if this sidecar has not configured it, because it would never ping
+     * it. */
     if (!guard->watchdog.named)
         guard->watchdog.settings.mode = PROTO_WATCHDOG_OFF;
     update_and_feed_watchdog(guard);

@@ -8,7 +8,8 @@
 
 enum {
     RETRY_MS = 1000,
-    /* Only arming shows some faults. The member then stays out of the leader race for this long. */
+    /* Some faults appear only when the device is armed. They are reported for this long, which
+     * keeps a member that requires the watchdog out of the leader race. */
     FAILURE_MS = 30000,
 };
 

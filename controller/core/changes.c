@@ -36,7 +36,7 @@ static void set_text(struct change *change, const char *format, ...)
     va_end(args);
 }
 
-/* ---- standbys and nodes ----------------------------------------------------------------------- */
+/* ---- standbys and nodes ---------------------------------------------------------------------- */
 
 static struct watched_pod *find_or_add_pod(struct changes *changes, const char *name)
 {
@@ -124,7 +124,7 @@ static void check_node(struct watched_pod *watch, const struct pod *pod, struct 
     drop_truncated_commands(change, pod, what);
 }
 
-/* ---- the witness ------------------------------------------------------------------------------ */
+/* ---- the witness ----------------------------------------------------------------------------- */
 
 static void check_witness(struct changes *changes, const struct pod *pod, struct change_list *list)
 {

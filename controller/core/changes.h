@@ -7,7 +7,7 @@
 enum { CHANGES_MAX = 16, CHANGE_TEXT = 1000 };
 
 struct change {
-    const char *reason; /* "StandbyLost"; static */
+    const char *reason; /* Event reason such as "StandbyLost"; a static string */
     bool warning;
     char pod[LIMIT_KUBE_NAME]; /* the pod that the Event is about; "" for the release */
     char text[CHANGE_TEXT];

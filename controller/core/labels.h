@@ -9,7 +9,7 @@
 #include "controller/core/view.h"
 
 struct label_names {
-    char key[LIMIT_KUBE_NAME]; /* "role" */
+    char key[LIMIT_KUBE_NAME]; /* the label's key, such as "role" */
     char primary[LIMIT_LABEL];
     char replica[LIMIT_LABEL];
 };
@@ -20,7 +20,7 @@ bool label_preset(const char *name, struct label_names *ret_names);
 struct label_op {
     size_t pod;         /* index in pods */
     const char *value;  /* borrowed from label_names; NULL removes the label */
-    const char *reason; /* static */
+    const char *reason; /* a static string, for the log */
 };
 
 struct label_plan {

@@ -57,8 +57,8 @@ bool recovery_is_stuck(const struct roll_view *view)
     return is_bootstrapping(view) || labels_primary(view->cluster, view->pods) == NULL;
 }
 
-/* A primary in failsafe mode is unready, and needs every member to keep answering. A leader in crash
- * recovery would have to start again. */
+/* Returns true if replacing a running pod could harm a primary. One in failsafe mode is not ready,
+ * and needs every member to keep responding. One in crash recovery would have to start over. */
 static bool may_disturb_primary(const struct roll_view *view)
 {
     const struct cluster_view *cluster = view->cluster;

@@ -138,7 +138,8 @@ static bool is_witness_terminating(const struct roll_view *view)
     return false;
 }
 
-/* The witness learns of a vote from the pod's sidecar, so it also waits for a voter whose sidecar is down. */
+/* The witness learns of a vote from the pod's sidecar, so it also waits for a voter whose sidecar
+ * is down. */
 static bool witness_waits_for(const struct roll_view *view, const struct pod *pod)
 {
     bool sidecar_down = cluster_member(view->cluster, pod->name) == NULL &&

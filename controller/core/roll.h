@@ -41,7 +41,7 @@ struct roll_view {
     struct names failed;
     struct names unchecked;  /* members whose alarms have not been read since the last action */
     struct mono stuck_since; /* since when recovery_is_stuck has been true, or 0 */
-    struct wall settings_modified; /* of the settings ConfigMap; 0: unknown */
+    struct wall settings_modified; /* when the settings ConfigMap was last modified; 0 if unknown */
 };
 
 enum roll_move {

@@ -136,7 +136,7 @@ const char *kube_namespace(const struct kube *kube)
     return kube->ns;
 }
 
-/* ---- requests --------------------------------------------------------------------------------- */
+/* ---- requests -------------------------------------------------------------------------------- */
 
 struct http_call *kube_send(struct kube *kube, const struct kube_request *request,
                             http_done_fn *done, void *arg)

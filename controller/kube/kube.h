@@ -36,9 +36,9 @@ enum err_code kube_outcome(struct kube *kube, const struct http_result *result, 
 enum err_code kube_answer(struct kube *kube, const struct http_result *result, const char *name,
                           json_t **ret_json, struct err *err);
 
-/* The delay before a request is repeated: `usual_ms`, or the response's Retry-After if that is longer.
- * Retry-After is capped, so that one response cannot suspend routing for long. Each caller waits by
- * itself: a throttled Event must not delay the Lease or a label. */
+/* The delay before a request is repeated: `usual_ms`, or the response's Retry-After if that is
+ * longer. Retry-After is capped, so that one response cannot suspend routing for long. Each caller
+ * waits by itself: a throttled Event must not delay the Lease or a label. */
 enum { KUBE_RETRY_AFTER_MAX_MS = 30000 };
 int64_t kube_retry_ms(const struct http_result *result, int64_t usual_ms);
 /* Returns the capped details.retryAfterSeconds of a Status object in milliseconds, or 0. */

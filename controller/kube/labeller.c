@@ -172,7 +172,7 @@ static void on_patched(void *arg, const struct http_result *result)
         patch_failed(patch, result, err.text);
 }
 
-/* ---- sending ---------------------------------------------------------------------------------- */
+/* ---- sending --------------------------------------------------------------------------------- */
 
 void labeller_send(struct labeller *labeller, struct pod *pod, const char *value)
 {

@@ -27,7 +27,7 @@ struct labeller *labeller_free(struct labeller *labeller);
 /* Sets the pod's label, or removes it if `value` is NULL. The pod must not be `patching`. */
 void labeller_send(struct labeller *labeller, struct pod *pod, const char *value);
 
-/* For the metrics. */
+/* Counters for /metrics. */
 struct labeller_counts {
     uint64_t sent, failed;
     int64_t last_ms; /* duration of the last successful patch */

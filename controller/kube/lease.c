@@ -38,7 +38,7 @@ struct kube_lease {
     struct mono no_handover_until; /* no handover to another controller before this time */
     bool holder_terminating;
     struct mono fast_poll_until; /* poll rapidly until then, for a terminating holder's release */
-    struct mono not_before;      /* Retry-After */
+    struct mono not_before;      /* earliest next request, from Retry-After */
     char holder[LIMIT_KUBE_NAME];
 };
 
@@ -114,7 +114,7 @@ static json_t *next_record(const struct kube_lease *lease, const char *holder)
     return record;
 }
 
-/* ---- writing ---------------------------------------------------------------------------------- */
+/* ---- writing --------------------------------------------------------------------------------- */
 
 static void become_standby(struct kube_lease *lease, const char *why)
 {

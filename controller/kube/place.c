@@ -63,7 +63,7 @@ static enum err_code read_text(const char *path, char **ret_text, struct err *er
     return ERR_OK;
 }
 
-/* ---- in the cluster --------------------------------------------------------------------------- */
+/* ---- in the cluster -------------------------------------------------------------------------- */
 
 static enum err_code load_service_account(struct kube_place *config, struct err *err)
 {
@@ -85,7 +85,7 @@ static enum err_code load_service_account(struct kube_place *config, struct err 
     return code;
 }
 
-/* ---- kubeconfig ------------------------------------------------------------------------------- */
+/* ---- kubeconfig ------------------------------------------------------------------------------ */
 
 struct kubeconfig {
     const json_t *tree;

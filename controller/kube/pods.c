@@ -89,7 +89,8 @@ static void read_addresses(const json_t *status, struct pod *pod)
     }
 }
 
-/* A StatefulSet names a pod's own claims <volume>-<pod>. Any other claim, such as the backup volume, is shared. */
+/* A StatefulSet names a pod's own claims <volume>-<pod>. Any other claim, such as the backup
+ * volume, is shared. */
 static bool is_own_claim(const char *claim, const char *volume, const char *pod)
 {
     size_t length = strlen(volume);
@@ -155,7 +156,7 @@ enum err_code pod_from_json(const json_t *object, const char *label_key, struct 
     return ERR_OK;
 }
 
-/* ---- the table -------------------------------------------------------------------------------- */
+/* ---- the table ------------------------------------------------------------------------------- */
 
 static size_t index_of(const struct pod_table *table, const char *name)
 {

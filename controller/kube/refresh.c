@@ -8,7 +8,7 @@
 #include "base/mem.h"
 
 enum {
-    DELAY_MS = 1000, /* until the kubelets' caches have the Secret */
+    DELAY_MS = 1000, /* time for the Secret to reach the kubelets' caches */
     REQUEST_MS = 5000,
 };
 

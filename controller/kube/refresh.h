@@ -1,7 +1,7 @@
 #pragma once
-/* Makes changed Secrets reach the members at once. The kubelet refreshes a pod's volumes about once a
- * minute, and also when the pod changes, so this sets the annotation pgvigil/refreshed on the data pods
- * and the witness. It is not retried: a failure only costs that minute. */
+/* Makes changed Secrets reach the members at once. The kubelet refreshes a pod's volumes about once
+ * a minute, and also when the pod changes, so this sets the annotation pgvigil/refreshed on the
+ * data pods and the witness. It is not retried: a failure only costs that minute. */
 #include "controller/core/view.h"
 #include "controller/kube/kube.h"
 

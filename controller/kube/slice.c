@@ -34,7 +34,7 @@ struct slice {
     bool create; /* the slice does not exist and must be created with POST */
     struct http_call *call;
     struct source *timer;
-    struct mono not_before; /* Retry-After */
+    struct mono not_before; /* earliest next request, from Retry-After */
     struct mono begun;
 };
 

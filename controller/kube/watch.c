@@ -90,7 +90,7 @@ static void restart_with_list(struct kube_watch *watch)
     schedule_retry(watch, 0);
 }
 
-/* ---- watching --------------------------------------------------------------------------------- */
+/* ---- watching -------------------------------------------------------------------------------- */
 
 static void on_event(struct kube_watch *watch, const struct kube_event *event)
 {
@@ -166,7 +166,7 @@ static void watch_begin(struct kube_watch *watch)
     source_arm_in(watch->timer, watch->spec.silence_ms);
 }
 
-/* ---- listing ---------------------------------------------------------------------------------- */
+/* ---- listing --------------------------------------------------------------------------------- */
 
 /* Reports the objects of one page of the list. Sets `ret_last` if it was the last page. */
 static enum err_code process_page(struct kube_watch *watch, const struct http_result *result,

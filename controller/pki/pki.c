@@ -56,7 +56,7 @@ static enum err_code openssl_error(struct err *err, enum err_code code, const ch
     return err_set(err, code, "certificate: %s: %s", what, reason != NULL ? reason : "failed");
 }
 
-/* ---- PEM -------------------------------------------------------------------------------------- */
+/* ---- PEM ------------------------------------------------------------------------------------- */
 
 static char *bio_to_string(BIO *bio)
 {

@@ -82,7 +82,7 @@ static void read_members(struct etcd_table *table, struct cluster_view *view)
         if (view->n_members == LIMIT_MEMBERS && strcmp(name, view->leader) != 0)
             continue; /* the members report this with the alarm limit-exceeded */
         if (view->n_members == LIMIT_MEMBERS)
-            view->n_members--; /* clients must find the leader */
+            view->n_members--; /* make room for the leader, which routing depends on */
         if (member_from_json(name, entry->value, entry->len, &view->members[view->n_members],
                              &err) == ERR_OK)
             view->n_members++;
@@ -190,7 +190,7 @@ void store_fill(struct store *dcs, struct mono now, struct cluster_view *ret_vie
     ret_view->optime = old_optime(dcs, now);
 }
 
-/* ---- single keys ------------------------------------------------------------------------------ */
+/* ---- single keys ----------------------------------------------------------------------------- */
 
 const struct etcd_entry *store_get(const struct store *dcs, const char *name)
 {

@@ -44,7 +44,7 @@ enum proto_type {
     PROTO_OUTPUT,      /* guard: bytes that the tool printed */
     PROTO_EXIT,        /* guard: proto_exit */
     PROTO_FENCED,      /* guard: another sidecar has taken over; the last frame (L7) */
-    PROTO_LOCK,        /* sidecar: lock the data directory without starting anything (G3) */
+    PROTO_LOCK,        /* sidecar: lock the data directory (G3); since version 2 */
     PROTO_FAILURE,     /* guard: proto_failure, after the status; older sidecars ignore it */
     /* Sidecar: proto_watchdog, repeated to ping the device (G4). The reply is PROTO_SYSTEM if the
      * device does not work, and PROTO_INVALID from older guards. */
@@ -70,7 +70,7 @@ enum proto_flag {
     PROTO_STOP_REQUESTED = 8,
     PROTO_LOCK_HELD = 16,
     PROTO_NO_DEADLINE = 32, /* this guard runs etcd */
-    PROTO_EXITING = 64,     /* DYING, and no process of the tree can run code any more (G1) */
+    PROTO_EXITING = 64,     /* DYING, and no remaining process can run code any more (G1) */
     PROTO_WATCHDOG_ARMED = 128,
 };
 

@@ -30,7 +30,7 @@ enum guard_child {
 struct guard_status {
     bool connected; /* the handshake is complete; if false, the fields keep their last values */
     enum guard_child child;
-    bool exiting;      /* DYING, and no process of the tree can run code any more (G1) */
+    bool exiting;      /* DYING, and no remaining process can run code any more (G1) */
     int pid;           /* the child's pid in the guard's PID namespace, while RUNNING */
     int exit_status;   /* wait status of the last child that exited; 0 if none has */
     uint64_t children; /* number of children that this guard has started; reveals restarts */

@@ -21,7 +21,7 @@ struct request {
     struct mono by;
     guard_done_fn *done; /* not used for run requests */
     void *arg;
-    struct guard_run run; /* callbacks and deadline only */
+    struct guard_run run; /* only the callbacks and the deadline are valid */
     int wait_status;
     struct err err; /* the result, once the request has completed */
 };

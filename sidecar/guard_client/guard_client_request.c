@@ -67,7 +67,7 @@ bool requests_time_out(struct requests *requests, struct mono now)
     return some;
 }
 
-/* May free the client. */
+/* Runs the callback of a completed request. The callback may free the client. */
 void requests_call(const struct request *ended)
 {
     if (ended->is_run) {

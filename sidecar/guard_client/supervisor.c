@@ -132,7 +132,7 @@ static void replace_guard_done(void *arg)
     supervisor->spec.stale(supervisor->spec.arg);
 }
 
-/* ---- a guard in another container --------------------------------------------------------------- */
+/* ---- a guard in another container ------------------------------------------------------------ */
 
 /* Runs in the thread pool. Polls the lock briefly, because the guard's descendants exit shortly
  * after its container does. */
