@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "controller/controller_internal.h"
 #include "controller/core/hosts.h"
-#include "controller/fleet.h"
+#include "controller/rollout_runner.h"
 #include "controller/values.h"
 
 enum {

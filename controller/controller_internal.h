@@ -12,7 +12,7 @@
 #include "controller/rest.h"
 #include "controller/roles.h"
 #include "controller/secrets.h"
-#include "controller/store/store.h"
+#include "controller/dcs/dcs.h"
 #include "status/status.h"
 
 struct fleet;

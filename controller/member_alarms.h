@@ -2,7 +2,7 @@
 /* Polls GET /patroni of the data members for the alarms that stop a rollout. A member that fell
  * back to its previous configuration is ready and streams, so neither its pod nor its key shows
  * that. */
-#include "controller/core/roll.h"
+#include "controller/core/rollout.h"
 
 struct member_alarms;
 struct rest;

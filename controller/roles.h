@@ -6,7 +6,7 @@
 #include "controller/core/view.h"
 #include "controller/kube/kube.h"
 #include "controller/options.h"
-#include "controller/store/store.h"
+#include "controller/dcs/dcs.h"
 
 struct roles;
 

@@ -9,7 +9,7 @@
 #include "controller/core/view.h"
 #include "controller/kube/events.h"
 #include "controller/rest.h"
-#include "controller/store/store.h"
+#include "controller/dcs/dcs.h"
 
 struct values;
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/clean.h"
-#include "restore/say.h"
+#include "restore/progress.h"
 #include "sidecar/postgres/conf/conf.h"
 #include "sidecar/postgres/conf/conf_saved.h"
 #include "sidecar/postgres/datadir/files.h"

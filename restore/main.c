@@ -7,7 +7,7 @@
 
 #include "restore/child.h"
 #include "restore/commands.h"
-#include "restore/say.h"
+#include "restore/progress.h"
 #include "json/json.h"
 
 /* Clears libpq variables that would redirect the client programs to another server. */

@@ -8,7 +8,7 @@
 #include "base/clean.h"
 #include "base/clock.h"
 #include "restore/inherited.h"
-#include "restore/say.h"
+#include "restore/progress.h"
 #include "restore/survey.h"
 #include "sidecar/postgres/datadir/files.h"
 

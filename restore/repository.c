@@ -6,7 +6,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "restore/child.h"
-#include "restore/say.h"
+#include "restore/progress.h"
 #include "json/json.h"
 
 enum { INFO_MAX = 1 << 28 }; /* large because each incremental backup lists its references */

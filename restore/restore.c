@@ -10,7 +10,7 @@
 #include "restore/history_file.h"
 #include "restore/inherited.h"
 #include "restore/recovery.h"
-#include "restore/say.h"
+#include "restore/progress.h"
 #include "sidecar/postgres/datadir/files.h"
 
 /* ---- preliminary checks ---------------------------------------------------------------------- */

@@ -7,7 +7,7 @@
 #include "cluster/backup.h"
 #include "restore/child.h"
 #include "restore/repository.h"
-#include "restore/say.h"
+#include "restore/progress.h"
 #include "json/json.h"
 
 enum { WAIT_MS = 3600000, ATTEMPTS = 3 };

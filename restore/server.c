@@ -7,7 +7,7 @@
 
 #include "base/clean.h"
 #include "base/clock.h"
-#include "restore/say.h"
+#include "restore/progress.h"
 #include "sidecar/postgres/datadir/controldata.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/probe/session_settings.h"

@@ -10,7 +10,7 @@
 #include "restore/commands.h"
 #include "restore/recovery.h"
 #include "restore/result.h"
-#include "restore/say.h"
+#include "restore/progress.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "json/json.h"
 

@@ -10,7 +10,7 @@
 #include "sidecar/act/stale_records.h"
 #include "sidecar/api/control_accept.h"
 #include "sidecar/api/control_local.h"
-#include "sidecar/api/control_store.h"
+#include "sidecar/api/control_dcs.h"
 #include "sidecar/api/pooler_polls.h"
 #include "sidecar/api/server.h"
 #include "sidecar/config/file_watch.h"

@@ -1,7 +1,7 @@
 #pragma once
 /* Determines how deleting a data pod would affect the quorum of managed etcd, whose three voters
  * are the first two data pods and the witness. No I/O. */
-#include "controller/core/roll.h"
+#include "controller/core/rollout.h"
 
 /* Returns true if the data pod runs one of the three etcd members; never with external etcd. */
 bool quorum_includes(const struct roll_view *view, const struct pod *pod);

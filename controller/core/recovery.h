@@ -1,7 +1,7 @@
 #pragma once
 /* Applies a rollback or a corrected upgrade to a cluster that has no primary or whose bootstrap
  * fails. The ordinary rollout needs a healthy cluster and would wait indefinitely. No I/O. */
-#include "controller/core/roll.h"
+#include "controller/core/rollout.h"
 
 enum {
     RECOVERY_WAIT_MS = 30000, /* delay before each pod replacement */

@@ -8,7 +8,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "controller/kube/place.h"
+#include "controller/kube/config.h"
 
 enum {
     RELOAD_MS = 60000, /* the kubelet renews a token when a fifth of its lifetime is left */

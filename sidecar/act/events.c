@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/keys.h"
-#include "sidecar/act/store_txn.h"
+#include "sidecar/act/dcs_txn.h"
 #include "json/json.h"
 
 enum {

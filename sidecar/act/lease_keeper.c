@@ -14,7 +14,7 @@
 #include "cluster/keys.h"
 #include "etcd/lease.h"
 #include "sidecar/act/renewals.h"
-#include "sidecar/act/store_txn.h"
+#include "sidecar/act/dcs_txn.h"
 
 struct lease_keeper {
     struct lease_keeper_spec spec;

@@ -71,7 +71,7 @@ void lease_keeper_set_ttl(struct lease_keeper *keeper, int64_t ttl_ms);
 /* Reports that a write failed because this lease does not exist. */
 void lease_keeper_missed(struct lease_keeper *keeper, int64_t lease_id);
 
-/* For the etcd steps (core/store_step.h), which pass the state to the core and then call
+/* For the etcd steps (core/dcs_step.h), which pass the state to the core and then call
  * lease_keeper_run to carry out the resulting effects. */
 struct keeper *lease_keeper_state(struct lease_keeper *keeper);
 void lease_keeper_run(struct lease_keeper *keeper);

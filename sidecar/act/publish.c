@@ -12,7 +12,7 @@
 #include "cluster/keys.h"
 #include "cluster/status.h"
 #include "sidecar/act/events.h"
-#include "sidecar/act/store_txn.h"
+#include "sidecar/act/dcs_txn.h"
 #include "sidecar/core/write_doubt.h"
 #include "json/json.h"
 

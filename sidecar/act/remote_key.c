@@ -10,7 +10,7 @@
 #include "cluster/keys.h"
 #include "settings/repair.h"
 #include "settings/standby_cluster.h"
-#include "sidecar/act/store_txn.h"
+#include "sidecar/act/dcs_txn.h"
 #include "sidecar/core/promotion.h"
 #include "json/json.h"
 

@@ -1,7 +1,7 @@
 #pragma once
 /* Starts and cancels the operations of the running plan, as the state machine's effects request
  * (core/machine.h), and logs plans and steps. It makes no decisions. */
-#include "sidecar/act/steps_store.h"
+#include "sidecar/act/steps_dcs.h"
 #include "sidecar/core/machine.h"
 #include "sidecar/hooks/steps_script.h"
 #include "sidecar/postgres/steps/steps_postgres.h"

@@ -7,7 +7,7 @@
 #include "base/mem.h"
 #include "cluster/archive_json.h"
 #include "cluster/keys.h"
-#include "sidecar/act/store_txn.h"
+#include "sidecar/act/dcs_txn.h"
 #include "sidecar/core/foreign_leader.h"
 
 enum { ATTEMPT_MS = 2000 };

@@ -6,7 +6,7 @@
 
 #include "base/clean.h"
 #include "cluster/keys.h"
-#include "control_store_internal.h"
+#include "control_dcs_internal.h"
 #include "etcd/kv.h"
 #include "settings/repair.h"
 #include "settings/settings.h"

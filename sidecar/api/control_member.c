@@ -6,7 +6,7 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "cluster/keys.h"
-#include "control_store_internal.h"
+#include "control_dcs_internal.h"
 #include "etcd/kv.h"
 
 /* If the member must not be removed, ends the operation with a refusal and returns false. */

@@ -8,7 +8,7 @@
 #include "cluster/failover.h"
 #include "cluster/keys.h"
 #include "cluster/tags_json.h"
-#include "control_store_internal.h"
+#include "control_dcs_internal.h"
 #include "etcd/kv.h"
 #include "sidecar/core/stall.h"
 #include "json/json.h"

@@ -2,7 +2,7 @@
 /* GET /patroni?details=1, and GET /pgvigil/overview, which collects that reply from every member
  * for the status page. Members are queried only on a client's request, and etcd is never
  * queried. */
-#include "sidecar/api/control_store.h"
+#include "sidecar/api/control_dcs.h"
 
 struct overview;
 

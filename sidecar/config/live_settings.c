@@ -12,7 +12,7 @@
 #include "settings/methods.h"
 #include "settings/repair.h"
 #include "settings/slots.h"
-#include "sidecar/postgres/datadir/place.h"
+#include "sidecar/postgres/datadir/paths.h"
 #include "json/json.h"
 
 enum {

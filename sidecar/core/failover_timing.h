@@ -5,7 +5,7 @@
 #include <stdint.h>
 
 #include "base/instant.h"
-#include "sidecar/core/view_store.h"
+#include "sidecar/core/view_dcs.h"
 
 /* All zero: nothing is known. */
 struct failover_timing {

@@ -114,7 +114,7 @@ void keeper_set_ttl(struct keeper *keeper, int64_t ttl_ms, struct mono now);
 void keeper_promised(struct keeper *keeper, struct mono sent, int64_t ttl_ms);
 void keeper_missed(struct keeper *keeper, int64_t lease_id, struct mono now);
 
-/* --- events from plan steps (core/store_step.h) --- */
+/* --- events from plan steps (core/dcs_step.h) --- */
 
 /* Call this before sending a transaction that acquires the leader key under our lease. */
 void keeper_tries(struct keeper *keeper);

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "sidecar/core/cascade.h"
-#include "sidecar/core/give_way.h"
+#include "sidecar/core/preempt.h"
 #include "sidecar/core/pause.h"
 #include "sidecar/core/promotion.h"
 #include "sidecar/core/remote.h"

@@ -1,7 +1,7 @@
 #pragma once
 /*
  * The interface for carrying out a step of a plan. A step is an optional operation followed by a
- * condition (core/await.h). The operations are in act/steps_store.c and postgres/steps/.
+ * condition (core/await.h). The operations are in act/steps_dcs.c and postgres/steps/.
  */
 #include <stdbool.h>
 

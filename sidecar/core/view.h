@@ -14,7 +14,7 @@
 #include "cluster/tags.h"
 #include "sidecar/core/view_drain.h"
 #include "sidecar/core/view_pg.h"
-#include "sidecar/core/view_store.h"
+#include "sidecar/core/view_dcs.h"
 
 struct guard_view {
     bool connected;

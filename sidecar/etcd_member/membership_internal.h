@@ -11,7 +11,7 @@
 #include "settings/config.h"
 #include "sidecar/core/membership/member_core.h"
 #include "sidecar/etcd_member/etcd_child.h"
-#include "sidecar/etcd_member/formation.h"
+#include "sidecar/etcd_member/peer_status.h"
 #include "sidecar/etcd_member/member_disk.h"
 #include "sidecar/etcd_member/membership.h"
 

@@ -11,7 +11,7 @@
 #include "sidecar/etcd_member/member_disk.h"
 #include "sidecar/postgres/conf/conf_saved.h"
 #include "sidecar/postgres/datadir/files.h"
-#include "sidecar/postgres/datadir/place.h"
+#include "sidecar/postgres/datadir/paths.h"
 #include "sidecar/relocation/json_file.h"
 
 static bool begins_with_any(const char *line, const char *const *prefixes)

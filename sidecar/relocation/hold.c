@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "http/own_address.h"
 #include "sidecar/api/details.h"
-#include "sidecar/etcd_member/formation.h"
+#include "sidecar/etcd_member/peer_status.h"
 #include "sidecar/guard_client/guard_client_identity.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/relocation/address_record.h"

@@ -7,7 +7,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "sidecar/core/alarm_conditions.h"
-#include "sidecar/core/alarm_news.h"
+#include "sidecar/core/alarm_change.h"
 #include "sidecar/core/remote.h"
 
 enum { REFUSED_MS = 2000 };

@@ -17,8 +17,8 @@
 #include "settings/data_dir.h"
 #include "sidecar/guard_client/guard_client_identity.h"
 #include "sidecar/postgres/datadir/files.h"
-#include "sidecar/postgres/datadir/place.h"
-#include "sidecar/state/state_elsewhere.h"
+#include "sidecar/postgres/datadir/paths.h"
+#include "sidecar/state/state_dir_fallback.h"
 #include "sidecar/state/state_owner.h"
 
 enum { LOCK_TRIES = 500, LOCK_RETRY_MS = 10 };

@@ -7,7 +7,7 @@
 #include "base/clean.h"
 #include "sidecar/guard_client/guard_client_identity.h"
 #include "sidecar/postgres/datadir/files.h"
-#include "sidecar/postgres/datadir/place.h"
+#include "sidecar/postgres/datadir/paths.h"
 #include "json/json.h"
 
 /* How strongly a directory's content shows that pgvigil has managed it. */

@@ -5,7 +5,7 @@
 #include <stdint.h>
 
 #include "sidecar/core/machine.h"
-#include "tests/sim/store.h"
+#include "tests/sim/dcs.h"
 
 #define IRREVERSIBLE_ACTIONS(X)                                                                    \
     X(ACCEPT_LOSS, "acquire the key, accepting a loss")                                            \

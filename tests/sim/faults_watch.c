@@ -1,7 +1,7 @@
 /* Watches that fall behind just when it matters. A member then learns from its own renewal that the leader
  * key is gone, while every other key in its table is stale. */
 #include "tests/sim/faults.h"
-#include "tests/sim/store_internal.h"
+#include "tests/sim/dcs_internal.h"
 
 static int standby_in(struct sim *sim, node_set set)
 {

@@ -4,7 +4,7 @@
 #include <stdbool.h>
 
 #include "tests/sim/rng.h"
-#include "tests/sim/store_request.h"
+#include "tests/sim/dcs_request.h"
 
 enum { FOCUS_FAULTS = 4 };
 

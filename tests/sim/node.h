@@ -13,8 +13,8 @@
 #include "sidecar/core/sync.h"
 #include "tests/sim/pg.h"
 #include "tests/sim/renewal.h"
-#include "tests/sim/store.h"
-#include "tests/sim/store_request.h"
+#include "tests/sim/dcs.h"
+#include "tests/sim/dcs_request.h"
 
 /* The operation of the running step. */
 struct runner {

@@ -1,7 +1,7 @@
 #pragma once
 /* The parts of a sidecar, each in a file of its own. */
 #include "sidecar/core/machine.h"
-#include "sidecar/core/store_step.h"
+#include "sidecar/core/dcs_step.h"
 #include "tests/sim/pg.h"
 
 struct node;
@@ -41,7 +41,7 @@ void runner_cancel(struct sim *sim, int node);
 /* The operation of the step has ended. */
 void runner_op_done(struct sim *sim, int node, uint32_t op, enum err_code code);
 
-/* steps_store.c, steps_pg.c: begins the operation half; false: the step is only a condition. */
+/* steps_dcs.c, steps_pg.c: begins the operation half; false: the step is only a condition. */
 bool step_store(struct sim *sim, int node, const struct step *step);
 void step_store_plan_began(struct sim *sim, int node);
 /* Builds the step from what the node knows, without sending anything. */

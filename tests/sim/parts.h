@@ -3,7 +3,7 @@
 #include "base/instant.h"
 #include "guard/cookie.h"
 #include "tests/sim/focus.h"
-#include "tests/sim/store.h"
+#include "tests/sim/dcs.h"
 
 struct sim;
 struct request;

@@ -5,16 +5,16 @@
 
 #include "cluster/lease_sequence.h"
 #include "sidecar/core/failsafe_rounds.h"
-#include "sidecar/core/store_step.h"
+#include "sidecar/core/dcs_step.h"
 #include "sidecar/core/txn_result.h"
 #include "sidecar/core/write_doubt.h"
-#include "tests/sim/store_request.h"
+#include "tests/sim/dcs_request.h"
 
 /* `applied` is meaningful with ERR_OK. */
 typedef void txn_done_fn(struct sim *sim, int node, enum err_code code,
                          const struct lease_taken *applied);
 
-/* A transaction that is sent again until it has a result, as by act/store_txn.c. */
+/* A transaction that is sent again until it has a result, as by act/dcs_txn.c. */
 enum txn_slot { SLOT_STEP, SLOT_MOVE, SLOT_FAILSAFE, TXN_SLOTS };
 struct txn_call {
     int64_t id; /* of the attempt under way; 0: none */
@@ -59,7 +59,7 @@ struct requests {
     struct failsafe_rounds rounds;
 };
 
-/* store_client.c. `request` gives txn, purpose and given. A slot holds one transaction at a time. */
+/* dcs_client.c. `request` gives txn, purpose and given. A slot holds one transaction at a time. */
 void txn_send(struct sim *sim, int node, enum txn_slot slot, const struct request *request,
               struct mono deadline, txn_done_fn *done);
 /* True: one was under way, and may still apply. */

@@ -16,8 +16,8 @@
 #include "tests/sim/queue.h"
 #include "tests/sim/rng.h"
 #include "tests/sim/sources.h"
-#include "tests/sim/store.h"
-#include "tests/sim/store_model.h"
+#include "tests/sim/dcs.h"
+#include "tests/sim/dcs_model.h"
 
 enum { GHOSTS_MAX = 16 };
 enum { WITNESS = DATA_MAX, HOSTS = DATA_MAX + 1 };

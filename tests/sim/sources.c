@@ -1,7 +1,7 @@
 #include "tests/sim/sources.h"
 
 #include "tests/sim/faults.h"
-#include "tests/sim/store_internal.h"
+#include "tests/sim/dcs_internal.h"
 
 /* The sidecar discards a probe's or a search's result after 5 s. */
 enum { LATE_MAX_MS = 5000 };

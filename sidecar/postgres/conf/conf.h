@@ -9,7 +9,7 @@
 #include "settings/parameters.h"
 #include "settings/settings.h"
 #include "sidecar/postgres/conf/conf_state.h"
-#include "sidecar/postgres/datadir/place.h"
+#include "sidecar/postgres/datadir/paths.h"
 
 #define CONF_MARK "# Written by pgvigil"
 

@@ -7,7 +7,7 @@
 #include "sidecar/postgres/conf/conf_saved.h"
 #include "sidecar/postgres/conf/conf_scan.h"
 #include "sidecar/postgres/datadir/files.h"
-#include "sidecar/postgres/datadir/place.h"
+#include "sidecar/postgres/datadir/paths.h"
 
 /* Prefixes of parameter names. */
 static const char *const source_specific[] = {

@@ -11,7 +11,7 @@
  *
  * The member's own copy is in the state directory. A second one in PGDATA reaches new members with
  * their base backup. */
-#include "sidecar/postgres/datadir/place.h"
+#include "sidecar/postgres/datadir/paths.h"
 #include "json/json.h"
 
 #define CONF_SAVED_FILE "pgvigil.last-good.json"

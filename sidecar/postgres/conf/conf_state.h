@@ -5,7 +5,7 @@
 
 #include "base/limits.h"
 #include "cluster/sync_state.h"
-#include "sidecar/postgres/datadir/place.h"
+#include "sidecar/postgres/datadir/paths.h"
 
 enum { CONF_CONNINFO_MAX = 4096, CONF_HOSTADDR_MAX = 128 };
 

@@ -4,7 +4,7 @@
 #include "base/err.h"
 #include "sidecar/postgres/conf/conf.h"
 #include "sidecar/postgres/conf/conf_survey.h"
-#include "sidecar/postgres/datadir/place.h"
+#include "sidecar/postgres/datadir/paths.h"
 
 /* Prefix of the copies of a postgresql.conf that was edited by hand. */
 #define CONF_EDITED "postgresql.conf.edited-"

@@ -3,7 +3,7 @@
  * configured password, a trust line at the top of pg_hba.conf lets it connect from this host.
  * <state_dir>/bootstrap_trust holds that line for as long as it is needed. All functions except
  * bootstrap_trust_line block, and must run in the thread pool. */
-#include "sidecar/postgres/datadir/place.h"
+#include "sidecar/postgres/datadir/paths.h"
 
 /* Returns the trust line, which the caller frees. Returns NULL if the login does not use a
  * password, or would refuse a server that asks for none. */

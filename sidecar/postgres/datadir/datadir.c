@@ -11,7 +11,7 @@
 #include "base/text.h"
 #include "settings/data_dir.h"
 #include "sidecar/postgres/datadir/files.h"
-#include "sidecar/postgres/datadir/fill.h"
+#include "sidecar/postgres/datadir/populate.h"
 #include "sidecar/postgres/datadir/manual_restore.h"
 #include "sidecar/postgres/datadir/marker.h"
 #include "sidecar/postgres/storage/spool.h"

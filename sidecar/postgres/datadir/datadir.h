@@ -8,7 +8,7 @@
 #include "sidecar/core/view.h"
 #include "sidecar/postgres/conf/conf_state.h"
 #include "sidecar/postgres/datadir/controldata.h"
-#include "sidecar/postgres/datadir/place.h"
+#include "sidecar/postgres/datadir/paths.h"
 
 struct datadir {
     enum data_dir dir;

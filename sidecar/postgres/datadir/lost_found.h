@@ -1,7 +1,7 @@
 #pragma once
 /* lost+found in a data directory that is the root of a file system. Its contents are never removed
  * here. Thread pool only. */
-#include "sidecar/postgres/datadir/place.h"
+#include "sidecar/postgres/datadir/paths.h"
 
 /* pg_basebackup and pg_rewind fail on a directory that they cannot read, and mkfs creates
  * lost+found for root only. Replaces an empty one with one that this user owns, and logs a warning

@@ -2,7 +2,7 @@
 /* A data directory that an administrator has restored. Starting it as a standby would replay past
  * the target, and a rewind or clone would discard it, so it is left untouched. Thread pool only. */
 #include "base/err.h"
-#include "sidecar/postgres/datadir/place.h"
+#include "sidecar/postgres/datadir/paths.h"
 
 /* Returns a static description of the evidence of a manual restore, or NULL if there is none. */
 const char *manual_restore_sign(const struct place *paths);

@@ -2,7 +2,7 @@
 /* The marker file <state_dir>/incomplete. While it exists, the contents of the data directory are
  * not a usable database. It is made durable before the first change to a directory that is
  * populated or emptied in place, and removed after the last. Thread pool only. */
-#include "sidecar/postgres/datadir/place.h"
+#include "sidecar/postgres/datadir/paths.h"
 
 #define MARKER_FILE "incomplete"
 

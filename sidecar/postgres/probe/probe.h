@@ -8,7 +8,7 @@
 #include "settings/config.h"
 #include "sidecar/core/stall_tracker.h"
 #include "sidecar/core/view.h"
-#include "sidecar/postgres/datadir/place.h"
+#include "sidecar/postgres/datadir/paths.h"
 #include "sidecar/postgres/probe/facts.h"
 
 struct probe;

@@ -10,7 +10,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "sidecar/postgres/datadir/place.h"
+#include "sidecar/postgres/datadir/paths.h"
 #include "sidecar/postgres/probe/session_settings.h"
 
 /* The states are passed in this order, and a finished query returns to SESSION_IDLE. A failure in

@@ -3,7 +3,7 @@
  * test connects and sends nothing. The postmaster forks a child, which closes the connection; that
  * takes no connection slot, and is logged only with log_connections. */
 #include "loop/loop.h"
-#include "sidecar/postgres/datadir/place.h"
+#include "sidecar/postgres/datadir/paths.h"
 
 struct connect_attempt {
     struct connect_check *check;

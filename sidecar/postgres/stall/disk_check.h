@@ -5,7 +5,7 @@
 #include <stdbool.h>
 
 #include "loop/detached.h"
-#include "sidecar/postgres/datadir/place.h"
+#include "sidecar/postgres/datadir/paths.h"
 
 typedef void disk_check_done_fn(void *arg, bool passed);
 

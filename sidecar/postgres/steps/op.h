@@ -5,7 +5,7 @@
 #include "sidecar/core/step_op.h"
 #include "sidecar/postgres/conf/conf_write.h"
 #include "sidecar/postgres/context.h"
-#include "sidecar/postgres/datadir/fill.h"
+#include "sidecar/postgres/datadir/populate.h"
 #include "sidecar/postgres/probe/session.h"
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/steps/steps_postgres.h"

@@ -10,7 +10,7 @@
 #include "settings/methods.h"
 #include "sidecar/postgres/conf/conf_inherited.h"
 #include "sidecar/postgres/datadir/files.h"
-#include "sidecar/postgres/datadir/fresh.h"
+#include "sidecar/postgres/datadir/staging.h"
 #include "sidecar/postgres/datadir/manual_restore.h"
 #include "sidecar/postgres/steps/op.h"
 #include "sidecar/postgres/steps/options.h"

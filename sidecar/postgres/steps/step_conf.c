@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "sidecar/postgres/steps/op.h"
-#include "sidecar/postgres/steps/write_turn.h"
+#include "sidecar/postgres/steps/write_lock.h"
 
 /* ---- writing ---- */
 

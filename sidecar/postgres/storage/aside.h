@@ -5,7 +5,7 @@
  * pool only. */
 #include <stdint.h>
 
-#include "sidecar/postgres/datadir/place.h"
+#include "sidecar/postgres/datadir/paths.h"
 
 #define ASIDE_INFIX ".old-"
 

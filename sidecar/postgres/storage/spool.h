@@ -5,7 +5,7 @@
  * and the two that build shell text block: thread pool only. */
 #include "base/text.h"
 #include "cluster/archive.h"
-#include "sidecar/postgres/datadir/place.h"
+#include "sidecar/postgres/datadir/paths.h"
 
 /* The spool's directory name. It is safe to substitute for %p without quoting. */
 const char *spool_name(const struct place *paths, char ret_name[LIMIT_PATH]);

@@ -1,7 +1,7 @@
 #pragma once
 /* The segment files of a stopped server. Everything here blocks: thread pool only. */
 #include "cluster/archive.h"
-#include "sidecar/postgres/datadir/place.h"
+#include "sidecar/postgres/datadir/paths.h"
 
 /* True if the file is a complete segment that contains the WAL that its name indicates. The name
  * alone is no proof, because PostgreSQL recycles old segments by renaming them. */

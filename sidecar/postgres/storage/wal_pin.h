@@ -4,7 +4,7 @@
  * removes the part between the redo point and the checkpoint record. A pin is a hard link to a
  * segment, so it is quick to create and uses no space until the segment is removed. */
 #include "sidecar/core/view.h"
-#include "sidecar/postgres/datadir/place.h"
+#include "sidecar/postgres/datadir/paths.h"
 
 /* ---- thread pool only ---- */
 

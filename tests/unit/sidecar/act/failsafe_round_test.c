@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "../../support/rest_stub.h"
-#include "../../support/store_node.h"
+#include "../../support/dcs_node.h"
 #include "base/clock.h"
 #include "base/text.h"
 #include "tests/unit/support/suite.h"

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "../../support/store_node.h"
+#include "../../support/dcs_node.h"
 #include "base/clock.h"
 #include "etcd/lease.h"
 #include "tests/unit/support/suite.h"

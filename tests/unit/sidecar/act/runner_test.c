@@ -8,7 +8,7 @@
 
 #include "../../support/view_stub.h"
 #include "base/mem.h"
-#include "sidecar/act/steps_store.h"
+#include "sidecar/act/steps_dcs.h"
 #include "tests/unit/support/suite.h"
 
 /* ---- the steps of this test ------------------------------------------------------------- */

@@ -3,7 +3,7 @@
 
 #include <check.h>
 
-#include "sidecar/core/give_way.h"
+#include "sidecar/core/preempt.h"
 #include "sidecar/core/machine.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"

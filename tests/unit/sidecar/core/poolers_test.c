@@ -4,7 +4,7 @@
 #include <check.h>
 #include <stdio.h>
 
-#include "sidecar/core/give_way.h"
+#include "sidecar/core/preempt.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 

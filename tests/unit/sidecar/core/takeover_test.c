@@ -3,7 +3,7 @@
 
 #include "sidecar/core/await.h"
 #include "sidecar/core/checkpoint.h"
-#include "sidecar/core/give_way.h"
+#include "sidecar/core/preempt.h"
 #include "sidecar/core/machine.h"
 #include "sidecar/core/sync.h"
 #include "tests/unit/support/suite.h"

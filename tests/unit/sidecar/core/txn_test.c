@@ -4,7 +4,7 @@
 
 #include "base/clean.h"
 #include "base/text.h"
-#include "sidecar/core/store_step.h"
+#include "sidecar/core/dcs_step.h"
 #include "sidecar/core/txn_result.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"

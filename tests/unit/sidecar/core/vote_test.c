@@ -5,7 +5,7 @@
 
 #include "../../support/view_stub.h"
 #include "sidecar/core/await.h"
-#include "sidecar/core/store_step.h"
+#include "sidecar/core/dcs_step.h"
 #include "tests/unit/support/suite.h"
 
 enum { RACE = 120 };

@@ -12,8 +12,8 @@
 #include "base/text.h"
 #include "sidecar/postgres/conf/conf_write.h"
 #include "sidecar/postgres/datadir/files.h"
-#include "sidecar/postgres/datadir/fresh.h"
-#include "sidecar/postgres/datadir/look.h"
+#include "sidecar/postgres/datadir/staging.h"
+#include "sidecar/postgres/datadir/scan.h"
 #include "tests/unit/support/suite.h"
 
 static char folder[64];

@@ -1,0 +1,322 @@
+#include "controller/core/rollout.h"
+
+#include <string.h>
+
+#include "controller/core/labels.h"
+#include "controller/core/quorum.h"
+
+bool roll_is_outdated(const struct roll_view *view, const struct pod *pod)
+{
+    return pod->component == COMPONENT_DATA && !pod->deleting && !pod->ended &&
+           strcmp(pod->revision, view->revision) != 0;
+}
+
+static bool is_leader(const struct roll_view *view, const struct pod *pod)
+{
+    return strcmp(view->cluster->leader, pod->name) == 0;
+}
+
+static bool is_broken(const struct roll_view *view, const struct pod *pod)
+{
+    return roll_is_outdated(view, pod) && !pod->ready && !is_leader(view, pod);
+}
+
+bool roll_is_healthy(const struct roll_view *view)
+{
+    int data = 0, witnesses = 0, broken = 0, broken_voters = 0;
+    for (size_t i = 0; i < view->pods->n; i++) {
+        const struct pod *pod = &view->pods->pod[i];
+        bool available = pod->ready && !pod->deleting && !pod->ended;
+        if (pod->component == COMPONENT_WITNESS)
+            witnesses += available;
+        if (pod->component != COMPONENT_DATA)
+            continue;
+        data += available;
+        broken += is_broken(view, pod);
+        broken_voters += is_broken(view, pod) && quorum_includes(view, pod);
+    }
+    return data + broken >= view->replicas && broken_voters < 2 &&
+           (witnesses > 0 || !view->witness_exists);
+}
+
+bool roll_is_barren(const struct roll_view *view)
+{
+    bool any = false;
+    for (size_t i = 0; i < view->pods->n; i++) {
+        const struct pod *pod = &view->pods->pod[i];
+        if (pod->component != COMPONENT_DATA)
+            continue;
+        if (pod->was_ready || pod->label[0] != '\0' || pod->maybe_primary || pod->deleting)
+            return false;
+        any = true;
+    }
+    return any && view->cluster->leader[0] == '\0' && !view->cluster->paused;
+}
+
+const struct pod *roll_begin_anew(const struct roll_view *view)
+{
+    const struct pod *first = NULL;
+    if (!view->set_known || !mono_is_so_for(view->barren_since, view->now, ROLL_BARREN_MS))
+        return NULL;
+    for (size_t i = 0; i < view->pods->n; i++) {
+        const struct pod *pod = &view->pods->pod[i];
+        if (roll_is_outdated(view, pod) && (first == NULL || strcmp(pod->name, first->name) < 0))
+            first = pod;
+    }
+    return first;
+}
+
+/* In synchronous mode, /sync must name synchronous_node_count standbys, or all eligible ones. */
+static bool sync_is_full(const struct roll_view *view)
+{
+    const struct cluster_view *cluster = view->cluster;
+    size_t n = cluster->sync.standbys.n;
+    if (!sync_in_force(&cluster->sync) || view->replicas < 2)
+        return true;
+    size_t eligible = 0;
+    for (size_t i = 0; i < cluster->n_members; i++)
+        eligible += cluster->members[i].streaming && !cluster->members[i].tags.nosync;
+    return n > 0 && (n >= eligible || (int64_t)n >= cluster->sync_count);
+}
+
+static const struct pod *first_broken(const struct roll_view *view)
+{
+    for (size_t i = 0; i < view->pods->n; i++)
+        if (is_broken(view, &view->pods->pod[i]))
+            return &view->pods->pod[i];
+    return NULL;
+}
+
+/* Returns the next standby to delete: a broken one first, then the one with the highest name. */
+static const struct pod *next_standby(const struct roll_view *view)
+{
+    const struct pod *best = first_broken(view);
+    if (best != NULL)
+        return best;
+    for (size_t i = 0; i < view->pods->n; i++) {
+        const struct pod *pod = &view->pods->pod[i];
+        if (roll_is_outdated(view, pod) && !is_leader(view, pod) &&
+            (best == NULL || strcmp(pod->name, best->name) > 0))
+            best = pod;
+    }
+    return best;
+}
+
+const struct pod *roll_successor(const struct roll_view *view, bool avoid_cordoned)
+{
+    const struct sync_state *sync = &view->cluster->sync;
+    for (size_t i = 0; i < view->pods->n; i++) {
+        const struct pod *pod = &view->pods->pod[i];
+        const struct member *member = cluster_member(view->cluster, pod->name);
+        if (pod->component != COMPONENT_DATA || !pod->ready || pod->deleting ||
+            is_leader(view, pod) || roll_is_outdated(view, pod) || member == NULL ||
+            !member->streaming || member->tags.nofailover)
+            continue;
+        if (avoid_cordoned && pod->cordoned)
+            continue;
+        if (!sync_in_force(sync) || names_has(&sync->standbys, pod->name))
+            return pod;
+    }
+    return NULL;
+}
+
+static bool any_outdated(const struct roll_view *view)
+{
+    for (size_t i = 0; i < view->pods->n; i++)
+        if (roll_is_outdated(view, &view->pods->pod[i]))
+            return true;
+    return false;
+}
+
+static bool is_witness_terminating(const struct roll_view *view)
+{
+    for (size_t i = 0; i < view->pods->n; i++) {
+        const struct pod *pod = &view->pods->pod[i];
+        if (pod->component == COMPONENT_WITNESS && pod->deleting && pod->runs)
+            return true;
+    }
+    return false;
+}
+
+/* The witness learns of a vote from the pod's sidecar, so it also waits for a voter whose sidecar
+ * is down. */
+static bool witness_waits_for(const struct roll_view *view, const struct pod *pod)
+{
+    bool sidecar_down = cluster_member(view->cluster, pod->name) == NULL &&
+                        labels_primary(view->cluster, view->pods) != NULL;
+    return quorum_includes(view, pod) && is_witness_terminating(view) &&
+           (quorum_lacks(view, pod) || sidecar_down) && quorum_holds_without(view, pod);
+}
+
+bool roll_witness_stays(const struct roll_view *view)
+{
+    for (size_t i = 0; i < view->pods->n; i++)
+        if (is_broken(view, &view->pods->pod[i]) && witness_waits_for(view, &view->pods->pod[i]))
+            return true;
+    return false;
+}
+
+/* Returns a broken pod whose deletion costs neither a needed etcd vote nor a running standby. */
+static const struct pod *first_broken_non_voter(const struct roll_view *view)
+{
+    bool witness_waits = mono_is_so_for(view->staying_since, view->now, ROLL_HEALTHY_MS);
+    for (size_t i = 0; i < view->pods->n; i++) {
+        const struct pod *pod = &view->pods->pod[i];
+        bool idle = !pod->runs && (!quorum_includes(view, pod) || quorum_lacks(view, pod));
+        if (is_broken(view, pod) && (idle || (witness_waits && witness_waits_for(view, pod))))
+            return pod;
+    }
+    return NULL;
+}
+
+/* The chart leaves the witness at its old revision if a data pod is not ready during an upgrade.
+ * That same upgrade may be what repairs the data pod. */
+static bool is_witness_outdated(const struct roll_view *view)
+{
+    return view->witness_exists && strcmp(view->stamp, view->witness_stamp) != 0;
+}
+
+static const char witness_outdated_reason[] =
+    "the witness was not updated because a data pod was not ready; run helm upgrade again";
+
+static const char pause_unknown[] =
+    "pause in /config cannot be read; correct it with pgvigilctl edit-config";
+
+bool roll_has_broken(const struct roll_view *view)
+{
+    return first_broken(view) != NULL;
+}
+
+static struct roll_decision decide_wait(const char *reason)
+{
+    return (struct roll_decision){ .move = ROLL_WAIT, .reason = reason };
+}
+
+/* Only members of the newest revision count: replacing an outdated one may be the fix. */
+static bool any_up_to_date_in(const struct roll_view *view, const struct names *members)
+{
+    for (size_t i = 0; i < view->pods->n; i++) {
+        const struct pod *pod = &view->pods->pod[i];
+        if (names_has(members, pod->name) && !roll_is_outdated(view, pod))
+            return true;
+    }
+    return false;
+}
+
+/* Returns why the rollout must not proceed to another working member, or NULL if it may. */
+static const char *member_failure(const struct roll_view *view)
+{
+    if (any_up_to_date_in(view, &view->failed))
+        return "a member reports start-failed, config-rejected or version-mismatch; see pgvigilctl list, then correct the values or roll back";
+    return any_up_to_date_in(view, &view->unchecked)
+               ? "waiting for each member to report its alarms"
+               : NULL;
+}
+
+/* Returns why no pod may be replaced now, or NULL. */
+static const char *wait_reason(const struct roll_view *view)
+{
+    if (view->cluster->paused)
+        return view->cluster->pause_unknown ? pause_unknown : "the cluster is paused";
+    if (!view->witness_known)
+        return "the witness Deployment has not been read yet";
+    if (is_witness_outdated(view) &&
+        !mono_is_so_for(view->broken_since, view->now, ROLL_HEALTHY_MS))
+        return witness_outdated_reason;
+    if (view->witness_exists && !view->witness_complete)
+        return "the witness is still being rolled out";
+    if (labels_primary(view->cluster, view->pods) == NULL)
+        return "there is no primary";
+    if (first_broken(view) == NULL && member_failure(view) != NULL)
+        return member_failure(view);
+    if (!roll_is_healthy(view))
+        return "not every pod is ready";
+    if (!mono_is_so_for(view->healthy_since, view->now, ROLL_HEALTHY_MS))
+        return "waiting until all pods have been ready for 10 s";
+    /* Deleting a broken standby does not reduce redundancy. */
+    return sync_is_full(view) || first_broken(view) != NULL ? NULL
+                                                            : "too few standbys are synchronous";
+}
+
+/* ---- pending restarts ------------------------------------------------------------------------ */
+
+/* Returns the next member to restart, or NULL: standbys from the highest name, then the primary. */
+static const struct pod *next_restart(const struct roll_view *view)
+{
+    const struct pod *best = NULL;
+    for (size_t i = 0; i < view->pods->n; i++) {
+        const struct pod *pod = &view->pods->pod[i];
+        if (pod->component != COMPONENT_DATA || !names_has(&view->due, pod->name))
+            continue;
+        if (best == NULL || is_leader(view, best) ||
+            (!is_leader(view, pod) && strcmp(pod->name, best->name) > 0))
+            best = pod;
+    }
+    return best;
+}
+
+static bool all_standbys_streaming(const struct roll_view *view)
+{
+    int streaming = 0;
+    for (size_t i = 0; i < view->cluster->n_members; i++)
+        streaming += view->cluster->members[i].streaming &&
+                     view->cluster->members[i].role != MEMBER_ROLE_STANDBY_LEADER;
+    return streaming + 1 >= view->replicas;
+}
+
+static struct roll_decision decide_restart(const struct roll_view *view)
+{
+    const struct pod *pod = next_restart(view);
+    if (member_failure(view) != NULL)
+        return decide_wait(member_failure(view));
+    if (pod == NULL && !roll_is_healthy(view))
+        return decide_wait("not every pod is ready");
+    if (pod == NULL && is_witness_outdated(view))
+        return decide_wait(witness_outdated_reason);
+    if (pod == NULL)
+        return (struct roll_decision){ .move = ROLL_DONE, .reason = "all pods are up to date" };
+    if (view->cluster->paused)
+        return decide_wait(view->cluster->pause_unknown
+                               ? pause_unknown
+                               : "a restart is pending, but the cluster is paused");
+    if (labels_primary(view->cluster, view->pods) == NULL)
+        return decide_wait("there is no primary");
+    if (!all_standbys_streaming(view) || !sync_is_full(view))
+        return decide_wait("a restart is pending, but not every standby is streaming");
+    if (strcmp(view->restarted, pod->name) == 0 &&
+        mono_diff(view->now, view->restarted_at) < ROLL_RESTART_AGAIN_MS)
+        return decide_wait("a member is being restarted");
+    return (
+        struct roll_decision){ .move = ROLL_RESTART, .pod = pod, .reason = "a restart is pending" };
+}
+
+struct roll_decision roll_decide(const struct roll_view *view)
+{
+    if (!view->cluster->known || !view->set_known)
+        return decide_wait("etcd or the StatefulSet has not been read yet");
+    if (!any_outdated(view))
+        return view->settings_current
+                   ? decide_restart(view)
+                   : decide_wait("the chart's settings have not been applied yet");
+    const struct pod *pod = first_broken_non_voter(view);
+    if (pod != NULL && !view->cluster->paused)
+        return (struct roll_decision){ .move = ROLL_DELETE,
+                                       .pod = pod,
+                                       .reason =
+                                           "it is outdated and its etcd member is not voting" };
+    const char *why = wait_reason(view);
+    if (why != NULL)
+        return decide_wait(why);
+    pod = next_standby(view);
+    if (pod != NULL && pod->cordoned && !is_broken(view, pod))
+        return decide_wait("the next standby's node is cordoned");
+    if (pod != NULL)
+        return (
+            struct roll_decision){ .move = ROLL_DELETE, .pod = pod, .reason = "it is outdated" };
+    pod = roll_successor(view, false);
+    if (pod == NULL)
+        return decide_wait("no standby can take over");
+    return (struct roll_decision){ .move = ROLL_SWITCHOVER,
+                                   .pod = pod,
+                                   .reason = "the primary's pod is outdated" };
+}

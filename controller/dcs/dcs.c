@@ -1,0 +1,259 @@
+#include "controller/dcs/dcs.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cluster/keys.h"
+#include "cluster/member_json.h"
+#include "cluster/status.h"
+#include "cluster/sync_state_json.h"
+#include "etcd/feed.h"
+#include "settings/option.h"
+#include "settings/repair.h"
+#include "json/json.h"
+
+enum {
+    FEEDS = 2,
+    CHECK_MS = 400, /* together with ANSWER_MS, detects a lost watch within a second */
+    ANSWER_MS = 500,
+    CURRENT_MS = 1000,
+    WRITE_MS = 5000,
+    OPTIMES = 16, /* /status is written at most once a second */
+    TTL_DEFAULT_S = 30,
+    LAG_DEFAULT = 1 << 20,
+};
+
+struct optime {
+    struct mono at;
+    lsn_t lsn;
+};
+
+struct store {
+    struct store_spec spec;
+    struct etcd_feed *feeds[FEEDS];
+    struct source *changed;
+    struct cluster_view view; /* the fields that depend only on the keys, not on time */
+    struct optime optimes[OPTIMES];
+    size_t next_optime;
+};
+
+/* ---- choosing a feed ------------------------------------------------------------------------- */
+
+static struct etcd_feed *newest_feed(const struct store *dcs)
+{
+    struct etcd_feed *best = NULL;
+    for (int i = 0; i < FEEDS; i++) {
+        const struct etcd_feed_state *state = etcd_feed_state(dcs->feeds[i]);
+        if (state->loaded && (best == NULL || state->told > etcd_feed_state(best)->told))
+            best = dcs->feeds[i];
+    }
+    return best;
+}
+
+static bool is_current(const struct store *dcs, struct mono now)
+{
+    for (int i = 0; i < FEEDS; i++) {
+        const struct etcd_feed_state *state = etcd_feed_state(dcs->feeds[i]);
+        if (state->loaded && state->heard_once && mono_diff(now, state->heard) <= CURRENT_MS)
+            return true;
+    }
+    return false;
+}
+
+/* ---- parsing the keys ------------------------------------------------------------------------ */
+
+static void warn_unparsable(struct etcd_entry *entry, const struct err *err)
+{
+    if (!entry->complained)
+        log_warn("etcd: could not parse key %s: %s; treating it as absent", entry->name, err->text);
+    entry->complained = true;
+}
+
+static void read_members(struct etcd_table *table, struct cluster_view *view)
+{
+    struct etcd_entry *entry = NULL;
+    while ((entry = etcd_table_next(table, KEY_MEMBERS, entry ? entry->name : "")) != NULL) {
+        const char *name = entry->name + strlen(KEY_MEMBERS);
+        struct err err;
+        if (view->n_members == LIMIT_MEMBERS && strcmp(name, view->leader) != 0)
+            continue; /* the members report this with the alarm limit-exceeded */
+        if (view->n_members == LIMIT_MEMBERS)
+            view->n_members--; /* make room for the leader, which routing depends on */
+        if (member_from_json(name, entry->value, entry->len, &view->members[view->n_members],
+                             &err) == ERR_OK)
+            view->n_members++;
+        else
+            warn_unparsable(entry, &err);
+    }
+}
+
+/* Reads a setting that is either a number or a string with a unit, such as "16MB". */
+static int64_t read_int_setting(const json_t *config, const char *name, const char *unit,
+                                int64_t fallback)
+{
+    const json_t *value = json_object_get(config, name);
+    int64_t number;
+    if (json_is_integer(value))
+        return json_integer_value(value);
+    if (json_is_string(value) && option_parse_unit(json_string_value(value), unit, &number))
+        return number;
+    return fallback;
+}
+
+static void read_config(struct etcd_table *table, struct cluster_view *view)
+{
+    view->ttl_ms = TTL_DEFAULT_S * 1000;
+    view->sync_count = 1;
+    view->maximum_lag = LAG_DEFAULT;
+    struct etcd_entry *entry = etcd_table_find(table, KEY_CONFIG);
+    view->configured = entry != NULL;
+    auto_json json_t *config = NULL;
+    if (entry == NULL)
+        return;
+    (void)settings_parse(entry->value, entry->len, &config, NULL);
+    view->paused = settings_read_pause(config) != SETTINGS_PAUSE_OFF;
+    view->pause_unknown = settings_read_pause(config) == SETTINGS_PAUSE_UNKNOWN;
+    if (!json_is_object(config))
+        return;
+    struct json_reader reader = { .object = config, .name = KEY_CONFIG };
+    int64_t ttl_s = read_int_setting(config, "ttl", "s", TTL_DEFAULT_S);
+    view->maximum_lag = read_int_setting(config, "maximum_lag_on_failover", "B", LAG_DEFAULT);
+    (void)json_opt_int(reader, "synchronous_node_count", 1, &view->sync_count, NULL);
+    const json_t *failsafe = json_object_get(config, "failsafe_mode");
+    view->failsafe_off = failsafe == NULL || json_is_false(failsafe);
+    view->ttl_ms = (ttl_s >= 3 ? ttl_s : 3) * 1000;
+}
+
+static void read_sync(struct etcd_table *table, struct cluster_view *view)
+{
+    struct etcd_entry *entry = etcd_table_find(table, KEY_SYNC);
+    struct err err;
+    if (entry != NULL && sync_state_from_json(entry->value, entry->len, entry->mod_revision,
+                                              &view->sync, &err) != ERR_OK)
+        warn_unparsable(entry, &err);
+}
+
+static void record_optime(struct store *dcs, struct etcd_table *table)
+{
+    struct etcd_entry *entry = etcd_table_find(table, KEY_STATUS);
+    auto_status struct status status = { .optime = LSN_NONE };
+    if (entry != NULL && status_from_json(entry->value, entry->len, &status, NULL) == ERR_OK) {
+        size_t last = (dcs->next_optime + OPTIMES - 1) % OPTIMES;
+        if (dcs->optimes[last].lsn != status.optime) {
+            dcs->optimes[dcs->next_optime] =
+                (struct optime){ .at = loop_now(dcs->spec.loop), .lsn = status.optime };
+            dcs->next_optime = (dcs->next_optime + 1) % OPTIMES;
+        }
+    }
+}
+
+static void on_change(void *arg)
+{
+    struct store *dcs = arg;
+    struct etcd_feed *feed = newest_feed(dcs);
+    if (feed == NULL)
+        return;
+    struct etcd_table *table = etcd_feed_table(feed);
+    struct cluster_view view = { 0 };
+    const struct etcd_entry *leader = etcd_table_find(table, KEY_LEADER);
+    if (leader != NULL)
+        (void)text_copy(view.leader, sizeof(view.leader), leader->value);
+    read_members(table, &view);
+    read_config(table, &view);
+    read_sync(table, &view);
+    record_optime(dcs, table);
+    dcs->view = view;
+    source_trigger(dcs->changed);
+}
+
+/* Returns the leader's WAL position as of half a ttl ago, or LSN_NONE if no sample is that old. */
+static lsn_t old_optime(const struct store *dcs, struct mono now)
+{
+    struct optime found = { 0 };
+    for (size_t i = 0; i < OPTIMES; i++) {
+        const struct optime *optime = &dcs->optimes[i];
+        bool old = mono_diff(now, optime->at) >= dcs->view.ttl_ms / 2;
+        if (optime->lsn != LSN_NONE && old && mono_before(found.at, optime->at))
+            found = *optime;
+    }
+    return found.lsn;
+}
+
+void store_fill(struct store *dcs, struct mono now, struct cluster_view *ret_view)
+{
+    *ret_view = dcs->view;
+    ret_view->known = is_current(dcs, now);
+    ret_view->optime = old_optime(dcs, now);
+}
+
+/* ---- single keys ----------------------------------------------------------------------------- */
+
+const struct etcd_entry *store_get(const struct store *dcs, const char *name)
+{
+    struct etcd_feed *feed = newest_feed(dcs);
+    return feed != NULL ? etcd_table_find(etcd_feed_table(feed), name) : NULL;
+}
+
+const struct etcd_entry *store_next(const struct store *dcs, const char *prefix, const char *after)
+{
+    struct etcd_feed *feed = newest_feed(dcs);
+    return feed != NULL ? etcd_table_next(etcd_feed_table(feed), prefix, after) : NULL;
+}
+
+struct etcd_call *store_put(const struct store *dcs, const char *name, const json_t *value,
+                            etcd_write_fn *done, void *arg)
+{
+    auto_text struct text key = text_new(LIMIT_PATH);
+    auto_text struct text text = text_new(LIMIT_API_BODY);
+    text_addf(&key, "%s%s", dcs->spec.prefix, name);
+    json_write(&text, value);
+    const struct etcd_put put = { .key = text_str(&key),
+                                  .value = text_str(&text),
+                                  .value_len = text.len };
+    const struct etcd_how how = { .timeout_ms = WRITE_MS, .endpoint = ETCD_ANY };
+    return etcd_put(dcs->spec.etcd, &put, how, done, arg);
+}
+
+/* ---- setup and teardown ---------------------------------------------------------------------- */
+
+struct store *store_new(const struct store_spec *spec)
+{
+    struct store *dcs = mem_struct(struct store);
+    dcs->spec = *spec;
+    dcs->view.ttl_ms = 10000;
+    dcs->changed = loop_defer(spec->loop, spec->changed, spec->arg);
+    const struct etcd_feed_spec feed = {
+        .loop = spec->loop,
+        .etcd = spec->etcd,
+        .prefix = spec->prefix,
+        .check_ms = CHECK_MS,
+        .answer_ms = ANSWER_MS,
+        .changed = on_change,
+        .arg = dcs,
+    };
+    for (int i = 0; i < FEEDS; i++)
+        dcs->feeds[i] = etcd_feed_new(&feed);
+    etcd_feed_avoid(dcs->feeds[1], dcs->feeds[0]);
+    etcd_feed_avoid(dcs->feeds[0], dcs->feeds[1]);
+    return dcs;
+}
+
+struct etcd *store_etcd(const struct store *dcs)
+{
+    return dcs->spec.etcd;
+}
+
+struct store *store_free(struct store *dcs)
+{
+    if (dcs == NULL)
+        return NULL;
+    for (int i = 0; i < FEEDS; i++)
+        etcd_feed_free(dcs->feeds[i]);
+    source_free(dcs->changed);
+    free(dcs);
+    return NULL;
+}

@@ -1,0 +1,181 @@
+/* Polls the StatefulSet, the witness's Deployment and the data pods' nodes, one at a time. */
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "controller/rollout_runner_internal.h"
+
+enum { POLL_MS = 3000, ANSWER_MS = 5000 };
+
+static const char *text_at(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+    return text != NULL ? text : "";
+}
+
+static int number_at(const json_t *object, const char *key)
+{
+    return (int)json_integer_value(json_object_get(object, key));
+}
+
+/* Returns true if the object's status reflects its latest generation. */
+static bool is_observed(const json_t *object)
+{
+    const json_t *metadata = json_object_get(object, "metadata");
+    const json_t *status = json_object_get(object, "status");
+    return number_at(status, "observedGeneration") >= number_at(metadata, "generation");
+}
+
+static const char *revision_annotation(const json_t *object)
+{
+    const json_t *metadata = json_object_get(object, "metadata");
+    return text_at(json_object_get(metadata, "annotations"), "pgvigil/revision");
+}
+
+static void apply_stateful_set(struct fleet *runner, const json_t *object)
+{
+    if (object != NULL && runner->spec.events != NULL)
+        kube_events_set_uid(runner->spec.events,
+                            text_at(json_object_get(object, "metadata"), "uid"));
+    runner->set_known = object != NULL && is_observed(object);
+    if (!runner->set_known)
+        return;
+    runner->replicas = number_at(json_object_get(object, "spec"), "replicas");
+    (void)text_copy(runner->revision, sizeof(runner->revision),
+                    text_at(json_object_get(object, "status"), "updateRevision"));
+    (void)text_copy(runner->stamp, sizeof(runner->stamp), revision_annotation(object));
+    /* Pods are compared with updateRevision, so nothing can be decided without it. */
+    runner->set_known = runner->revision[0] != '\0';
+}
+
+static void apply_witness(struct fleet *runner, const json_t *object)
+{
+    runner->witness_known = true;
+    runner->witness_exists = object != NULL;
+    if (object == NULL)
+        return;
+    const json_t *status = json_object_get(object, "status");
+    int replicas = number_at(json_object_get(object, "spec"), "replicas");
+    runner->witness_complete = is_observed(object) &&
+                               number_at(status, "updatedReplicas") == replicas &&
+                               number_at(status, "replicas") == replicas &&
+                               number_at(status, "availableReplicas") == replicas;
+    (void)text_copy(runner->witness_stamp, sizeof(runner->witness_stamp),
+                    revision_annotation(object));
+}
+
+static void apply_node(struct fleet *runner, const json_t *object)
+{
+    struct pods *pods = runner->spec.pods;
+    const char *name = text_at(json_object_get(object, "metadata"), "name");
+    for (size_t i = 0; i < pods->n; i++)
+        if (strcmp(pods->pod[i].node, name) == 0)
+            pods->pod[i].cordoned =
+                json_is_true(json_object_get(json_object_get(object, "spec"), "unschedulable"));
+}
+
+static void apply_object(struct fleet *runner, const json_t *object)
+{
+    switch (runner->object) {
+    case FLEET_SET:
+        apply_stateful_set(runner, object);
+        break;
+    case FLEET_WITNESS:
+        apply_witness(runner, object);
+        break;
+    case FLEET_NODES:
+        apply_node(runner, object);
+        break;
+    case FLEET_OBJECTS:
+        break;
+    }
+}
+
+static void poll_next_object(struct fleet *runner);
+
+static void on_object(void *arg, const struct http_result *result)
+{
+    struct fleet *runner = arg;
+    struct err err;
+    auto_json json_t *object = NULL;
+    runner->look = http_call_free(runner->look);
+    enum err_code code = kube_answer(runner->spec.kube, result, "object", &object, &err);
+    if (code == ERR_OK || code == ERR_NOT_FOUND)
+        apply_object(runner, object);
+    else
+        log_debug("fleet: %s", err.text);
+    runner->throttled = kube_retry_ms(result, 0) > 0;
+    if (runner->throttled) {
+        runner->set_known = false; /* a rollback during the wait would go unnoticed */
+        source_arm_in(runner->timer, kube_retry_ms(result, 0));
+        return;
+    }
+    if (runner->object == FLEET_NODES)
+        runner->pod++;
+    else
+        runner->object++;
+    poll_next_object(runner);
+}
+
+/* Returns the next data pod's node to read, or NULL after the last. */
+static const char *next_node(struct fleet *runner)
+{
+    const struct pods *pods = runner->spec.pods;
+    for (; runner->spec.options->watch_nodes && runner->pod < pods->n; runner->pod++)
+        if (pods->pod[runner->pod].component == COMPONENT_DATA &&
+            pods->pod[runner->pod].node[0] != '\0')
+            return pods->pod[runner->pod].node;
+    return NULL;
+}
+
+/* Builds the API path of the next object. Returns false if there is nothing more to read. */
+static bool next_object_path(struct fleet *runner, struct text *path)
+{
+    const char *release = runner->spec.options->release;
+    const char *node;
+    switch (runner->object) {
+    case FLEET_SET:
+        text_addf(path, "/apis/apps/v1/namespaces/%s/statefulsets/%s", runner->spec.ns, release);
+        return true;
+    case FLEET_WITNESS:
+        text_addf(path, "/apis/apps/v1/namespaces/%s/deployments/%s-witness", runner->spec.ns,
+                  release);
+        return true;
+    case FLEET_NODES:
+        node = next_node(runner);
+        if (node != NULL)
+            text_addf(path, "/api/v1/nodes/%s", node);
+        return node != NULL;
+    case FLEET_OBJECTS:
+        break;
+    }
+    return false;
+}
+
+static void poll_next_object(struct fleet *runner)
+{
+    auto_text struct text path = text_new(LIMIT_PATH);
+    if (runner->object == FLEET_OBJECTS || !next_object_path(runner, &path)) {
+        source_arm_in(runner->timer, POLL_MS);
+        runner->spec.changed(runner->spec.arg);
+        return;
+    }
+    const struct kube_request request = { .path = text_str(&path), .timeout_ms = ANSWER_MS };
+    runner->look = kube_send(runner->spec.kube, &request, on_object, runner);
+}
+
+void fleet_look_begin(struct fleet *runner)
+{
+    if (runner->look != NULL)
+        return;
+    if (!runner->active) { /* the cached state would become stale */
+        runner->set_known = false;
+        runner->witness_known = false;
+        runner->stuck_since = (struct mono){ 0 };
+        source_arm_in(runner->timer, POLL_MS);
+        return;
+    }
+    runner->object = FLEET_SET;
+    runner->pod = 0;
+    poll_next_object(runner);
+}

@@ -1,0 +1,431 @@
+#include "controller/rollout_runner.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "cluster/keys.h"
+#include "cluster/rest.h"
+#include "controller/core/recovery.h"
+#include "controller/rollout_runner_internal.h"
+#include "etcd/table.h"
+
+enum {
+    EFFECT_MS = 2000, /* time for an action's effect to become visible */
+    FAILURE_MS = 5000,
+    DELETE_MS = 5000,
+    CORDON_MS = 60000, /* minimum interval between switchovers from cordoned nodes */
+};
+
+/* ---- actions --------------------------------------------------------------------------------- */
+
+/* Records the action in progress, and returns the fields for the log line that announces it. */
+static struct log_fields begin_action(struct fleet *runner, const char *action)
+{
+    runner->doing = action;
+    return (struct log_fields){ .action = action, .outcome = "started" };
+}
+
+static void finish_action(struct fleet *runner, enum err_code code, const struct err *err)
+{
+    runner->call = http_call_free(runner->call);
+    member_alarms_forget(runner->alarms);
+    const struct log_fields fields = { .action = runner->doing,
+                                       .outcome = code == ERR_OK ? "completed" : "failed" };
+    if (code == ERR_OK)
+        log_with(LOG_LEVEL_INFO, fields, "fleet: %s completed", runner->doing);
+    else
+        log_with(LOG_LEVEL_WARN, fields, "fleet: %s failed: %s; will retry", runner->doing,
+                 err->text);
+    source_arm_in(runner->pause, code == ERR_OK ? EFFECT_MS : FAILURE_MS);
+}
+
+static void on_rest_response(void *arg, const struct http_result *result)
+{
+    struct fleet *runner = arg;
+    struct err err;
+    finish_action(runner, rest_outcome(result, &err), &err);
+}
+
+/* A leader of an older version leaves a key behind, so a successful removal is remembered and not
+ * requested again. */
+static void on_removed(void *arg, const struct http_result *result)
+{
+    struct fleet *runner = arg;
+    struct err err = { .code = ERR_OK };
+    /* The member never joined, or the response to an earlier removal was lost. */
+    bool unknown = result->code == ERR_OK && result->status == 404;
+    enum err_code code = unknown ? ERR_OK : rest_outcome(result, &err);
+    if (code == ERR_OK)
+        names_remove(&runner->leaving, runner->removed);
+    else
+        runner->removed[0] = '\0';
+    finish_action(runner, code, &err);
+}
+
+static void on_kube_response(void *arg, const struct http_result *result)
+{
+    struct fleet *runner = arg;
+    struct err err;
+    enum err_code code = kube_outcome(runner->spec.kube, result, &err);
+    finish_action(runner, code == ERR_NOT_FOUND ? ERR_OK : code, &err);
+    if (code == ERR_UNREACHABLE)
+        source_arm_in(runner->pause, kube_retry_ms(result, FAILURE_MS));
+}
+
+/* Returns the leader's api_url, or "" if there is no leader or its member key is missing. */
+static const char *leader_url(const struct cluster_view *cluster)
+{
+    const struct member *leader = cluster_member(cluster, cluster->leader);
+    return cluster->known && leader != NULL ? leader->api_url : "";
+}
+
+static void switch_over(struct fleet *runner, const struct cluster_view *cluster,
+                        const char *candidate, const char *why)
+{
+    const char *leader = cluster->leader;
+    auto_json json_t *body = json_pack("{s:s,s:s}", "leader", leader, "candidate", candidate);
+    log_with(LOG_LEVEL_INFO, begin_action(runner, "switchover"),
+             "fleet: %s; requesting a switchover from %s to %s", why, leader, candidate);
+    const struct rest_order request = {
+        .api_url = leader_url(cluster), .method = "POST", .path = REST_SWITCHOVER, .body = body
+    };
+    runner->call = rest_send(runner->spec.rest, &request, on_rest_response, runner);
+}
+
+/* The UID precondition protects a replacement pod with the same name. */
+static void delete_pod(struct fleet *runner, const struct pod *pod, const char *why)
+{
+    auto_text struct text path = text_new(LIMIT_PATH);
+    text_addf(&path, "/api/v1/namespaces/%s/pods/%s", runner->spec.ns, pod->name);
+    auto_json json_t *body = json_pack("{s:s,s:s,s:{s:s}}", "apiVersion", "v1", "kind",
+                                       "DeleteOptions", "preconditions", "uid", pod->uid);
+    log_with(LOG_LEVEL_INFO, begin_action(runner, "pod deletion"),
+             "fleet: deleting pod %s so that it is recreated: %s", pod->name, why);
+    const struct kube_request request = {
+        .method = "DELETE", .path = text_str(&path), .body = body, .timeout_ms = DELETE_MS
+    };
+    runner->call = kube_send(runner->spec.kube, &request, on_kube_response, runner);
+}
+
+/* With restart_pending, the member restarts only if a restart is still pending. */
+static void restart_member(struct fleet *runner, const struct cluster_view *cluster,
+                           const struct pod *pod)
+{
+    const struct member *member = cluster_member(cluster, pod->name);
+    auto_json json_t *body = json_pack("{s:b}", "restart_pending", 1);
+    log_with(LOG_LEVEL_INFO, begin_action(runner, "restart"),
+             "fleet: restarting PostgreSQL on %s to apply changed parameters", pod->name);
+    runner->restarted_at = loop_now(runner->spec.loop);
+    (void)text_copy(runner->restarted, sizeof(runner->restarted), pod->name);
+    const struct rest_order request = {
+        .api_url = member->api_url, .method = "POST", .path = REST_RESTART, .body = body
+    };
+    runner->call = rest_send(runner->spec.rest, &request, on_rest_response, runner);
+}
+
+/* ---- progress for pgvigilctl rollout --------------------------------------------------------- */
+
+static void on_written(void *arg, const struct etcd_write_result *result)
+{
+    struct fleet *runner = arg;
+    runner->write = etcd_call_free(runner->write);
+    if (result->outcome.code != ERR_OK)
+        runner->said[0] = '\0';
+}
+
+static void write_rollout(struct fleet *runner, const struct roll_decision *decision)
+{
+    char summary[LIMIT_REASON];
+    auto_text struct text line = text_new(sizeof(summary) - 1);
+    text_addf(&line, "%s %s %s", runner->revision, runner->stamp, decision->reason);
+    (void)text_copy(summary, sizeof(summary), text_str(&line));
+    if (runner->write != NULL || !runner->set_known || strcmp(summary, runner->said) == 0)
+        return;
+    memcpy(runner->said, summary, sizeof(summary));
+    auto_json json_t *json =
+        json_pack("{s:s,s:s,s:b,s:s}", "revision", runner->stamp, "pods", runner->revision, "done",
+                  decision->move == ROLL_DONE, "text", decision->reason);
+    runner->write = store_put(runner->store, KEY_ROLLOUT, json, on_written, runner);
+    if (decision->move == ROLL_WAIT)
+        log_info("fleet: rollout is waiting: %s", decision->reason);
+}
+
+/* ---- rollout --------------------------------------------------------------------------------- */
+
+static struct roll_view build_view(struct fleet *runner, const struct cluster_view *cluster)
+{
+    struct roll_view view = {
+        .now = loop_now(runner->spec.loop),
+        .cluster = cluster,
+        .pods = runner->spec.pods,
+        .set = runner->spec.options->release,
+        .set_known = runner->set_known,
+        .replicas = runner->replicas,
+        .witness_known = runner->witness_known,
+        .witness_exists = runner->witness_exists,
+        .witness_complete = runner->witness_complete,
+    };
+    const struct values *values = runner->spec.values;
+    view.settings_current =
+        cluster->known && (values == NULL || values_current(values, runner->stamp, view.now));
+    if (values != NULL && view.settings_current)
+        values_due(values, cluster, &view.due);
+    memcpy(view.restarted, runner->restarted, sizeof(view.restarted));
+    view.restarted_at = runner->restarted_at;
+    memcpy(view.revision, runner->revision, sizeof(view.revision));
+    memcpy(view.stamp, runner->stamp, sizeof(view.stamp));
+    memcpy(view.witness_stamp, runner->witness_stamp, sizeof(view.witness_stamp));
+    if (runner->voters != NULL)
+        view.voters = voters_seen(runner->voters, view.now);
+    mono_keep_since(&runner->healthy_since, view.set_known && roll_is_healthy(&view), view.now);
+    mono_keep_since(&runner->barren_since, roll_is_barren(&view), view.now);
+    view.healthy_since = runner->healthy_since;
+    view.barren_since = runner->barren_since;
+    mono_keep_since(&runner->broken_since, roll_has_broken(&view), view.now);
+    view.broken_since = runner->broken_since;
+    mono_keep_since(&runner->staying_since, roll_witness_stays(&view), view.now);
+    view.staying_since = runner->staying_since;
+    mono_keep_since(&runner->stuck_since, recovery_is_stuck(&view), view.now);
+    view.stuck_since = runner->stuck_since;
+    if (values != NULL)
+        view.settings_modified = values_modified(values);
+    member_alarms_fill(runner->alarms, &view);
+    return view;
+}
+
+/* Performs the next step of the rollout. Returns true if it started an action. */
+static bool step_rollout(struct fleet *runner, const struct cluster_view *cluster,
+                         const struct tls_gate *tls)
+{
+    struct roll_view view = build_view(runner, cluster);
+    struct roll_decision decision = roll_decide(&view);
+    const char *unapplied = NULL;
+    if (decision.move == ROLL_DONE)
+        unapplied =
+            roles_obstacle(runner->spec.roles, runner->stamp, runner->store, cluster->leader);
+    if (unapplied != NULL)
+        decision = (struct roll_decision){ .move = ROLL_WAIT, .reason = unapplied };
+    if (tls->refusal != NULL)
+        decision = (struct roll_decision){ .move = ROLL_WAIT, .reason = tls->refusal };
+    else if (decision.move == ROLL_DONE && tls->pending != NULL)
+        decision = (struct roll_decision){ .move = ROLL_WAIT, .reason = tls->pending };
+    write_rollout(runner, &decision);
+    switch (decision.move) {
+    case ROLL_DONE:
+    case ROLL_WAIT:
+        return false;
+    case ROLL_DELETE:
+        delete_pod(runner, decision.pod, decision.reason);
+        return true;
+    case ROLL_SWITCHOVER:
+        switch_over(runner, cluster, decision.pod->name, decision.reason);
+        return true;
+    case ROLL_RESTART:
+        restart_member(runner, cluster, decision.pod);
+        return true;
+    }
+    return false;
+}
+
+/* Replaces a pod when the ordinary rollout cannot run. Returns true if it started a deletion. */
+static bool recover_stuck_cluster(struct fleet *runner, const struct cluster_view *cluster)
+{
+    struct roll_view view = build_view(runner, cluster);
+    const struct pod *pod = roll_begin_anew(&view);
+    const char *why = "it is outdated and no data pod has ever been ready";
+    if (pod == NULL) {
+        pod = recovery_next_pod(&view);
+        why = "it is outdated, and the cluster has no primary or has not completed its bootstrap";
+    }
+    if (pod == NULL)
+        return false;
+    runner->barren_since = (struct mono){ 0 }; /* wait for the effect before the next one */
+    runner->stuck_since = (struct mono){ 0 };
+    delete_pod(runner, pod, why);
+    return true;
+}
+
+/* ---- a cordoned node ------------------------------------------------------------------------- */
+
+static bool leave_cordoned_node(struct fleet *runner, const struct cluster_view *cluster)
+{
+    const struct pod *primary = labels_primary(cluster, runner->spec.pods);
+    struct mono now = loop_now(runner->spec.loop);
+    /* During a round of polling, one node's cordon may be known while another's is not yet. */
+    if (runner->look != NULL || runner->throttled || primary == NULL || !primary->cordoned ||
+        cluster->paused ||
+        (runner->moved_at.ms != 0 && mono_diff(now, runner->moved_at) < CORDON_MS))
+        return false;
+    struct roll_view view = build_view(runner, cluster);
+    const struct pod *pod = roll_successor(&view, true);
+    if (pod == NULL)
+        return false;
+    runner->moved_at = now;
+    switch_over(runner, cluster, pod->name, "the primary's node is cordoned");
+    return true;
+}
+
+/* ---- scale-in -------------------------------------------------------------------------------- */
+
+static bool has_pod(const struct fleet *runner, const char *name)
+{
+    return pods_named(runner->spec.pods, name) != NULL;
+}
+
+/* The leader refuses the removal while the member is the leader or its key's lease has not
+ * expired. */
+static bool is_scaled_in(const struct fleet *runner, const struct cluster_view *cluster,
+                         const char *member)
+{
+    if (pod_ordinal(runner->spec.options->release, member) < runner->replicas ||
+        has_pod(runner, member) || strcmp(member, runner->removed) == 0 ||
+        strcmp(member, cluster->leader) == 0 || strlen(member) >= LIMIT_NAME)
+        return false;
+    auto_text struct text key = text_new(LIMIT_PATH);
+    text_addf(&key, KEY_MEMBERS "%s", member);
+    const struct etcd_entry *entry = store_get(runner->store, text_str(&key));
+    return entry == NULL || entry->lease == 0;
+}
+
+/* Removes the member's keys and replication slot. Its PVC is left to the administrator. */
+static void remove_member(struct fleet *runner, const struct cluster_view *cluster,
+                          const char *member)
+{
+    auto_text struct text path = text_new(LIMIT_PATH);
+    text_addf(&path, REST_MEMBERS "%s", member);
+    log_with(LOG_LEVEL_INFO, begin_action(runner, "member removal"),
+             "fleet: removing member %s from the cluster after scale-in", member);
+    (void)text_copy(runner->removed, sizeof(runner->removed), member);
+    const struct rest_order request = { .api_url = leader_url(cluster),
+                                        .method = "DELETE",
+                                        .path = text_str(&path) };
+    runner->call = rest_send(runner->spec.rest, &request, on_removed, runner);
+}
+
+static const char *find_scaled_in_under(const struct fleet *runner,
+                                        const struct cluster_view *cluster, const char *prefix)
+{
+    const struct etcd_entry *entry = NULL;
+    while ((entry = store_next(runner->store, prefix, entry ? entry->name : "")) != NULL)
+        if (is_scaled_in(runner, cluster, entry->name + strlen(prefix)))
+            return entry->name + strlen(prefix);
+    return NULL;
+}
+
+static void record_scaled_in_pods(struct fleet *runner)
+{
+    const struct pods *pods = runner->spec.pods;
+    for (size_t i = 0; i < pods->n; i++)
+        if (pod_ordinal(runner->spec.options->release, pods->pod[i].name) >= runner->replicas)
+            names_add(&runner->leaving, pods->pod[i].name);
+}
+
+/* Returns the next member to remove, or NULL. After its member key has expired, a member is found
+ * by its data ID key. One that reused its predecessor's claims has no such key, and is known only
+ * because its pod was seen. */
+static const char *next_scaled_in(const struct fleet *runner, const struct cluster_view *cluster)
+{
+    const char *member = find_scaled_in_under(runner, cluster, KEY_MEMBERS);
+    if (member == NULL)
+        member = find_scaled_in_under(runner, cluster, KEY_DATA);
+    for (size_t i = 0; i < runner->leaving.n && member == NULL; i++)
+        if (is_scaled_in(runner, cluster, runner->leaving.name[i]))
+            member = runner->leaving.name[i];
+    return member;
+}
+
+static bool remove_scaled_in(struct fleet *runner, const struct cluster_view *cluster)
+{
+    if (has_pod(runner, runner->removed))
+        runner->removed[0] = '\0';
+    if (!runner->set_known || runner->replicas <= 0)
+        return false;
+    record_scaled_in_pods(runner);
+    const char *member = next_scaled_in(runner, cluster);
+    if (member != NULL)
+        remove_member(runner, cluster, member);
+    return member != NULL;
+}
+
+/* ---- entry points ---------------------------------------------------------------------------- */
+
+/* Only an outdated pod is ever deleted for having no vote. */
+static void poll_voters(struct fleet *runner)
+{
+    const struct pods *pods = runner->spec.pods;
+    bool outdated = false;
+    for (size_t i = 0; i < pods->n; i++)
+        outdated |= pods->pod[i].component == COMPONENT_DATA &&
+                    strcmp(pods->pod[i].revision, runner->revision) != 0;
+    if (outdated && runner->set_known && runner->witness_exists && runner->voters != NULL)
+        voters_poll(runner->voters, loop_now(runner->spec.loop));
+}
+
+void fleet_step(struct fleet *runner, const struct cluster_view *cluster,
+                const struct tls_gate *tls)
+{
+    const struct options *options = runner->spec.options;
+    if (options->manages_roll)
+        poll_voters(runner);
+    if (runner->call != NULL || source_armed(runner->pause) ||
+        (options->manages_roll && tls->refusal == NULL && recover_stuck_cluster(runner, cluster)))
+        return;
+    if (!cluster->known)
+        return;
+    if (options->manages_roll)
+        member_alarms_poll(runner->alarms, cluster, loop_now(runner->spec.loop));
+    bool has_leader = leader_url(cluster)[0] != '\0';
+    if (leave_cordoned_node(runner, cluster))
+        return;
+    if (has_leader && options->manages_scale && remove_scaled_in(runner, cluster))
+        return;
+    if (options->manages_roll)
+        (void)step_rollout(runner, cluster, tls);
+}
+
+static void on_poll_timer(void *arg)
+{
+    fleet_look_begin(arg);
+}
+
+struct fleet *fleet_new(const struct fleet_spec *spec)
+{
+    struct fleet *runner = mem_struct(struct fleet);
+    runner->spec = *spec;
+    runner->alarms = member_alarms_new(spec->rest);
+    runner->timer = loop_timer(spec->loop, on_poll_timer, runner);
+    runner->pause = loop_timer(spec->loop, spec->changed, spec->arg);
+    source_arm_in(runner->timer, 0);
+    return runner;
+}
+
+void fleet_set_store(struct fleet *runner, const struct store *dcs)
+{
+    runner->write = etcd_call_free(runner->write);
+    runner->store = dcs;
+    voters_free(runner->voters);
+    runner->voters = dcs != NULL ? voters_new(store_etcd(dcs)) : NULL;
+}
+
+void fleet_set_active(struct fleet *runner, bool active)
+{
+    runner->active = active;
+}
+
+struct fleet *fleet_free(struct fleet *runner)
+{
+    if (runner == NULL)
+        return NULL;
+    member_alarms_free(runner->alarms);
+    voters_free(runner->voters);
+    http_call_free(runner->look);
+    http_call_free(runner->call);
+    etcd_call_free(runner->write);
+    source_free(runner->timer);
+    source_free(runner->pause);
+    free(runner);
+    return NULL;
+}

@@ -1,0 +1,40 @@
+#pragma once
+/* Carries out rollouts, switches over from a cordoned node, and removes members after a scale-in,
+ * one action at a time. Polls the StatefulSet, the witness's Deployment and the data pods'
+ * nodes. */
+#include "controller/core/tls_gate.h"
+#include "controller/core/view.h"
+#include "controller/kube/events.h"
+#include "controller/options.h"
+#include "controller/rest.h"
+#include "controller/roles.h"
+#include "controller/dcs/dcs.h"
+#include "controller/values.h"
+
+struct fleet;
+
+/* Everything is borrowed. */
+struct fleet_spec {
+    struct loop *loop;
+    struct kube *kube;
+    const char *ns;
+    const struct options *options;
+    struct pods *pods;           /* this module sets `cordoned` */
+    const struct values *values; /* NULL: settings are not managed */
+    struct roles *roles;         /* NULL if roles are not managed */
+    const struct rest *rest;
+    struct kube_events *events; /* NULL if no Events are written */
+    loop_fn *changed;           /* called when a step may be due */
+    void *arg;
+};
+
+struct fleet *fleet_new(const struct fleet_spec *spec);
+struct fleet *fleet_free(struct fleet *runner);
+/* Sets the etcd view, which may be NULL and is borrowed until the next call. Cancels any write
+ * through the previous one. */
+void fleet_set_store(struct fleet *runner, const struct store *dcs);
+/* Sets whether this controller holds the Lease. Objects are polled only while it does. */
+void fleet_set_active(struct fleet *runner, bool active);
+/* Called by the active controller in each cycle. */
+void fleet_step(struct fleet *runner, const struct cluster_view *cluster,
+                const struct tls_gate *tls);

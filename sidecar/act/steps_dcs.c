@@ -1,0 +1,226 @@
+/* Sends the etcd requests that core/dcs_step.h builds, and passes the results back to it. */
+#include "sidecar/act/steps_dcs.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+
+#include "base/clean.h"
+#include "base/clock.h"
+#include "base/mem.h"
+#include "cluster/keys.h"
+#include "etcd/lease.h"
+#include "sidecar/act/dcs_txn.h"
+#include "sidecar/core/dcs_step.h"
+
+struct steps_store {
+    struct steps_store_spec spec;
+    int64_t plan_revision; /* etcd's revision when the plan began; 0: unknown */
+};
+
+struct dcs_op {
+    struct step_op base;
+    const struct steps_store_spec *spec;
+    struct store_step step;
+    struct plan_memory *memory;
+    step_done_fn *done;
+    void *arg;
+    struct source *deferred;
+    struct err err;        /* reported by `soon` */
+    struct store_txn *txn; /* sent and not answered */
+    struct etcd_call *revoke;
+};
+
+bool steps_store_has(enum step_kind kind)
+{
+    return store_step_handles(kind);
+}
+
+/* --- results --- */
+
+static void finish(struct dcs_op *op, const struct err *err)
+{
+    op->done(op->arg, err->code, err->code == ERR_OK ? NULL : err); /* may free it */
+}
+
+/* Reports a result from the loop, because `done` must not run inside steps_store_start. */
+static void on_deferred_result(void *arg)
+{
+    struct dcs_op *op = arg;
+    finish(op, &op->err);
+}
+
+/* A lease that no longer exists counts as revoked. If the request fails, the lease still
+ * expires. */
+static void on_revoked(void *arg, const struct etcd_lease_result *result)
+{
+    struct dcs_op *op = arg;
+    enum err_code code = result->outcome.code;
+    struct err err = { .code = ERR_OK };
+    if (code != ERR_OK && code != ERR_NOT_FOUND)
+        err_set(&err, code, "could not revoke the lease: %s", result->outcome.error);
+    op->revoke = etcd_call_free(op->revoke);
+    cluster_resync(op->spec->cluster);
+    finish(op, &err);
+}
+
+static void start_revoke(struct dcs_op *op)
+{
+    struct mono now = clock_mono();
+    int64_t left_ms = mono_diff(op->step.deadline, now);
+    struct etcd_how how = { .timeout_ms = left_ms > 1 ? left_ms : 1, .endpoint = ETCD_ANY };
+    op->revoke = etcd_lease_revoke(op->spec->etcd, op->step.lease, how, on_revoked, op);
+    store_step_revoking(&op->step, lease_keeper_state(op->spec->keeper), now);
+    lease_keeper_run(op->spec->keeper);
+}
+
+static void handle_txn_failure(struct dcs_op *op, enum err_code code)
+{
+    if (code == ERR_TIMEOUT)
+        cluster_resync(op->spec->cluster);
+    store_step_failed(&op->step, lease_keeper_state(op->spec->keeper), code, clock_mono());
+    lease_keeper_run(op->spec->keeper);
+}
+
+static void handle_txn_success(struct dcs_op *op, int64_t revision, struct err *err)
+{
+    struct store_txn_reply reply = store_txn_reply(op->txn);
+    struct lease_taken taken = { revision, clock_mono(), reply.term, reply.member_id };
+    (void)store_step_applied(&op->step, lease_keeper_state(op->spec->keeper), op->memory, &taken,
+                             err);
+    lease_keeper_run(op->spec->keeper);
+}
+
+static void on_txn(void *arg, enum err_code code, const struct err *err, int64_t revision)
+{
+    struct dcs_op *op = arg;
+    struct err result = { .code = ERR_OK };
+    if (code == ERR_OK) {
+        handle_txn_success(op, revision, &result);
+    } else {
+        result = *err;
+        handle_txn_failure(op, code);
+    }
+    op->txn = store_txn_free(op->txn); /* also frees `err` */
+    if (op->step.revokes)
+        start_revoke(op);
+    else
+        finish(op, &result);
+}
+
+/* --- start --- */
+
+static void free_op(struct step_op *base)
+{
+    struct dcs_op *op = (struct dcs_op *)base;
+    bool in_doubt = op->txn != NULL;
+    if (op->step.asks_out)
+        publish_when_written(op->spec->publish, NULL, NULL);
+    store_txn_free(op->txn);
+    etcd_call_free(op->revoke);
+    source_free(op->deferred);
+    if (in_doubt)
+        handle_txn_failure(op, ERR_TIMEOUT);
+    free(op);
+}
+
+static bool build_history_if_changed(const struct steps_store_spec *spec, struct text *value)
+{
+    if (!spec->history(spec->arg, value) || value->overflow)
+        return false;
+    const char *present = cluster_value(spec->cluster, KEY_HISTORY);
+    return present == NULL || strcmp(present, text_str(value)) != 0;
+}
+
+/* Collects the step's inputs other than the view. `value` receives the text for a key whose value
+ * the core does not build. */
+static enum err_code gather_step_input(const struct steps_store_spec *spec,
+                                       struct store_step_input *input, struct text *value,
+                                       struct err *err)
+{
+    enum step_kind kind = input->step->kind;
+    struct cluster_key key;
+    if (cluster_get(spec->cluster, KEY_INITIALIZE, &key)) {
+        input->initialize.value = key.value;
+        input->initialize.create_revision = key.create_revision;
+        input->initialize.lease = key.lease;
+    }
+    input->config_exists = cluster_value(spec->cluster, KEY_CONFIG) != NULL;
+    if (kind == STEP_WRITE_CONFIG && !input->config_exists)
+        input->has_value = spec->config(spec->arg, value) && !value->overflow;
+    if (kind == STEP_WRITE_HISTORY)
+        input->has_value = build_history_if_changed(spec, value);
+    size_t size = sizeof(input->data_id);
+    if (kind == STEP_WRITE_DATA_ID &&
+        getrandom(&input->data_id, size, GRND_NONBLOCK) != (ssize_t)size)
+        return err_errno(err, errno, "could not generate a data ID");
+    return ERR_OK;
+}
+
+static void start_op(struct dcs_op *op, const char *value)
+{
+    const struct steps_store_spec *spec = op->spec;
+    if (op->step.txn.n_writes > 0) {
+        op->txn = store_txn_new(spec->loop, spec->etcd, spec->cluster);
+        store_txn_add(op->txn, &op->step.txn, value);
+        store_txn_send(op->txn, op->step.deadline, on_txn, op);
+    } else if (op->step.revokes) {
+        start_revoke(op);
+    } else if (op->step.asks_out) {
+        publish_ask_out(spec->publish, true);
+        publish_when_written(spec->publish, on_deferred_result, op);
+    } else {
+        source_trigger(op->deferred);
+    }
+}
+
+struct step_op *steps_store_start(struct steps_store *steps, const struct step_call *call)
+{
+    const struct steps_store_spec *spec = &steps->spec;
+    struct dcs_op *op = mem_struct(struct dcs_op);
+    op->base.free = free_op;
+    op->spec = spec;
+    op->memory = call->memory;
+    op->done = call->done;
+    op->arg = call->arg;
+    op->deferred = loop_defer(spec->loop, on_deferred_result, op);
+    struct store_step_input input = { .step = call->step,
+                                      .view = call->view,
+                                      .memory = call->memory,
+                                      .self = cluster_self(spec->cluster),
+                                      .now = clock_mono(),
+                                      .deadline = call->deadline,
+                                      .plan_revision = steps->plan_revision };
+    auto_text struct text value = text_new(LIMIT_FILE);
+    enum err_code code = gather_step_input(spec, &input, &value, &op->err);
+    if (code == ERR_OK)
+        code = store_step_begin(&op->step, lease_keeper_state(spec->keeper), &input, &op->err);
+    lease_keeper_run(spec->keeper);
+    if (code == ERR_OK)
+        start_op(op, text_str(&value));
+    else
+        source_trigger(op->deferred);
+    return &op->base;
+}
+
+/* --- creation and destruction --- */
+
+struct steps_store *steps_store_new(const struct steps_store_spec *spec)
+{
+    struct steps_store *steps = mem_struct(struct steps_store);
+    steps->spec = *spec;
+    return steps;
+}
+
+struct steps_store *steps_store_free(struct steps_store *steps)
+{
+    free(steps);
+    return NULL;
+}
+
+void steps_store_begin(struct steps_store *steps, const struct view *view)
+{
+    (void)view;
+    steps->plan_revision = cluster_revision(steps->spec.cluster);
+}

@@ -1,0 +1,16 @@
+/* Registers the operations of the control requests that write to etcd. */
+#include "control_dcs_internal.h"
+#include "sidecar/api/overview.h"
+
+void control_store_install(struct control_store *control_dcs, struct api_control *control)
+{
+    control->ops[API_CONFIG_PATCH] =
+        (struct api_op){ .run = control_config_patch, .arg = control_dcs };
+    control->ops[API_CONFIG_PUT] = (struct api_op){ .run = control_config_put, .arg = control_dcs };
+    control->ops[API_MEMBER_REMOVE] =
+        (struct api_op){ .run = control_member_remove, .arg = control_dcs };
+    control->ops[API_SWITCHOVER] = (struct api_op){ .run = control_switchover, .arg = control_dcs };
+    control->ops[API_SWITCHOVER_FORGET] =
+        (struct api_op){ .run = control_switchover_forget, .arg = control_dcs };
+    overview_install(control_dcs->overview, control);
+}

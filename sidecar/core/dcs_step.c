@@ -1,0 +1,467 @@
+#include "sidecar/core/dcs_step.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/text.h"
+
+enum { STEP_MS = 3000 }; /* the longest that a step may take */
+
+/* The inputs and outputs of the functions that build a step's transaction. */
+struct build {
+    struct store_step *op;
+    struct txn *txn;
+    struct keeper *keeper;
+    const struct lease *lease;
+    const struct store_step_input *in;
+    const struct view *view;
+    const struct store_view *dcs;
+    struct err *err;
+};
+
+static enum err_code refuse(const struct build *b, const char *why)
+{
+    return err_set(b->err, ERR_REFUSED, "%s", why);
+}
+
+/* L8: a rewrite of the holder record must keep its flag while fencing is suspended. */
+static enum txn_mark current_holder_flag(const struct build *b)
+{
+    return b->view->guard.lifted ? TXN_LIFTED : TXN_UNMARKED;
+}
+
+static void expect_leadership(const struct build *b)
+{
+    txn_expect(b->txn, TXN_LEADER, TXN_CREATE_REVISION, b->lease->create_revision);
+    txn_expect(b->txn, TXN_LEADER, TXN_MOD_REVISION, b->lease->mod_revision);
+}
+
+/*
+ * S3: the mod_revision that a write of /sync compares. It comes from the plan's own last write, or
+ * else from the view.
+ */
+static int64_t sync_revision(const struct build *b)
+{
+    int64_t own = b->in->memory->sync_mod_revision;
+    return own != 0 ? own : b->dcs->sync.mod_revision;
+}
+
+static void put_sync(const struct build *b, const struct names *standbys)
+{
+    b->txn->standbys = *standbys;
+    txn_expect(b->txn, TXN_SYNC, TXN_MOD_REVISION, sync_revision(b));
+    txn_put(b->txn, TXN_SYNC, 0);
+}
+
+/* --- bootstrap --- */
+
+static bool is_bootstrapping(const struct build *b)
+{
+    const char *value = b->in->initialize.value;
+    return value != NULL && value[0] == '\0' && b->in->initialize.lease == b->op->lease;
+}
+
+/*
+ * One member creates /initialize. While the value is empty, it is attached to that member's lease.
+ */
+static enum err_code create_initialize(const struct build *b)
+{
+    if (b->op->lease == 0)
+        return refuse(b, "this member has no etcd lease yet");
+    if (is_bootstrapping(b))
+        return ERR_OK;
+    txn_expect(b->txn, TXN_INITIALIZE, TXN_CREATE_REVISION, 0);
+    txn_put(b->txn, TXN_INITIALIZE, b->op->lease);
+    return ERR_OK;
+}
+
+static enum err_code write_initialize(const struct build *b)
+{
+    char id[32];
+    const char *present = b->in->initialize.value;
+    if (b->view->pg.system_id == 0)
+        return refuse(b, "the system identifier is not known");
+    (void)snprintf(id, sizeof(id), "%" PRIu64, b->view->pg.system_id);
+    if (present != NULL && strcmp(present, id) == 0)
+        return ERR_OK;
+    if (present != NULL && !is_bootstrapping(b))
+        return err_set(b->err, ERR_CONFLICT,
+                       "another member is bootstrapping or has bootstrapped the cluster");
+    b->txn->system_id = b->view->pg.system_id;
+    txn_expect(b->txn, TXN_INITIALIZE, TXN_CREATE_REVISION, b->in->initialize.create_revision);
+    txn_put(b->txn, TXN_INITIALIZE, 0);
+    return ERR_OK;
+}
+
+/*
+ * S1: other members may already be up and lack commits that this one has. This server is down and
+ * cannot report its position, so the same transaction writes a /sync that names only this member.
+ */
+static enum err_code claim_cluster(const struct build *b)
+{
+    enum err_code code = write_initialize(b);
+    if (b->txn->n_writes > 0 && !sync_in_force(&b->dcs->sync))
+        put_sync(b, &(struct names){ .n = 0 });
+    return code;
+}
+
+static enum err_code write_config(const struct build *b)
+{
+    if (b->in->config_exists)
+        return ERR_OK; /* an administrator created /config first */
+    if (!b->in->has_value)
+        return refuse(b, "could not build the initial dynamic configuration");
+    txn_expect(b->txn, TXN_CONFIG, TXN_CREATE_REVISION, 0);
+    txn_put(b->txn, TXN_CONFIG, 0);
+    return ERR_OK;
+}
+
+/* --- the leader key --- */
+
+/*
+ * L6, L7, L8: acquires the leader key and writes the holder record. The transaction requires that
+ * the key is absent, and that the holder record, /sync, /config and /failsafe are those that the
+ * decision was based on. The renewal record must also be unchanged, so that a lagging watch cannot
+ * end another member's ownership early (I1).
+ */
+static enum err_code acquire_key(const struct build *b)
+{
+    const struct store_view *dcs = b->dcs;
+    if (b->op->lease == 0)
+        return refuse(b, "this member has no etcd lease yet");
+    bool reacquire = view_may_retake(b->view);
+    if (b->lease->owns_key && !reacquire)
+        return refuse(b, "this member already holds the leader key");
+    if (!reacquire && !lease_may_take(&dcs->holder, b->op->lease))
+        return refuse(b, "the previous leader's lease may not have expired yet");
+    int64_t config = b->in->memory->config_mod_revision;
+    if (config == 0)
+        config = dcs->config_mod_revision;
+    txn_expect(b->txn, TXN_LEADER, TXN_CREATE_REVISION, 0);
+    txn_expect(b->txn, TXN_HOLDER, TXN_MOD_REVISION, dcs->holder.mod_revision);
+    txn_expect(b->txn, TXN_SYNC, TXN_MOD_REVISION, sync_revision(b));
+    txn_expect(b->txn, TXN_CONFIG, TXN_MOD_REVISION, config);
+    txn_expect(b->txn, TXN_FAILSAFE, TXN_MOD_REVISION, dcs->failsafe_mod_revision);
+    if (!reacquire) /* when reacquiring, the renewal record is our own */
+        txn_expect(b->txn, TXN_RENEWED, TXN_MOD_REVISION, dcs->renewed_mod_revision);
+    txn_put(b->txn, TXN_LEADER, b->op->lease);
+    txn_put_holder(b->txn, b->op->lease, current_holder_flag(b));
+    keeper_tries(b->keeper);
+    /* Acquiring the key may count as a renewal (lease_take). */
+    txn_put_trace(b->txn, b->lease, b->in->now);
+    return ERR_OK;
+}
+
+/*
+ * L7: a new sidecar adopts the leader key only if it matches the guard's cookie. Adoption rewrites
+ * the key, which changes its mod_revision, so that a delayed release by the previous process fails.
+ * A process also adopts its own key again if a renewal came too late and PostgreSQL is down.
+ */
+static enum err_code adopt_key(const struct build *b)
+{
+    const struct guard_view *guard = &b->view->guard;
+    const struct lease *lease = b->lease;
+    struct store_step *op = b->op;
+    if (lease->owns_key && guard->tree_alive)
+        return refuse(b, "this member already holds the leader key and PostgreSQL is running");
+    if (!lease->owns_key && (guard->lease_id == 0 || !(guard->has_deadline || guard->lifted)))
+        return refuse(b, "the guard has no leader lease to adopt");
+    op->adoption = (struct lease_adoption){
+        .lease_id = lease->owns_key ? lease->id : guard->lease_id,
+        .create_revision = lease->owns_key ? lease->create_revision : guard->create_revision,
+        .guard_deadline = lease->owns_key || guard->lifted ? MONO_NEVER : guard->deadline,
+    };
+    op->lease = op->adoption.lease_id;
+    txn_expect(b->txn, TXN_LEADER, TXN_CREATE_REVISION, op->adoption.create_revision);
+    txn_expect(b->txn, TXN_LEADER, TXN_LEASE, op->lease);
+    /* A delayed earlier attempt must not change the key after this one has applied. */
+    txn_expect(b->txn, TXN_LEADER, TXN_MOD_REVISION, b->dcs->leader_mod_revision);
+    txn_put(b->txn, TXN_LEADER, op->lease);
+    txn_put_holder(b->txn, op->lease, current_holder_flag(b));
+    return ERR_OK;
+}
+
+/*
+ * L8. The record is written even if the flag is set already, so that a delayed attempt to clear an
+ * earlier suspension fails. Without the leader key, the record keeps the lease that the other
+ * members would wait for (L7).
+ */
+static enum err_code set_suspended_flag(const struct build *b)
+{
+    const struct store_view *dcs = b->dcs;
+    bool leads = b->lease->owns_key;
+    if (!leads && (b->view->guard.tree_alive || !dcs->holder.exists || view_other_leads(b->view)))
+        return refuse(b, "this member does not hold the leader key");
+    if (leads)
+        expect_leadership(b);
+    else
+        txn_expect(b->txn, TXN_LEADER, TXN_CREATE_REVISION, dcs->leader_create_revision);
+    txn_expect(b->txn, TXN_HOLDER, TXN_MOD_REVISION, dcs->holder.mod_revision);
+    txn_expect(b->txn, TXN_CONFIG, TXN_MOD_REVISION, dcs->config_mod_revision);
+    txn_put_holder(b->txn, leads ? b->op->lease : dcs->holder.lease_id, TXN_LIFTED);
+    return ERR_OK;
+}
+
+/*
+ * L8: the last leader has seen the pause end. If the key is not this process's, its PostgreSQL is
+ * down, and the others then wait only for the lease in the record (L7).
+ */
+static enum err_code clear_suspended_flag(const struct build *b)
+{
+    const struct lease_holder *holder = &b->dcs->holder;
+    bool leads = b->lease->owns_key;
+    if (!holder->exists || !holder->lifted)
+        return ERR_OK;
+    if (b->view->guard.lifted || (!leads && b->view->guard.tree_alive))
+        return refuse(b, "PostgreSQL may still be running with fencing suspended");
+    if (leads)
+        expect_leadership(b);
+    txn_expect(b->txn, TXN_HOLDER, TXN_MOD_REVISION, holder->mod_revision);
+    txn_put_holder(b->txn, holder->lease_id, TXN_UNMARKED);
+    return ERR_OK;
+}
+
+/*
+ * L7: a release also compares the key's mod_revision. Sending it ends ownership of the key,
+ * whatever the reply.
+ */
+static enum err_code release_key(const struct build *b)
+{
+    expect_leadership(b);
+    txn_delete(b->txn, TXN_LEADER);
+    txn_put_holder(b->txn, b->op->lease, TXN_RELEASED);
+    if (b->in->step->name[0] != '\0') {
+        (void)text_copy(b->txn->candidate, sizeof(b->txn->candidate), b->in->step->name);
+        txn_put(b->txn, TXN_FAILOVER, 0);
+    }
+    keeper_let_go(b->keeper);
+    return ERR_OK;
+}
+
+/*
+ * L7: a leader whose key has disappeared revokes its lease as soon as PostgreSQL is down. If the
+ * holder record still names the lease, it is first marked as released, so that no member waits for
+ * the lease to expire.
+ */
+static enum err_code revoke_lease(const struct build *b)
+{
+    const struct lease_holder *holder = &b->dcs->holder;
+    if (b->op->lease == 0)
+        return refuse(b, "this member has no lease");
+    b->op->revokes = true;
+    if (b->dcs->leader_exists || !holder->exists || holder->lease_id != b->op->lease ||
+        holder->released)
+        return ERR_OK;
+    txn_expect(b->txn, TXN_LEADER, TXN_CREATE_REVISION, 0);
+    txn_expect(b->txn, TXN_HOLDER, TXN_MOD_REVISION, holder->mod_revision);
+    txn_put_holder(b->txn, b->op->lease, TXN_RELEASED);
+    keeper_let_go(b->keeper);
+    return ERR_OK;
+}
+
+/* L4: sends the deadline to the guard again, which must acknowledge it. */
+static enum err_code repeat_deadline(const struct build *b)
+{
+    keeper_repeat(b->keeper, b->in->now);
+    return ERR_OK;
+}
+
+/* --- /sync --- */
+
+/*
+ * S2: a write of /sync compares each standby's data ID. The standby's data must not have been
+ * replaced since its WAL sender was checked.
+ */
+static void expect_data_id(const struct build *b, size_t standby)
+{
+    struct txn_compare compare = { .key = TXN_DATA_ID,
+                                   .field = TXN_MOD_REVISION,
+                                   .standby = standby,
+                                   .at_most = b->in->plan_revision != 0,
+                                   .number = b->in->plan_revision };
+    const struct peer *peer = view_peer(b->view, b->txn->standbys.name[standby]);
+    if (!compare.at_most && peer != NULL)
+        compare.number = peer->data_id_revision;
+    txn_add_compare(b->txn, compare);
+}
+
+static enum err_code write_sync(const struct build *b)
+{
+    expect_leadership(b);
+    put_sync(b, &b->in->step->names);
+    b->txn->quorum = (int)b->txn->standbys.n - ssn_rule(&b->txn->standbys, b->in->step->any).needed;
+    for (size_t standby = 0; standby < b->txn->standbys.n; standby++)
+        expect_data_id(b, standby);
+    return ERR_OK;
+}
+
+/* S9: after a clean shutdown, a voter with the shutdown record has every commit. */
+static enum err_code narrow_sync(const struct build *b)
+{
+    struct names complete = await_complete_standbys(b->view);
+    /* During a pause only the candidate may acquire the key, so it has to stay a voter. */
+    if (complete.n == 0 ||
+        (b->view->policy.pause && !names_has(&complete, b->dcs->failover.candidate)))
+        return ERR_OK;
+    expect_leadership(b);
+    put_sync(b, &complete);
+    return ERR_OK;
+}
+
+static enum err_code delete_sync(const struct build *b)
+{
+    if (sync_revision(b) == 0)
+        return ERR_OK;
+    expect_leadership(b);
+    txn_expect(b->txn, TXN_SYNC, TXN_MOD_REVISION, sync_revision(b));
+    txn_delete(b->txn, TXN_SYNC);
+    return ERR_OK;
+}
+
+/* S2: a member clones only while /sync does not name it, and first writes a new data ID. */
+static enum err_code write_data_id(const struct build *b)
+{
+    if (sync_names(&b->dcs->sync, b->txn->self))
+        return refuse(b, "cannot replace the data while /sync names this member");
+    b->txn->data_id = b->in->data_id;
+    txn_expect(b->txn, TXN_SYNC, TXN_MOD_REVISION, b->dcs->sync.mod_revision);
+    txn_put(b->txn, TXN_DATA_ID, 0);
+    return ERR_OK;
+}
+
+static enum err_code request_sync_removal(const struct build *b)
+{
+    b->op->asks_out = true;
+    return ERR_OK;
+}
+
+/* --- other keys --- */
+
+/*
+ * S7: a manual failover gave up the WAL that the new leader lacks, so the confirmed position no
+ * longer applies to any member.
+ */
+static enum err_code drop_confirmed(const struct build *b)
+{
+    if (!b->dcs->confirmed_exists)
+        return ERR_OK;
+    expect_leadership(b);
+    txn_delete(b->txn, TXN_CONFIRMED);
+    return ERR_OK;
+}
+
+static enum err_code clear_failover(const struct build *b)
+{
+    if (!b->dcs->failover.exists)
+        return ERR_OK;
+    txn_expect(b->txn, TXN_FAILOVER, TXN_MOD_REVISION, b->dcs->failover.mod_revision);
+    txn_put(b->txn, TXN_FAILOVER, 0);
+    return ERR_OK;
+}
+
+static enum err_code write_history(const struct build *b)
+{
+    if (!b->in->has_value)
+        return ERR_OK;
+    txn_expect(b->txn, TXN_LEADER, TXN_CREATE_REVISION, b->lease->create_revision);
+    txn_put(b->txn, TXN_HISTORY, 0);
+    return ERR_OK;
+}
+
+static const struct {
+    enum err_code (*build)(const struct build *b);
+    bool needs_key;
+} builders[STEP_MAX] = {
+    [STEP_CREATE_INITIALIZE] = { create_initialize, false },
+    [STEP_WRITE_INITIALIZE] = { write_initialize, false },
+    [STEP_CLAIM] = { claim_cluster, false },
+    [STEP_WRITE_CONFIG] = { write_config, false },
+    [STEP_TAKE_KEY] = { acquire_key, false },
+    [STEP_GUARD_DEADLINE] = { repeat_deadline, false },
+    [STEP_ADOPT_KEY] = { adopt_key, false },
+    [STEP_MARK_LIFTED] = { set_suspended_flag, false },
+    [STEP_CLEAR_LIFTED] = { clear_suspended_flag, false },
+    [STEP_RELEASE_KEY] = { release_key, true },
+    [STEP_REVOKE_LEASE] = { revoke_lease, false },
+    [STEP_WRITE_SYNC] = { write_sync, true },
+    [STEP_NARROW_SYNC] = { narrow_sync, true },
+    [STEP_DELETE_SYNC] = { delete_sync, true },
+    [STEP_DROP_CONFIRMED] = { drop_confirmed, true },
+    [STEP_CLEAR_FAILOVER] = { clear_failover, false },
+    [STEP_WRITE_DATA_ID] = { write_data_id, false },
+    [STEP_ASK_OUT] = { request_sync_removal, false },
+    [STEP_WRITE_HISTORY] = { write_history, true },
+};
+
+bool store_step_handles(enum step_kind kind)
+{
+    return builders[kind].build != NULL;
+}
+
+enum err_code store_step_begin(struct store_step *op, struct keeper *keeper,
+                               const struct store_step_input *input, struct err *err)
+{
+    *op = (struct store_step){
+        .kind = input->step->kind,
+        .deadline = mono_min(input->deadline, mono_add(input->now, STEP_MS)),
+        .lease = keeper->lease.id,
+    };
+    txn_init(&op->txn, input->self);
+    const struct build build = { .op = op,
+                                 .txn = &op->txn,
+                                 .keeper = keeper,
+                                 .lease = &keeper->lease,
+                                 .in = input,
+                                 .view = input->view,
+                                 .dcs = &input->view->store,
+                                 .err = err };
+    if (builders[op->kind].needs_key && !keeper->lease.owns_key)
+        return refuse(&build, "this member does not hold the leader key");
+    return builders[op->kind].build(&build);
+}
+
+/* --- results --- */
+
+enum err_code store_step_applied(const struct store_step *op, struct keeper *keeper,
+                                 struct plan_memory *memory, const struct lease_taken *applied,
+                                 struct err *err)
+{
+    if (op->kind == STEP_TAKE_KEY && !keeper_took(keeper, op->lease, applied))
+        return err_set(err, ERR_CONFLICT, "the lease was lost while acquiring the leader key");
+    if (op->kind == STEP_ADOPT_KEY) {
+        struct lease_adoption adoption = op->adoption;
+        adoption.mod_revision = applied->revision;
+        keeper_adopted(keeper, &adoption, applied->now);
+    }
+    if (op->kind == STEP_WRITE_SYNC)
+        memory->sync_mod_revision = applied->revision;
+    if (op->kind == STEP_WRITE_CONFIG)
+        memory->config_mod_revision = applied->revision;
+    return ERR_OK;
+}
+
+void store_step_failed(const struct store_step *op, struct keeper *keeper, enum err_code code,
+                       struct mono now)
+{
+    if (keeper->lease.id != op->lease)
+        return;
+    /*
+     * L7: after a failed release the lease is no longer renewed, so the key expires in any case.
+     * The lease is not revoked, because another process with this member's name may have adopted
+     * the key under it.
+     */
+    if (op->kind == STEP_RELEASE_KEY)
+        keeper_forget(keeper, now);
+    else if (code == ERR_NOT_FOUND)
+        keeper_missed(keeper, op->lease, now);
+    else if (code == ERR_TIMEOUT && op->kind == STEP_TAKE_KEY)
+        keeper_give_up(keeper, now); /* If the key was acquired, it ends with the lease. */
+}
+
+/* The lease may end at any time from now on, whatever the reply, so it is not used again. */
+void store_step_revoking(const struct store_step *op, struct keeper *keeper, struct mono now)
+{
+    if (keeper->lease.id == op->lease)
+        keeper_forget(keeper, now);
+}

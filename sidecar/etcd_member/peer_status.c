@@ -1,0 +1,170 @@
+#include "sidecar/etcd_member/peer_status.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "json/json.h"
+
+/* --- writing --- */
+
+static void add_flag(struct text *to, const char *key, bool value)
+{
+    text_addf(to, ", \"%s\": %s", key, value ? "true" : "false");
+}
+
+static void add_heard(struct text *to, const struct member_word *status)
+{
+    if (status->n_heard == 0)
+        return;
+    text_add(to, ", \"heard\": {");
+    for (size_t at = 0; at < status->n_heard; at++)
+        text_addf(to, "%s\"%" PRIx64 "\": %" PRId64, at > 0 ? ", " : "", status->heard[at].id,
+                  status->heard[at].ago_ms);
+    text_add(to, "}");
+}
+
+void formation_write(struct text *to, const char *name, const struct member_word *status,
+                     const char *reason)
+{
+    text_add(to, "{\"name\": ");
+    json_write_string(to, name);
+    add_flag(to, "data", status->data);
+    add_flag(to, "pgdata", status->pgdata);
+    add_flag(to, "mark", status->mark);
+    text_addf(to, ", \"cluster\": \"%" PRIx64 "\", \"member\": \"%" PRIx64 "\"", status->cluster_id,
+              status->member_id);
+    text_addf(to, ", \"generation\": %" PRId64 ", \"wants\": %s, \"tries\": %" PRId64,
+              status->generation, status->wants ? "\"join\"" : "null", status->tries);
+    add_flag(to, "running", status->running);
+    add_flag(to, "voter", status->voter);
+    text_addf(to, ", \"leader\": \"%" PRIx64 "\"", status->leader);
+    add_flag(to, "witness", status->witness);
+    if (status->founds)
+        add_flag(to, "founds", true);
+    if (status->plaintext)
+        add_flag(to, "plaintext", true);
+    add_heard(to, status);
+    text_add(to, ", \"says\": ");
+    json_write_string(to, reason);
+    text_add(to, "}");
+}
+
+void formation_write_starting(struct text *to, const char *name)
+{
+    text_add(to, "{\"name\": ");
+    json_write_string(to, name);
+    text_add(to, ", \"says\": \"starting\"}");
+}
+
+/* --- parsing --- */
+
+static enum err_code parse_id(struct json_reader reader, const char *key, uint64_t *ret_id,
+                              struct err *err)
+{
+    const char *text = NULL;
+    enum err_code code = json_opt_string(reader, key, "0", &text, err);
+    if (code == ERR_OK)
+        *ret_id = strtoull(text, NULL, 16);
+    return code;
+}
+
+static void parse_heard(const json_t *object, struct member_word *status)
+{
+    const char *key = NULL;
+    json_t *value = NULL;
+    void *at = json_object_iter((json_t *)(uintptr_t)object);
+    for (; at != NULL && status->n_heard < LIMIT_MEMBERS;
+         at = json_object_iter_next((json_t *)(uintptr_t)object, at)) {
+        key = json_object_iter_key(at);
+        value = json_object_iter_value(at);
+        if (json_is_integer(value))
+            status->heard[status->n_heard++] =
+                (struct member_heard){ strtoull(key, NULL, 16), json_integer_value(value) };
+    }
+}
+
+static enum err_code parse_flags(struct json_reader reader, struct member_word *status,
+                                 struct err *err)
+{
+    enum err_code code = json_get_bool(reader, "data", &status->data, err);
+    if (code == ERR_OK)
+        code = json_get_bool(reader, "pgdata", &status->pgdata, err);
+    if (code == ERR_OK)
+        code = json_get_bool(reader, "mark", &status->mark, err);
+    if (code == ERR_OK)
+        code = json_opt_bool(reader, "running", false, &status->running, err);
+    if (code == ERR_OK)
+        code = json_opt_bool(reader, "voter", false, &status->voter, err);
+    if (code == ERR_OK)
+        code = json_opt_bool(reader, "witness", false, &status->witness, err);
+    if (code == ERR_OK)
+        code = json_opt_bool(reader, "founds", false, &status->founds, err);
+    if (code == ERR_OK)
+        code = json_opt_bool(reader, "plaintext", false, &status->plaintext, err);
+    return code;
+}
+
+static enum err_code parse_status(struct json_reader reader, struct member_word *status,
+                                  struct err *err)
+{
+    const char *wants = NULL;
+    enum err_code code = parse_flags(reader, status, err);
+    if (code == ERR_OK)
+        code = parse_id(reader, "cluster", &status->cluster_id, err);
+    if (code == ERR_OK)
+        code = parse_id(reader, "member", &status->member_id, err);
+    if (code == ERR_OK)
+        code = parse_id(reader, "leader", &status->leader, err);
+    if (code == ERR_OK)
+        code = json_opt_int(reader, "generation", 0, &status->generation, err);
+    if (code == ERR_OK)
+        code = json_opt_int(reader, "tries", 0, &status->tries, err);
+    if (code == ERR_OK)
+        code = json_opt_string(reader, "wants", "", &wants, err);
+    if (code != ERR_OK)
+        return code;
+    status->wants = strcmp(wants, "join") == 0;
+    parse_heard(json_object_get(reader.object, "heard"), status);
+    return ERR_OK;
+}
+
+enum err_code formation_parse(const char *body, size_t len, const char *name,
+                              struct member_word *ret_status, struct err *err)
+{
+    auto_json json_t *json = NULL;
+    const char *sender = NULL;
+    struct member_word status = { 0 };
+    enum err_code code = json_parse(body, len, name, &json, err);
+    if (code != ERR_OK)
+        return code;
+    struct json_reader reader = { json, name };
+    code = json_get_string(reader, "name", &sender, err);
+    if (code == ERR_OK && strcmp(sender, name) != 0)
+        code = err_set(err, ERR_PROTOCOL, "the response came from %s, expected %s", sender, name);
+    if (code == ERR_OK)
+        code = parse_status(reader, &status, err);
+    if (code == ERR_OK)
+        *ret_status = status;
+    return code;
+}
+
+/* --- traffic from peers --- */
+
+size_t heard_parse(const char *metrics, struct heard_sample *ret_samples, size_t max)
+{
+    static const char received[] = "etcd_network_peer_received_bytes_total{From=\"";
+    size_t n = 0;
+    for (const char *line = metrics; line != NULL && *line != '\0' && n < max;) {
+        if (text_starts_with(line, received)) {
+            char *end;
+            uint64_t id = strtoull(line + sizeof(received) - 1, &end, 16);
+            if (id != 0 && text_starts_with(end, "\"}"))
+                ret_samples[n++] = (struct heard_sample){ id, strtod(end + 2, NULL) };
+        }
+        line = strchr(line, '\n');
+        line = line == NULL ? NULL : line + 1;
+    }
+    return n;
+}

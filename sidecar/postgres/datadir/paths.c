@@ -1,0 +1,98 @@
+#include "sidecar/postgres/datadir/paths.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/text.h"
+#include "settings/data_dir.h"
+#include "sidecar/postgres/datadir/files.h"
+
+/* Finds the socket directory: the first entry of unix_socket_directories in the local configuration
+ * file. */
+static bool find_socket_directory(const struct config *config, char *ret_host, size_t size)
+{
+    const json_t *value = option_get(config->postgresql.tree, "parameters.unix_socket_directories");
+    const char *directories = json_string_value(value);
+    if (!config->postgresql.use_unix_socket)
+        return false;
+    if (directories == NULL)
+        directories = "/var/run/postgresql";
+    size_t len = strcspn(directories, ", ");
+    if (len == 0 || len >= size || directories[0] != '/')
+        return false;
+    memcpy(ret_host, directories, len);
+    ret_host[len] = '\0';
+    return true;
+}
+
+static enum err_code copy_absolute_path(const char *from, const char *key, char *to,
+                                        struct err *err)
+{
+    size_t len = from == NULL ? 0 : strlen(from);
+    while (len > 1 && from[len - 1] == '/')
+        len--;
+    if (len < 2 || from[0] != '/')
+        return err_set(err, ERR_INVALID, "%s: must be an absolute path", key);
+    if (len > PLACE_MAX_PATH)
+        return err_set(err, ERR_INVALID, "%s: longer than %d bytes", key, PLACE_MAX_PATH);
+    memcpy(to, from, len);
+    to[len] = '\0';
+    return ERR_OK;
+}
+
+static enum err_code copy_configured_paths(const struct config *config, struct place *paths,
+                                           struct err *err)
+{
+    const struct config_postgresql *pg = &config->postgresql;
+    const char *conf_dir = pg->config_dir != NULL ? pg->config_dir : pg->data_dir;
+    enum err_code code = copy_absolute_path(pg->data_dir, "postgresql.data_dir", paths->data, err);
+    if (code == ERR_OK)
+        code = copy_absolute_path(conf_dir, "postgresql.config_dir", paths->conf_dir, err);
+    if (code == ERR_OK)
+        code = copy_absolute_path(config->state_dir, "pgvigil.state_dir", paths->state_dir, err);
+    if (code == ERR_OK)
+        code = copy_absolute_path(pg->pgpass, "postgresql.pgpass", paths->pgpass, err);
+    return code;
+}
+
+bool place_take_address(const struct config *config, struct place *paths)
+{
+    char hosts[LIMIT_URL];
+    if (!config_split_address(config->postgresql.listen, 5432, hosts, &paths->port))
+        return false;
+    if (!find_socket_directory(config, paths->local_host, sizeof(paths->local_host)))
+        (void)config_local_address(hosts, paths->local_host);
+    return true;
+}
+
+enum err_code place_init(const struct config *config, struct place *ret_paths, struct err *err)
+{
+    struct place paths = { .port = 0 };
+    enum err_code code = copy_configured_paths(config, &paths, err);
+    if (code != ERR_OK)
+        return code;
+    const char *slash = strrchr(paths.data, '/');
+    snprintf(paths.parent, sizeof(paths.parent), "%.*s",
+             slash == paths.data ? 1 : (int)(slash - paths.data), paths.data);
+    paths.fixed = data_dir_is_fixed(paths.data);
+    snprintf(paths.fresh, sizeof(paths.fresh), "%.*s%s", PLACE_MAX_PATH, paths.data,
+             paths.fixed ? "/" PLACE_STAGING : ".new");
+    path_join(paths.fresh_data, paths.fresh, "data");
+    path_join(paths.fresh_mark, paths.fresh, "pgvigil");
+    path_join(paths.fresh_done, paths.fresh, "complete");
+    path_join(paths.rewinding, paths.state_dir, "rewinding");
+    path_join(paths.post_bootstrap, paths.state_dir, "post_bootstrap");
+    path_join(paths.slots, paths.state_dir, "slots");
+    if (!place_take_address(config, &paths))
+        return err_set(err, ERR_INVALID, "postgresql.listen: expected host:port, not '%s'",
+                       config->postgresql.listen);
+    *ret_paths = paths;
+    return ERR_OK;
+}
+
+const char *place_host_name(const char *address)
+{
+    bool loopback = text_starts_with(address, "127.") || strcmp(address, "::1") == 0;
+    return loopback ? "localhost" : address;
+}

@@ -1,0 +1,279 @@
+#include "sidecar/postgres/datadir/staging.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "sidecar/postgres/datadir/files.h"
+
+enum { PRIVATE_FILE = 0600, PRIVATE_DIR = 0700 };
+
+static const char marker_text[] = "This directory was made by pgvigil and is deleted by it.\n";
+
+/* Succeeds if the staging directory has pgvigil's marker file, or is empty or missing. */
+static enum err_code check_created_by_pgvigil(const struct place *paths, struct err *err)
+{
+    bool empty = true;
+    if (file_exists(paths->fresh_mark))
+        return ERR_OK;
+    enum err_code code = dir_is_empty(paths->fresh, &empty, err);
+    if (code == ERR_OK && !empty)
+        return err_set(err, ERR_REFUSED, "%s was not created by pgvigil; move it elsewhere",
+                       paths->fresh);
+    return code;
+}
+
+/* ---- linked WAL directories and tablespaces ---- */
+
+static enum err_code remove_entries(const char *directory, const char *prefix, struct err *err)
+{
+    char path[LIMIT_PATH];
+    enum err_code code = ERR_OK;
+    DIR *dir = opendir(directory);
+    if (dir == NULL)
+        return errno == ENOENT ? ERR_OK : err_errno(err, errno, "cannot open %s", directory);
+    for (const struct dirent *entry = readdir(dir); entry != NULL && code == ERR_OK;
+         entry = readdir(dir))
+        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
+            strcmp(entry->d_name, LOST_AND_FOUND) != 0 && text_starts_with(entry->d_name, prefix))
+            code = dir_remove(path_join(path, directory, entry->d_name), err);
+    closedir(dir);
+    return code;
+}
+
+/* Another major version may share a tablespace, so only this version's PG_<major>_* is removed. */
+static enum err_code remove_tablespaces(const char *data, struct err *err)
+{
+    char path[LIMIT_PATH];
+    char links[LIMIT_PATH];
+    char prefix[32];
+    enum err_code code = ERR_OK;
+    auto_text struct text version = text_new(16);
+    DIR *dir = opendir(path_join(links, data, "pg_tblspc"));
+    if (dir == NULL)
+        return ERR_OK;
+    if (file_read(path_join(path, data, "PG_VERSION"), &version, NULL) == ERR_OK) {
+        (void)snprintf(prefix, sizeof(prefix), "PG_%.*s_", (int)strcspn(text_str(&version), "\n"),
+                       text_str(&version));
+        for (const struct dirent *entry = readdir(dir); entry != NULL && code == ERR_OK;
+             entry = readdir(dir))
+            if (entry->d_name[0] != '.')
+                code = remove_entries(path_join(path, links, entry->d_name), prefix, err);
+    }
+    closedir(dir);
+    return code;
+}
+
+static enum err_code remove_linked_wal(const char *data, struct err *err)
+{
+    char wal[LIMIT_PATH];
+    struct stat st;
+    bool linked = lstat(path_join(wal, data, "pg_wal"), &st) == 0 && S_ISLNK(st.st_mode);
+    return linked ? remove_entries(wal, "", err) : ERR_OK;
+}
+
+/* Also empties the linked WAL directory and tablespaces, because initdb and pg_basebackup require
+ * them to be empty. */
+static enum err_code remove_with_links(const char *data, struct err *err)
+{
+    enum err_code code = remove_tablespaces(data, err);
+    if (code == ERR_OK)
+        code = remove_linked_wal(data, err);
+    return code == ERR_OK ? dir_remove(data, err) : code;
+}
+
+static void warn_about_kept_link(const char *directory, const char *name)
+{
+    char link[LIMIT_PATH];
+    char target[LIMIT_PATH];
+    bool empty = true;
+    ssize_t len = readlink(path_join(link, directory, name), target, sizeof(target));
+    if (len > 0 && dir_is_empty(link, &empty, NULL) == ERR_OK && !empty)
+        log_warn("%s pointed to %.*s, which was kept because it may belong to a backup or "
+                 "another server; remove the files of the failed copy from it manually",
+                 link, (int)len, target);
+}
+
+/* Keeps the targets of links, because a plain copy of a backup links to the backup's own
+ * tablespaces. */
+static enum err_code remove_without_links(const char *data, struct err *err)
+{
+    char links[LIMIT_PATH];
+    DIR *dir = opendir(path_join(links, data, "pg_tblspc"));
+    warn_about_kept_link(data, "pg_wal");
+    if (dir != NULL) {
+        for (const struct dirent *entry = readdir(dir); entry != NULL; entry = readdir(dir))
+            warn_about_kept_link(links, entry->d_name);
+        closedir(dir);
+    }
+    return dir_remove(data, err);
+}
+
+/* ---- <data>.new ---- */
+
+/* The file "own" exists while initdb or pg_basebackup is responsible for <data>.new/data. It lists
+ * the tablespace directories, because pg_basebackup populates them before it links to them. */
+static const char *tablespace_list_path(char *buffer, const struct place *paths)
+{
+    return path_join(buffer, paths->fresh, "own");
+}
+
+/* Splits a line such as "/space/PG_17_" into the directory "/space" and the name prefix "PG_17_",
+ * which it returns. Returns NULL for an invalid line. */
+static const char *split_tablespace_line(const char *line, size_t len,
+                                         char ret_directory[LIMIT_PATH])
+{
+    (void)snprintf(ret_directory, LIMIT_PATH, "%.*s", (int)len, line);
+    char *slash = strrchr(ret_directory, '/');
+    if (slash == NULL || slash == ret_directory || !text_starts_with(slash, "/PG_") ||
+        len >= LIMIT_PATH)
+        return NULL;
+    *slash = '\0';
+    return slash + 1;
+}
+
+static enum err_code remove_listed_tablespaces(const char *own, struct err *err)
+{
+    char directory[LIMIT_PATH];
+    auto_text struct text folders = text_new(LIMIT_FILE);
+    enum err_code code = file_read(own, &folders, err);
+    for (const char *line = text_str(&folders); *line != '\0' && code == ERR_OK;) {
+        size_t len = strcspn(line, "\n");
+        const char *prefix = split_tablespace_line(line, len, directory);
+        if (prefix != NULL)
+            code = remove_entries(directory, prefix, err);
+        line += len + (line[len] == '\n');
+    }
+    return code;
+}
+
+static enum err_code remove_staged_data(const struct place *paths, struct err *err)
+{
+    char own[LIMIT_PATH];
+    if (!file_exists(tablespace_list_path(own, paths)))
+        return remove_without_links(paths->fresh_data, err);
+    enum err_code code = remove_listed_tablespaces(own, err);
+    if (code == ERR_OK)
+        code = remove_linked_wal(paths->fresh_data, err);
+    if (code == ERR_OK)
+        code = remove_without_links(paths->fresh_data, err);
+    return code == ERR_OK ? file_remove(own, err) : code;
+}
+
+enum err_code fresh_expect(const struct place *paths, const char *folders, struct err *err)
+{
+    char path[LIMIT_PATH];
+    auto_text struct text empty_ones = text_new(LIMIT_FILE);
+    for (const char *line = folders; *line != '\0';) {
+        bool empty = false;
+        size_t len = strcspn(line, "\n");
+        if (split_tablespace_line(line, len, path) != NULL &&
+            dir_is_empty(path, &empty, NULL) == ERR_OK && empty)
+            text_addf(&empty_ones, "%.*s\n", (int)len, line);
+        line += len + (line[len] == '\n');
+    }
+    return file_replace(tablespace_list_path(path, paths), text_str(&empty_ones), empty_ones.len,
+                        PRIVATE_FILE, err);
+}
+
+enum err_code fresh_begin(const struct place *paths, bool own, struct err *err)
+{
+    char path[LIMIT_PATH];
+    enum err_code code = remove_staged_data(paths, err);
+    return code == ERR_OK && own
+               ? file_replace(tablespace_list_path(path, paths), "", 0, PRIVATE_FILE, err)
+               : code;
+}
+
+enum err_code fresh_remove(const struct place *paths, struct err *err)
+{
+    char removed[LIMIT_PATH];
+    enum err_code code = check_created_by_pgvigil(paths, err);
+    if (code == ERR_OK)
+        code = file_remove(paths->fresh_done, err);
+    if (code == ERR_OK)
+        code = remove_staged_data(paths, err);
+    if (code == ERR_OK)
+        code = remove_with_links(path_join(removed, paths->fresh, "removed"), err);
+    /* The marker file is removed last. */
+    return code == ERR_OK ? dir_remove(paths->fresh, err) : code;
+}
+
+static enum err_code create_with_marker(const struct place *paths, struct err *err)
+{
+    enum err_code code = dir_make_all(paths->fresh, PRIVATE_DIR, err);
+    return code == ERR_OK ? file_replace(paths->fresh_mark, marker_text, strlen(marker_text),
+                                         PRIVATE_FILE, err)
+                          : code;
+}
+
+enum err_code fresh_prepare(const struct place *paths, struct err *err)
+{
+    enum err_code code = fresh_remove(paths, err);
+    return code == ERR_OK ? create_with_marker(paths, err) : code;
+}
+
+enum err_code fresh_disown(const struct place *paths, struct err *err)
+{
+    char own[LIMIT_PATH];
+    return file_remove(tablespace_list_path(own, paths), err);
+}
+
+enum err_code fresh_complete(const struct place *paths, const char *kind, struct err *err)
+{
+    enum err_code code = dir_fsync(paths->fresh_data, err);
+    return code == ERR_OK ? file_replace(paths->fresh_done, kind, strlen(kind), PRIVATE_FILE, err)
+                          : code;
+}
+
+bool fresh_is_complete(const struct place *paths, const char *kind)
+{
+    struct text content = text_new(64);
+    char version[LIMIT_PATH];
+    bool complete = file_exists(paths->fresh_mark) &&
+                    file_exists(path_join(version, paths->fresh_data, "PG_VERSION")) &&
+                    file_read(paths->fresh_done, &content, NULL) == ERR_OK &&
+                    strcmp(text_str(&content), kind) == 0;
+    text_done(&content);
+    return complete;
+}
+
+enum err_code fresh_adopt(const struct place *paths, struct err *err)
+{
+    bool empty = true;
+    enum err_code code = dir_is_empty(paths->data, &empty, err);
+    if (code != ERR_OK)
+        return code;
+    if (!empty && file_exists(paths->fresh_data))
+        return err_set(err, ERR_REFUSED, "%s is not empty", paths->data);
+    if (empty && !fresh_is_complete(paths, "initdb") && !fresh_is_complete(paths, "clone"))
+        return err_set(err, ERR_NOT_FOUND, "there is no complete data directory in %s",
+                       paths->fresh);
+    if (empty) {
+        if (rmdir(paths->data) != 0 && errno != ENOENT)
+            return err_errno(err, errno, "cannot replace %s", paths->data);
+        code = fresh_disown(paths, err);
+        if (code == ERR_OK)
+            code = dir_rename(paths->fresh_data, paths->data, err);
+    }
+    return code == ERR_OK ? fresh_remove(paths, err) : code;
+}
+
+enum err_code fresh_remove_data(const struct place *paths, struct err *err)
+{
+    char removed[LIMIT_PATH];
+    if (!file_exists(paths->data))
+        return fresh_remove(paths, err);
+    enum err_code code = fresh_prepare(paths, err);
+    if (code == ERR_OK)
+        code = dir_rename(paths->data, path_join(removed, paths->fresh, "removed"), err);
+    if (code == ERR_OK)
+        code = file_remove(paths->rewinding, err);
+    return code == ERR_OK ? fresh_remove(paths, err) : code;
+}

@@ -1,0 +1,604 @@
+#include "controller/core/rollout.h"
+
+#include <check.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/text.h"
+#include "controller/core/recovery.h"
+#include "tests/unit/support/suite.h"
+
+static struct cluster_view cluster;
+static struct pods pods;
+static struct roll_view view;
+
+static struct pod *add_pod(const char *name, enum component component, const char *revision)
+{
+    struct pod *pod = &pods.pod[pods.n++];
+    *pod = (struct pod){ .component = component, .ready = true, .was_ready = true, .runs = true };
+    (void)text_copy(pod->name, sizeof(pod->name), name);
+    (void)text_copy(pod->revision, sizeof(pod->revision), revision);
+    (void)snprintf(pod->node, sizeof(pod->node), "node-of-%.40s", name);
+    return pod;
+}
+
+static void add_member(const char *name, enum member_role role)
+{
+    struct member *member = &cluster.members[cluster.n_members++];
+    *member = (struct member){ .role = role, .state = MEMBER_RUNNING, .tags = tags_default() };
+    member->streaming = role == MEMBER_ROLE_REPLICA;
+    (void)text_copy(member->name, sizeof(member->name), name);
+}
+
+/* The etcd members that are seen to vote, such as "0w". */
+static void voting(const char *members)
+{
+    view.voters = (struct voters_view){ .known = true };
+    for (; *members != '\0'; members++)
+        names_add(&view.voters.voting, *members == 'w'   ? "db-witness"
+                                       : *members == '0' ? "db-0"
+                                                         : "db-1");
+}
+
+/* db-0 leads, db-1 is its sync standby; the templates are new, the pods are not. */
+static void setup(void)
+{
+    cluster = (struct cluster_view){ .known = true, .leader = "db-0" };
+    cluster.sync = (struct sync_state){ .exists = true, .leader = "db-0" };
+    names_add(&cluster.sync.standbys, "db-1");
+    pods = (struct pods){ 0 };
+    (void)add_pod("db-0", COMPONENT_DATA, "old");
+    (void)add_pod("db-1", COMPONENT_DATA, "old");
+    (void)add_pod("db-witness-x", COMPONENT_WITNESS, "w");
+    add_member("db-0", MEMBER_ROLE_PRIMARY);
+    add_member("db-1", MEMBER_ROLE_REPLICA);
+    view = (struct roll_view){
+        .now = { 100000 },
+        .cluster = &cluster,
+        .pods = &pods,
+        .set = "db",
+        .set_known = true,
+        .replicas = 2,
+        .revision = "new",
+        .stamp = "2",
+        .witness_known = true,
+        .witness_exists = true,
+        .witness_complete = true,
+        .witness_stamp = "2",
+        .healthy_since = { 90000 },
+        .settings_current = true,
+    };
+    voting("01w");
+}
+
+static const char *decided(void)
+{
+    static char text[400];
+    static const char *const moves[] = { "done", "wait", "delete", "switchover", "restart" };
+    struct roll_decision decision = roll_decide(&view);
+    (void)snprintf(text, sizeof(text), "%s %s", moves[decision.move],
+                   decision.pod != NULL ? decision.pod->name : decision.reason);
+    return text;
+}
+
+/* Standby first, then a switchover, then the old primary. */
+START_TEST(the_order)
+{
+    ck_assert_str_eq(decided(), "delete db-1");
+    (void)text_copy(pods.pod[1].revision, LIMIT_LABEL, "new");
+    ck_assert_str_eq(decided(), "switchover db-1");
+    (void)text_copy(cluster.leader, LIMIT_NAME, "db-1");
+    cluster.members[0].role = MEMBER_ROLE_REPLICA;
+    cluster.members[1].role = MEMBER_ROLE_PRIMARY;
+    ck_assert_str_eq(decided(), "delete db-0");
+    (void)text_copy(pods.pod[0].revision, LIMIT_LABEL, "new");
+    ck_assert_str_eq(decided(), "done all pods are up to date");
+    pods.pod[0].ready = false;
+    ck_assert_str_eq(decided(), "wait not every pod is ready");
+}
+END_TEST
+
+static void all_new(void)
+{
+    for (size_t i = 0; i < pods.n; i++)
+        (void)text_copy(pods.pod[i].revision, LIMIT_LABEL, "new");
+}
+
+/* A parameter that waits for a restart: standbys first, the highest first; the primary in place; no pod
+ * is deleted; what a standby keeps from its primary comes after that. */
+START_TEST(restarts)
+{
+    (void)add_pod("db-2", COMPONENT_DATA, "new");
+    add_member("db-2", MEMBER_ROLE_REPLICA);
+    view.replicas = 3;
+    names_add(&view.due, "db-0");
+    names_add(&view.due, "db-1");
+    names_add(&view.due, "db-2");
+    ck_assert_str_eq(decided(), "delete db-1"); /* a pod that is made anew has it all */
+    all_new();
+    ck_assert_str_eq(decided(), "restart db-2");
+    (void)text_copy(view.restarted, LIMIT_NAME, "db-2");
+    view.restarted_at = (struct mono){ 40001 };
+    ck_assert_str_eq(decided(), "wait a member is being restarted");
+    view.restarted_at = (struct mono){ 40000 };
+    ck_assert_str_eq(decided(), "restart db-2");
+    view.restarted_at = (struct mono){ 99000 };
+    names_remove(&view.due, "db-2");
+    ck_assert_str_eq(decided(), "restart db-1");
+    names_remove(&view.due, "db-1");
+    ck_assert_str_eq(decided(), "restart db-0");
+    names_remove(&view.due, "db-0");
+    ck_assert_str_eq(decided(), "done all pods are up to date");
+    names_add(&view.due, "db-1"); /* it had kept what the primary had */
+    ck_assert_str_eq(decided(), "restart db-1");
+    names_add(&view.due, "gone");
+    names_remove(&view.due, "db-1");
+    ck_assert_str_eq(decided(), "done all pods are up to date");
+}
+END_TEST
+
+START_TEST(what_holds_a_restart_up)
+{
+    all_new();
+    names_add(&view.due, "db-0");
+    view.settings_current = false;
+    ck_assert_str_eq(decided(), "wait the chart's settings have not been applied yet");
+    view.settings_current = true;
+    cluster.members[1].streaming = false;
+    ck_assert_str_eq(decided(), "wait a restart is pending, but not every standby is streaming");
+    cluster.members[1].streaming = true;
+    names_remove(&cluster.sync.standbys, "db-1");
+    ck_assert_str_eq(decided(), "wait a restart is pending, but not every standby is streaming");
+    names_add(&cluster.sync.standbys, "db-1");
+    cluster.paused = true;
+    ck_assert_str_eq(decided(), "wait a restart is pending, but the cluster is paused");
+    cluster.paused = false;
+    cluster.members[0].role = MEMBER_ROLE_REPLICA;
+    ck_assert_str_eq(decided(), "wait there is no primary");
+    cluster.members[0].role = MEMBER_ROLE_PRIMARY;
+    pods.pod[2].ready = false; /* the witness has no part in it */
+    ck_assert_str_eq(decided(), "restart db-0");
+}
+END_TEST
+
+START_TEST(three_data_pods_highest_first)
+{
+    (void)add_pod("db-2", COMPONENT_DATA, "old");
+    add_member("db-2", MEMBER_ROLE_REPLICA);
+    view.replicas = 3;
+    cluster.sync_count = 2;
+    ck_assert_str_eq(decided(), "wait too few standbys are synchronous");
+    cluster.members[2].tags.nosync = true;
+    ck_assert_str_eq(decided(), "delete db-2");
+    cluster.members[2].tags.nosync = false;
+    cluster.sync_count = 1;
+    ck_assert_str_eq(decided(), "delete db-2");
+    (void)text_copy(pods.pod[3].revision, LIMIT_LABEL, "new");
+    ck_assert_str_eq(decided(), "delete db-1");
+    (void)text_copy(pods.pod[1].revision, LIMIT_LABEL, "new");
+    ck_assert_str_eq(decided(), "switchover db-1"); /* db-2 is not synchronous */
+}
+END_TEST
+
+/* Nothing is deleted before everything is well. */
+START_TEST(what_holds_it_up)
+{
+    view.witness_complete = false;
+    ck_assert_str_eq(decided(), "wait the witness is still being rolled out");
+    setup();
+    (void)text_copy(view.witness_stamp, LIMIT_LABEL, "1");
+    ck_assert_str_eq(
+        decided(),
+        "wait the witness was not updated because a data pod was not ready; run helm upgrade again");
+    pods.pod[1].ready = false; /* what the upgrade may mend, if it does not come back by itself */
+    view.broken_since = mono_add(view.now, 1 - ROLL_HEALTHY_MS);
+    ck_assert_str_eq(
+        decided(),
+        "wait the witness was not updated because a data pod was not ready; run helm upgrade again");
+    view.broken_since = mono_add(view.now, -ROLL_HEALTHY_MS);
+    ck_assert_str_eq(decided(), "delete db-1");
+    for (size_t i = 0; i < 2; i++) {
+        (void)text_copy(pods.pod[i].revision, LIMIT_LABEL, "new");
+        pods.pod[i].ready = true;
+    }
+    view.settings_current = true;
+    ck_assert_str_eq(
+        decided(),
+        "wait the witness was not updated because a data pod was not ready; run helm upgrade again");
+    setup();
+    view.witness_known = false;
+    ck_assert_str_eq(decided(), "wait the witness Deployment has not been read yet");
+    setup();
+    view.healthy_since = (struct mono){ 90001 };
+    ck_assert_str_eq(decided(), "wait waiting until all pods have been ready for 10 s");
+    view.healthy_since = (struct mono){ 0 };
+    ck_assert_str_eq(decided(), "wait waiting until all pods have been ready for 10 s");
+    setup();
+    pods.pod[2].ready = false;
+    ck_assert_str_eq(decided(), "wait not every pod is ready");
+    setup();
+    pods.n = 1;
+    ck_assert_str_eq(decided(), "wait not every pod is ready");
+    setup();
+    cluster.sync.standbys.n = 0;
+    ck_assert_str_eq(decided(), "wait too few standbys are synchronous");
+    setup();
+    cluster.paused = true;
+    ck_assert_str_eq(decided(), "wait the cluster is paused");
+    setup();
+    pods.pod[1].cordoned = true; /* it would find no node */
+    ck_assert_str_eq(decided(), "wait the next standby's node is cordoned");
+    pods.pod[1].ready = false;
+    ck_assert_str_eq(decided(), "delete db-1");
+    setup();
+    cluster.leader[0] = '\0';
+    ck_assert_str_eq(decided(), "wait there is no primary");
+    setup();
+    cluster.known = false;
+    ck_assert_str_eq(decided(), "wait etcd or the StatefulSet has not been read yet");
+    setup();
+    pods.pod[1].deleting = true; /* the one that is on its way */
+    ck_assert_str_eq(decided(), "wait not every pod is ready");
+    setup();
+    (void)text_copy(pods.pod[1].revision, LIMIT_LABEL, "new");
+    cluster.members[1].streaming = false;
+    ck_assert_str_eq(decided(), "wait no standby can take over");
+}
+END_TEST
+
+/* A pod that the old template broke is not waited for: it is the first to go, and no standby is needed
+ * for that. */
+START_TEST(a_broken_pod_is_mended)
+{
+    pods.pod[1].ready = false;
+    cluster.sync.standbys.n = 0;
+    ck_assert_str_eq(decided(), "delete db-1");
+    pods.pod[0].ready = false;
+    ck_assert_str_eq(decided(), "wait not every pod is ready");
+}
+END_TEST
+
+/* It waits for a node, or for its image: the witness, which stays until two others vote, waits for it. */
+START_TEST(a_pod_that_never_ran)
+{
+    pods.pod[1].ready = pods.pod[1].runs = false;
+    view.witness_complete = false;
+    view.healthy_since = (struct mono){ 0 };
+    voting("0w");
+    ck_assert_str_eq(decided(), "delete db-1");
+    cluster.paused = true;
+    ck_assert_str_eq(decided(), "wait the cluster is paused");
+    cluster.paused = false;
+    pods.pod[1].runs = true;
+    ck_assert_str_eq(decided(), "wait the witness is still being rolled out");
+    pods.pod[2].deleting = true; /* it stays for db-1, whose etcd was never started */
+    ck_assert(roll_witness_stays(&view));
+    view.staying_since = (struct mono){ 90001 };
+    ck_assert_str_eq(decided(), "wait the witness is still being rolled out");
+    view.staying_since = (struct mono){ 90000 };
+    ck_assert_str_eq(decided(), "delete db-1");
+    pods.pod[1].ready = true;
+    ck_assert_str_eq(decided(), "wait the witness is still being rolled out");
+}
+END_TEST
+
+/* Two votes of three are needed: of broken voters one may go, of the others any number. */
+START_TEST(several_broken_pods)
+{
+    (void)add_pod("db-2", COMPONENT_DATA, "old");
+    (void)add_pod("db-3", COMPONENT_DATA, "old");
+    view.replicas = 4;
+    pods.pod[1].ready = pods.pod[3].ready = pods.pod[4].ready = false;
+    ck_assert_str_eq(decided(), "delete db-1");
+    (void)text_copy(cluster.leader, LIMIT_NAME, "db-2");
+    cluster.members[1] = cluster.members[0];
+    (void)text_copy(cluster.members[1].name, LIMIT_NAME, "db-2");
+    pods.pod[3].ready = true;
+    ck_assert_str_eq(decided(), "delete db-1");
+    pods.pod[0].ready = false;
+    ck_assert_str_eq(decided(), "wait not every pod is ready");
+    view.witness_exists = false; /* with external etcd nobody votes */
+    ck_assert_str_eq(decided(), "delete db-0");
+}
+END_TEST
+
+/* ---- the first installation ------------------------------------------------------------------- */
+
+/* Nothing has ever run; `since` for 30 s. */
+static void barren(void)
+{
+    cluster = (struct cluster_view){ 0 };
+    for (size_t i = 0; i < pods.n; i++)
+        pods.pod[i].ready = pods.pod[i].was_ready = false;
+    view.barren_since = (struct mono){ 70000 };
+}
+
+static const char *begun_anew(void)
+{
+    const struct pod *pod = roll_is_barren(&view) ? roll_begin_anew(&view) : NULL;
+    return pod != NULL ? pod->name : "none";
+}
+
+START_TEST(a_mistake_in_the_first_installation)
+{
+    barren();
+    ck_assert_str_eq(begun_anew(), "db-0");
+    (void)text_copy(pods.pod[0].revision, LIMIT_LABEL, "new");
+    ck_assert_str_eq(begun_anew(), "db-1");
+    (void)text_copy(pods.pod[1].revision, LIMIT_LABEL, "new");
+    ck_assert_str_eq(begun_anew(), "none");
+    barren();
+    (void)text_copy(pods.pod[1].revision, LIMIT_LABEL, "old");
+    view.barren_since = (struct mono){ 70001 };
+    ck_assert_str_eq(begun_anew(), "none");
+    view.barren_since = (struct mono){ 0 };
+    ck_assert_str_eq(begun_anew(), "none");
+    barren();
+    view.set_known = false;
+    ck_assert_str_eq(begun_anew(), "none");
+}
+END_TEST
+
+/* Without etcd a primary may live on by failsafe: it is not ready then, but it was, or has its label. */
+START_TEST(what_has_lived_is_left_alone)
+{
+    barren();
+    pods.pod[0].was_ready = true;
+    ck_assert_str_eq(begun_anew(), "none");
+    barren();
+    (void)text_copy(pods.pod[0].label, LIMIT_LABEL, "primary");
+    ck_assert_str_eq(begun_anew(), "none");
+    pods.pod[0].label[0] = '\0';
+    pods.pod[0].maybe_primary = true;
+    ck_assert_str_eq(begun_anew(), "none");
+    pods.pod[0].maybe_primary = false;
+    pods.pod[1].deleting = true; /* one at a time */
+    ck_assert_str_eq(begun_anew(), "none");
+    pods.pod[1].deleting = false;
+    (void)text_copy(cluster.leader, LIMIT_NAME, "db-0");
+    ck_assert_str_eq(begun_anew(), "none");
+    barren();
+    cluster.paused = true;
+    ck_assert_str_eq(begun_anew(), "none");
+    barren();
+    ck_assert_str_eq(begun_anew(), "db-0");
+    pods.n = 0;
+    ck_assert_str_eq(begun_anew(), "none");
+}
+END_TEST
+
+START_TEST(a_fallback_stops_the_rollout)
+{
+    names_add(&view.failed, "db-1");
+    ck_assert_str_eq(decided(), "delete db-1"); /* the new revision may be the fix */
+    (void)text_copy(pods.pod[1].revision, LIMIT_LABEL, "new");
+    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    all_new();
+    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    names_add(&view.due, "db-0");
+    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    view.failed.n = 0;
+    names_add(&view.unchecked, "db-1");
+    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    view.unchecked.n = 0;
+    ck_assert_str_eq(decided(), "restart db-0");
+}
+END_TEST
+
+/* ---- recovery --------------------------------------------------------------------------------- */
+
+static const char *replaced(void)
+{
+    view.stuck_since = (struct mono){ recovery_is_stuck(&view) ? 70000 : 0 };
+    const struct pod *pod = recovery_next_pod(&view);
+    return pod != NULL ? pod->name : "none";
+}
+
+START_TEST(rollback_without_a_primary)
+{
+    cluster.configured = true;
+    ck_assert_str_eq(replaced(), "none");
+    cluster.members[0].state = MEMBER_STARTING; /* crash recovery */
+    ck_assert_str_eq(replaced(), "none");
+    names_add(&view.failed, "db-0");
+    ck_assert_str_eq(replaced(), "db-0");
+    cluster.leader[0] = '\0';
+    pods.pod[1].was_ready = false;
+    ck_assert_str_eq(replaced(), "db-1");
+    (void)text_copy(pods.pod[1].revision, LIMIT_LABEL, "new");
+    cluster.members[1].state = MEMBER_STOPPED; /* the new revision may be the broken one */
+    ck_assert_str_eq(replaced(), "none");
+    cluster.members[1].state = MEMBER_RUNNING;
+    bool *const blockers[] = { &cluster.paused, &pods.pod[0].cordoned, &pods.pod[0].unheard,
+                               &pods.pod[0].deleting };
+    for (size_t i = 0; i < sizeof(blockers) / sizeof(blockers[0]); i++) {
+        *blockers[i] = true;
+        ck_assert_str_eq(replaced(), "none");
+        *blockers[i] = false;
+        ck_assert_str_eq(replaced(), "db-0");
+    }
+    view.set_known = false;
+    ck_assert_str_eq(replaced(), "none");
+}
+END_TEST
+
+START_TEST(rollback_without_etcd)
+{
+    cluster.known = false;
+    voting("");
+    (void)text_copy(pods.pod[0].revision, LIMIT_LABEL, "new");
+    pods.pod[1].ready = pods.pod[1].was_ready = false;
+    ck_assert_str_eq(replaced(), "none"); /* only the controller is cut off */
+    pods.pod[0].ready = false;
+    ck_assert_str_eq(replaced(), "db-1");
+    (void)text_copy(pods.pod[0].label, LIMIT_LABEL, "primary");
+    ck_assert_str_eq(replaced(), "none"); /* failsafe mode may depend on db-1 */
+    pods.pod[1].runs = false;
+    ck_assert_str_eq(replaced(), "db-1");
+    pods.pod[1].runs = cluster.failsafe_off = true;
+    pods.pod[0].was_ready = false;
+    ck_assert_str_eq(replaced(), "db-1");
+}
+END_TEST
+
+START_TEST(corrected_bootstrap)
+{
+    ck_assert_str_eq(replaced(), "none"); /* both have been ready: etcd was rebuilt */
+    pods.pod[1].ready = pods.pod[1].was_ready = false;
+    ck_assert_str_eq(replaced(), "db-1");
+    all_new();
+    ck_assert_str_eq(replaced(), "none");
+    view.settings_modified.ms = pods.pod[1].created_ms = 5000;
+    ck_assert_str_eq(replaced(), "db-0");
+    cluster.configured = true;
+    ck_assert_str_eq(replaced(), "none");
+}
+END_TEST
+
+START_TEST(settings_reach_any_member)
+{
+    (void)text_copy(cluster.leader, LIMIT_NAME, "db-1");
+    ck_assert_str_eq(recovery_settings_target(&cluster, 0)->name, "db-1");
+    ck_assert_str_eq(recovery_settings_target(&cluster, 1)->name, "db-0");
+    cluster.leader[0] = '\0';
+    ck_assert_str_eq(recovery_settings_target(&cluster, 0)->name, "db-0");
+    cluster.n_members = 0;
+    ck_assert_ptr_null(recovery_settings_target(&cluster, 0));
+}
+END_TEST
+
+START_TEST(without_a_witness)
+{
+    view.witness_exists = false;
+    pods.n = 2;
+    ck_assert_str_eq(decided(), "delete db-1");
+}
+END_TEST
+
+START_TEST(away_from_a_cordoned_node)
+{
+    (void)text_copy(pods.pod[1].revision, LIMIT_LABEL, "new");
+    pods.pod[0].cordoned = true;
+    ck_assert_ptr_eq(roll_successor(&view, true), &pods.pod[1]);
+    pods.pod[1].cordoned = true; /* it would only have to move on */
+    ck_assert_ptr_null(roll_successor(&view, true));
+    ck_assert_ptr_eq(roll_successor(&view, false), &pods.pod[1]);
+}
+END_TEST
+
+START_TEST(ordinals)
+{
+    ck_assert_int_eq(pod_ordinal("db", "db-0"), 0);
+    ck_assert_int_eq(pod_ordinal("db", "db-12"), 12);
+    ck_assert_int_eq(pod_ordinal("db", "db-witness-5f"), -1);
+    ck_assert_int_eq(pod_ordinal("db", "db-1x"), -1);
+    ck_assert_int_eq(pod_ordinal("db", "other-1"), -1);
+    ck_assert_int_eq(pod_ordinal("db", "db"), -1);
+}
+END_TEST
+
+START_TEST(an_unready_voter_stays_while_the_witness_terminates)
+{
+    static const char *const unsafe[] = { "01w", "01", "1w", "0", "w", "" };
+    pods.pod[2].deleting = true;
+    view.witness_complete = false;
+    view.staying_since = (struct mono){ 90000 };
+    pods.pod[1].ready = false;
+    for (size_t i = 0; i < sizeof(unsafe) / sizeof(unsafe[0]); i++) {
+        voting(unsafe[i]);
+        ck_assert_msg(roll_decide(&view).move == ROLL_WAIT, "voting: %s", unsafe[i]);
+        ck_assert(!roll_witness_stays(&view));
+    }
+    voting("0w");
+    view.voters.known = false;
+    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    view.voters.known = pods.pod[0].deleting = true;
+    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    pods.pod[0].deleting = false;
+    ck_assert_str_eq(decided(), "delete db-1");
+    cluster.n_members = 1; /* its etcd runs on without the sidecar */
+    voting("01w");
+    ck_assert_str_eq(decided(), "delete db-1");
+    voting("01");
+    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+}
+END_TEST
+
+START_TEST(a_primary_that_lost_its_lease_keeps_its_vote)
+{
+    pods.pod[2].deleting = true;
+    view.witness_complete = false;
+    view.staying_since = (struct mono){ 90000 };
+    cluster.leader[0] = '\0';
+    cluster.configured = true;
+    pods.pod[0].ready = pods.pod[1].ready = false;
+    voting(_i == 0 ? "01" : "01w");
+    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    ck_assert_str_eq(replaced(), "none");
+}
+END_TEST
+
+START_TEST(a_stale_pod_status_is_no_evidence)
+{
+    view.witness_complete = pods.pod[1].ready = pods.pod[1].runs = false;
+    voting("01");
+    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    view.voters = (struct voters_view){ .known = false };
+    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    view.witness_exists = false;
+    ck_assert_str_eq(decided(), "delete db-1");
+}
+END_TEST
+
+START_TEST(recovery_takes_no_second_vote)
+{
+    cluster.leader[0] = '\0';
+    cluster.configured = true;
+    pods.pod[0].ready = pods.pod[1].ready = false;
+    voting("0w");
+    ck_assert_str_eq(replaced(), "db-1");
+    voting("01");
+    ck_assert_str_eq(replaced(), "none");
+    view.now = mono_add(view.now, 5 * 60000); /* the quorum has not brought a primary */
+    ck_assert_str_eq(replaced(), "db-0");
+    setup();
+    cluster.known = pods.pod[0].ready = pods.pod[1].ready = false;
+    voting("");
+    pods.pod[2].deleting = true;
+    ck_assert_str_eq(replaced(), "none");
+    pods.pod[2].overstayed_ms = 1;
+    ck_assert_str_eq(replaced(), "db-0");
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("roll");
+    TCase *tcase = tcase_create("roll");
+    tcase_add_checked_fixture(tcase, setup, NULL);
+    tcase_add_test(tcase, the_order);
+    tcase_add_test(tcase, restarts);
+    tcase_add_test(tcase, what_holds_a_restart_up);
+    tcase_add_test(tcase, three_data_pods_highest_first);
+    tcase_add_test(tcase, what_holds_it_up);
+    tcase_add_test(tcase, a_broken_pod_is_mended);
+    tcase_add_test(tcase, a_pod_that_never_ran);
+    tcase_add_test(tcase, several_broken_pods);
+    tcase_add_test(tcase, a_mistake_in_the_first_installation);
+    tcase_add_test(tcase, what_has_lived_is_left_alone);
+    tcase_add_test(tcase, without_a_witness);
+    tcase_add_test(tcase, away_from_a_cordoned_node);
+    tcase_add_test(tcase, ordinals);
+    tcase_add_test(tcase, a_fallback_stops_the_rollout);
+    tcase_add_test(tcase, rollback_without_a_primary);
+    tcase_add_test(tcase, rollback_without_etcd);
+    tcase_add_test(tcase, corrected_bootstrap);
+    tcase_add_test(tcase, settings_reach_any_member);
+    tcase_add_test(tcase, an_unready_voter_stays_while_the_witness_terminates);
+    tcase_add_loop_test(tcase, a_primary_that_lost_its_lease_keeps_its_vote, 0, 2);
+    tcase_add_test(tcase, a_stale_pod_status_is_no_evidence);
+    tcase_add_test(tcase, recovery_takes_no_second_vote);
+    suite_add_tcase(suite, tcase);
+    return suite_run(suite);
+}
